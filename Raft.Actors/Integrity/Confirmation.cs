@@ -75,7 +75,8 @@ internal sealed record Confirmation(StateWitnessed Entry) : INoSerializationVeri
 
     private StateHash? FindConfirmed()
     {
+        // After a deploy, even a majority may be the wrong side of a dispute.
         var isDisputed = Responses.Exists(static one => one.Response is WitnessReport { IsDisputed: true });
-        return CheckRules.FindConfirmed([.. Members], Entry.Configuration.Voters.Length, isDisputed);
+        return isDisputed ? null : CheckRules.FindConfirmed([.. Members], Entry.Configuration.Voters.Length, isDisputed: false);
     }
 }

@@ -39,6 +39,7 @@ internal sealed class JsonContract
             Modifiers =
             {
                 AllowMissingProperties, StateDefaults, JsonRules.RejectUndeclaredDerivedTypes, JsonRules.SortStringsByOrdinal,
+                JsonRules.WriteEnumsAsNumbers,
             },
         },
         Converters = { new UniversalTimeConverter(), new OffsetTimeConverter(), new EnumerationConverters() },

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -19,11 +20,22 @@ internal sealed class JsonDefaults
     /// <summary>The name of the property that states defaults. It precedes the properties of the type.</summary>
     public const string PropertyName = "@defaults";
 
+    private const int MaxStatedBytes = 1024;
+
+    // Stated for a property that always holds data, because its default is unknown. It matches no real value.
+    private static readonly JsonElement NoDefault = JsonElement.Parse("""{"@none":true}""");
+
+    // The types whose defaults this thread is serializing. A default may contain an object of the same type.
+    [ThreadStatic]
+    private static HashSet<JsonDefaults>? _inProgress;
+
+    private readonly ConcurrentDictionary<JsonPropertyInfo, JsonTypeInfo> _contracts = [];
     private readonly JsonTypeInfo _info;
     private readonly Func<JsonPropertyInfo, object?, object?> _replaceMissing;
 
-    // The properties whose values a reader could misjudge. Threads that race to set this field compute equal values.
-    private PropertyDefault[]? _ambiguous;
+    // Threads that race to set these fields compute equal values.
+    private PropertyDefault[]? _constant;
+    private JsonPropertyInfo[]? _dependent;
 
     private JsonDefaults(JsonTypeInfo info, Func<JsonPropertyInfo, object?, object?> replaceMissing)
     {
@@ -58,24 +70,49 @@ internal sealed class JsonDefaults
     private Dictionary<string, JsonElement>? DefaultsToState(object instance)
     {
         Dictionary<string, JsonElement>? stated = null;
-        foreach (var known in _ambiguous ??= [.. FindAmbiguous(instance)])
+        foreach (var known in _constant is { } constant && _dependent is [] ? constant : FindAmbiguous(instance))
         {
             var value = _replaceMissing(known.Property, known.Property.Get!(instance));
-            var wouldBeMisjudged = AreEqual(known.Value, value) ? !known.IsImplicit : MayLookLikeDefault(value);
-            if (wouldBeMisjudged)
+            var isDefault = known.Json is not null && AreEqual(known.Value, value);
+            if (isDefault ? !known.IsImplicit : MayLookLikeDefault(known.Property, value))
             {
                 stated ??= [];
-                stated[known.Property.Name] = known.Json;
+                stated[known.Property.Name] = known.Json ?? NoDefault;
             }
         }
 
         return stated;
     }
 
-    private IEnumerable<PropertyDefault> FindAmbiguous(object sample)
+    /// <summary>Returns the defaults of the properties whose values a reader could misjudge.</summary>
+    private PropertyDefault[] FindAmbiguous(object instance)
     {
-        var blank = new Lazy<object>(() => CreateBlank(sample));
-        foreach (var property in DeclaredProperties(_info).Where(static one => one is { Get: not null, IsExtensionData: false }))
+        _inProgress ??= [];
+        if (!_inProgress.Add(this))
+        {
+            return [];
+        }
+
+        try
+        {
+            // An initializer may use the constructor's arguments, so that each object has its own default.
+            var blank = new Lazy<object>(() => _info.CreateObject?.Invoke() ?? ConstructLike(instance));
+            var all = DeclaredProperties(_info).Where(static one => one is { Get: not null, IsExtensionData: false });
+            _dependent ??= [.. all.Where(one => one.AssociatedParameter is null && _info.CreateObject is null)];
+            _constant ??= [.. all.Except(_dependent).Select(one => Describe(one, blank)).OfType<PropertyDefault>()];
+            return [.. _constant, .. _dependent.Select(one => Describe(one, blank)).OfType<PropertyDefault>()];
+        }
+        finally
+        {
+            _inProgress.Remove(this);
+        }
+    }
+
+    /// <summary>Returns a property's default, or null if a reader cannot misjudge its values.</summary>
+    private PropertyDefault? Describe(JsonPropertyInfo property, Lazy<object> blank)
+    {
+        var unknown = new PropertyDefault(property, Value: null, Json: null, IsImplicit: false);
+        try
         {
             var value = _replaceMissing(property, property.AssociatedParameter switch
             {
@@ -84,48 +121,41 @@ internal sealed class JsonDefaults
                 _ => ZeroOf(property.PropertyType),
             });
             var json = Serialize(property, value);
-            var isImplicit = IsImplicitDefault(json);
+            if (json.Length > MaxStatedBytes || value?.Equals(value) == false)
+            {
+                return unknown;
+            }
 
             // A nullable property has two values that look like a default, such as null and 0.
-            if (!isImplicit || _replaceMissing(property, ZeroOf(property.PropertyType)) is null)
-            {
-                yield return new PropertyDefault(property, value, JsonElement.Parse(json), isImplicit);
-            }
+            var isImplicit = IsImplicitDefault(json);
+            var isAmbiguous = !isImplicit || _replaceMissing(property, ZeroOf(property.PropertyType)) is null;
+            return isAmbiguous ? new PropertyDefault(property, value, JsonElement.Parse(json), isImplicit) : null;
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            // The application's constructor, converter or Equals rejects the default, as many do with a zeroed struct.
+            return unknown;
         }
     }
 
-    private byte[] Serialize(JsonPropertyInfo property, object? value)
+    private byte[] Serialize(JsonPropertyInfo property, object? value) =>
+        JsonSerializer.SerializeToUtf8Bytes(value, _contracts.GetOrAdd(property, ContractOf));
+
+    private static JsonTypeInfo ContractOf(JsonPropertyInfo property)
     {
-        var options = _info.Options;
+        var options = property.Options;
         if (property.CustomConverter is { } converter)
         {
             options = new JsonSerializerOptions(options);
             options.Converters.Insert(0, converter);
         }
 
-        // A zeroed struct may be invalid and make its converter throw, as JsonElement does. No instance can then be written
-        // with that value, so the property always holds data, and the stated default only has to match no real value.
-        try
-        {
-            return JsonSerializer.SerializeToUtf8Bytes(value, property.PropertyType, options);
-        }
-        catch (Exception) when (value is ValueType)
-        {
-            return [.. "{\"@none\":true}"u8];
-        }
+        return options.GetTypeInfo(property.PropertyType);
     }
 
-    /// <summary>
-    /// Creates an instance to learn what the initializers assign. The constructor may validate its arguments, so it gets those
-    /// of a real instance.
-    /// </summary>
-    private object CreateBlank(object sample)
+    /// <summary>Calls the constructor with an object's own arguments, as a reader would.</summary>
+    private object ConstructLike(object sample)
     {
-        if (_info.CreateObject is { } create)
-        {
-            return create();
-        }
-
         var arguments = _info.Properties
             .Where(static property => property.AssociatedParameter is not null)
             .OrderBy(static property => property.AssociatedParameter!.Position)
@@ -158,16 +188,20 @@ internal sealed class JsonDefaults
                 one => AreEqual(_replaceMissing(one, one.Get?.Invoke(left)), _replaceMissing(one, one.Get?.Invoke(right))));
     }
 
-    private bool MayLookLikeDefault(object? value) => value switch
+    private bool MayLookLikeDefault(JsonPropertyInfo property, object? value) => value switch
     {
+        _ when property.CustomConverter is not null => IsImplicitDefault(Serialize(property, value)),
         null => true,
         string text => text.Length == 0,
         IEnumerable items => !items.Cast<object>().Any(),
-        IConvertible or ISpanFormattable => value.Equals(ZeroOf(value.GetType())),
+        Guid or DateTime or DateTimeOffset or TimeSpan => false,
 
-        // An object is empty if it omits all its properties, and a custom converter may write anything.
-        _ => _info.Options.GetTypeInfo(value.GetType()).Properties.All(static one => one.ShouldSerialize is not null),
+        // An object is empty if it omits all its properties.
+        _ when _info.Options.GetTypeInfo(value.GetType()) is { Kind: JsonTypeInfoKind.Object } info =>
+            info.Properties.All(static one => one.ShouldSerialize is not null),
+        _ => IsImplicitDefault(Serialize(property, value)),
     };
 
-    private sealed record PropertyDefault(JsonPropertyInfo Property, object? Value, JsonElement Json, bool IsImplicit);
+    /// <summary>A property's default, whose JSON is null if it is unknown.</summary>
+    private sealed record PropertyDefault(JsonPropertyInfo Property, object? Value, JsonElement? Json, bool IsImplicit);
 }

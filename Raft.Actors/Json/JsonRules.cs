@@ -1,3 +1,5 @@
+using System.Reflection;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Raft.Actors.Json;
@@ -44,6 +46,21 @@ internal static class JsonRules
         {
             var constructor = info.Type.GetConstructor([typeof(IComparer<string>)])!;
             info.CreateObject = () => constructor.Invoke([StringComparer.Ordinal]);
+        }
+    }
+
+    /// <summary>
+    /// Ignores a property's request for enum names, which would otherwise override <see cref="EnumerationConverters"/>.
+    /// </summary>
+    public static void WriteEnumsAsNumbers(JsonTypeInfo info)
+    {
+        foreach (var property in info.Properties)
+        {
+            var type = (property.AttributeProvider as MemberInfo)?.GetCustomAttribute<JsonConverterAttribute>()?.ConverterType;
+            if (type?.Name.StartsWith(nameof(JsonStringEnumConverter), StringComparison.Ordinal) == true)
+            {
+                property.CustomConverter = null;
+            }
         }
     }
 }

@@ -177,7 +177,7 @@ internal sealed record Dispute(long Term, ConsistencyCheck Check);
 
 /// <summary>The software that a server runs.</summary>
 /// <param name="StateMachine">The name of the state machine: <c>raft.state-machine.name</c>, or that of its class.</param>
-/// <param name="Build">The name, the version and the module id of the state machine's assembly.</param>
+/// <param name="Build">The name and version of the state machine's assembly, and a hash of its code and dependencies.</param>
 /// <param name="Runtime">The version of .NET, the operating system and the CPU architecture.</param>
 public sealed record ServerBuild(string StateMachine, string Build, string Runtime);
 

@@ -50,8 +50,7 @@ public static class JsonSnapshot
 
         TState Read(Stream stream)
         {
-            var json = new byte[stream.Length];
-            stream.ReadExactly(json);
+            ReadOnlySpan<byte> json = ((MemoryStream)stream).GetBuffer().AsSpan(0, (int)stream.Length);
             var state = (TState?)JsonSerializer.Deserialize(json, info) ?? throw new JsonException("the state is null");
             return JsonUsage.FindLost(json, JsonShape.Of<TState>()) is { } lost
                 ? throw new JsonException(lost.DescribeUnknown())

@@ -15,13 +15,17 @@ public sealed class DowningArbiterTests : CoordinationTest
     public async Task Every_sequence_of_single_crashes_is_survived_as_with_keep_majority(bool isGroupDown)
     {
         await using var client = ClientOf(new Connection(this) { IsDisconnected = isGroupDown }, "a");
+        var branches = 0;
         await CrashEachAsync(["1", "2", "3", "4", "5"]);
 
-        async Task CrashEachAsync(string[] members)
+        async Task CrashEachAsync(string[] addresses)
         {
-            foreach (var crashed in members)
+            for (var crashed = 0; crashed < addresses.Length; crashed++)
             {
-                string[] side = [.. members.Except([crashed])];
+                // All branches share the group, so each needs its own incarnations.
+                var branch = ++branches;
+                var members = Array.ConvertAll(addresses, address => $"{address}#{branch}");
+                string[] side = [.. members.Except([members[crashed]])];
                 Assert.Equal(side.Length > 1 || side[0] == members[0], await AskAsync(client, members, side));
                 await (side.Length > 1 ? CrashEachAsync(side) : Task.CompletedTask);
             }
@@ -75,6 +79,16 @@ public sealed class DowningArbiterTests : CoordinationTest
     }
 
     [Fact]
+    public void Broken_link_between_the_other_two_members_is_left_to_the_group()
+    {
+        var side = SideOf(["1", "2", "3"], ["1"]);
+
+        var heard = side with { Members = [.. side.Members.Select(static one => one with { IsHeard = true })] };
+
+        Assert.Null(heard.DecideLocally());
+    }
+
+    [Fact]
     public void Joining_member_that_the_other_side_may_not_know_does_not_count()
     {
         var side = SideOf(["1", "2", "3"], ["3"]);
@@ -85,6 +99,10 @@ public sealed class DowningArbiterTests : CoordinationTest
     private static ClusterSide SideOf(string[] members, string[] side) =>
         new(side[0], [.. members.Select(member => new SeenMember(member, MemberStatus.Up, side.Contains(member)))]);
 
-    private Task<bool> AskAsync(CoordinationClient client, string[] members, string[] side) =>
-        AdvanceUntil(new DowningArbiter(() => SideOf(members, side), () => client, NoLogger.Instance).MaySurviveAsync());
+    private Task<bool> AskAsync(CoordinationClient client, string[] members, string[] side)
+    {
+        var survives = new DowningArbiter(() => SideOf(members, side), () => client, NoLogger.Instance).MaySurviveAsync();
+        Time.Advance(DowningArbiter.RecordTimeout);
+        return AdvanceUntil(survives);
+    }
 }

@@ -20,6 +20,8 @@ public sealed class DictionaryDeployTests(CollectionsGroup group) : IClassFixtur
         await RefusedAsync(older.AddOrUpdateAsync("used", screw, _ => screw));
         Assert.Equal("nail", (await older.GetAsync("used"))!.Value.Item);
         await RefusedAsync(older.SetAsync("used", screw));
+        await RefusedAsync(older.SetAsync("copy", (await older.GetAsync("used"))!.Value));
+        await RefusedAsync(older.TryCommitAsync(change => change.Set("moved", screw).Remove("used")));
         await older.AddOrUpdateAsync("unused", screw, _ => screw);
 
         Assert.Equal(new("nail", 0), (await newer.GetAsync("used"))!.Value);

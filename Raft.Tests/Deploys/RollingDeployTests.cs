@@ -1,5 +1,8 @@
 using System.Text.Json;
+using Raft.Backups;
+using Raft.Simulation.Product;
 using static Raft.Tests.Deploys.After;
+using static Raft.Tests.Infrastructure.ScriptedCluster;
 
 namespace Raft.Tests.Deploys;
 
@@ -137,6 +140,20 @@ public sealed class RollingDeployTests
         deployment.Deploy(Release.Bare, deployment.Servers);
         Assert.All(deployment.Servers, one => Assert.Equal("""[{"Id":"saved"},{"Id":"logged"}]""", deployment.StateOf(one)));
     }
+
+    [Fact]
+    public void Majority_confirms_no_backup_while_a_deploy_is_disputed() => Run("ledger", 0, static async (cluster, service) =>
+    {
+        cluster.Kill(N3);
+        cluster.Releases[N3] = 1;
+        cluster.Start(N3);
+        await DivergeAsync(service.Root[N3]);
+        Assert.Equal(CheckOutcome.NoMajority, (await RoutineActions.VerifyAsync(service.Root)).Outcome);
+
+        var manifest = await new BackupClient([service.Backup!]).WriteAsync(Stream.Null);
+
+        Assert.NotNull(manifest.Groups[0].Unconfirmed);
+    });
 
     [Fact]
     public void State_that_only_the_first_upgraded_server_has_is_not_outvoted()

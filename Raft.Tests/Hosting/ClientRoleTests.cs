@@ -1,9 +1,14 @@
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 using Raft.Actors.Remoting.Identity;
+using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
 using Raft.Host.Hosting;
 using Raft.Hosting;
+using Raft.Partitions.Messages;
+using Raft.Partitions.State;
+using Raft.Persistence;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
@@ -68,6 +73,17 @@ public sealed class ClientRoleTests
 
         static async Task RefusedAsync(string role, Task request) => Assert.Contains(
             $"requires the role {role}", (await Assert.ThrowsAnyAsync<Exception>(() => request)).Message);
+    }
+
+    [Fact]
+    public void Command_for_a_foreign_slot_cannot_control_an_entity_partition()
+    {
+        using var directory = new TemporaryDirectory();
+        using var partition = new FixedPartitionMachine(new EntityLog(), new PayloadCodec([]));
+        partition.Open(directory.Path);
+        var control = PartitionJson.Write<PartitionCommand>(new StartPartitionEpoch());
+
+        Assert.True(SlotEnvelope.IsRefusal(partition.Apply(new Command(1, 1, control, null, SlotEnvelope.Wrap(7, []), 0))));
     }
 
     [Fact]

@@ -70,7 +70,11 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
         leader.Journal.WriteTime = TimeSpan.Zero;
         await Apply(leader, "after");
         var retained = GC.GetTotalMemory(forceFullCollection: true) - before;
-        Assert.True(retained < 200_000_000, $"{retained} bytes are retained");
+
+        // A slow machine sends the flood over a longer time, so that more of it is applied, and rightly stays in memory.
+        var applied = responseCounts[typeof(Applied)];
+        Output.WriteLine($"{retained} bytes are retained for {applied} applied commands");
+        Assert.InRange(retained, long.MinValue, 80_000_000 + (applied * 20_000L));
         Assert.Equal((leader.Id, term), ((await Leader()).Id, (await StatusOf(leader)).Term));
         Assert.Equal(0, (await StatusOf(leader)).InFlight);
     }

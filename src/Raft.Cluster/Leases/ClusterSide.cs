@@ -7,7 +7,8 @@ namespace Raft.Cluster.Leases;
 /// <param name="Id">The member's address and incarnation.</param>
 /// <param name="Status">The member's status.</param>
 /// <param name="IsReachable">Whether it is on the resolver's side.</param>
-internal sealed record SeenMember(string Id, MemberStatus Status, bool IsReachable);
+/// <param name="IsHeard">Whether it responds to the resolver's own member, whatever others report.</param>
+internal sealed record SeenMember(string Id, MemberStatus Status, bool IsReachable, bool IsHeard = false);
 
 /// <summary>One side of a network partition or a crash, at the moment when its leader decides to down the others.</summary>
 /// <param name="Self">The ID of the deciding member.</param>
@@ -22,12 +23,14 @@ internal sealed record ClusterSide(string Self, ImmutableArray<SeenMember> Membe
     public static ClusterSide Of(Akka.Cluster.Cluster cluster, string? role)
     {
         var state = cluster.State;
+        var detector = cluster.FailureDetector;
         var members = state.Members
             .OrderBy(member => !string.IsNullOrEmpty(role) && !member.HasRole(role))
             .Select(member => new SeenMember(
                 IdOf(member.UniqueAddress),
                 member.Status,
-                IsReachable: member.Status != MemberStatus.Down && !state.Unreachable.Contains(member)));
+                IsReachable: member.Status != MemberStatus.Down && !state.Unreachable.Contains(member),
+                IsHeard: detector.IsMonitoring(member.Address) && detector.IsAvailable(member.Address)));
         return new ClusterSide(IdOf(cluster.SelfUniqueAddress), [.. members]);
 
         static string IdOf(UniqueAddress member) => FormattableString.Invariant($"{member.Address}#{member.Uid}");
@@ -47,6 +50,9 @@ internal sealed record ClusterSide(string Self, ImmutableArray<SeenMember> Membe
             (_, []) => true,
             ([_], [{ Status: MemberStatus.Joining or MemberStatus.WeaklyUp }]) => true,
             ([var own], [var other]) => Members.IndexOf(own) < Members.IndexOf(other),
+
+            // Only the links between the others are broken, so this member is not alone.
+            ([_], var others) when others.All(static other => other.IsHeard) => null,
             ([] or [_], _) => false,
             (_, [_]) => true,
             _ => null,

@@ -14,6 +14,8 @@ namespace Raft.Cluster.Leases;
 /// </summary>
 internal sealed class DowningArbiter(Func<ClusterSide> currentSide, Func<CoordinationClient> client, ILoggingAdapter logger)
 {
+    public static readonly TimeSpan RecordTimeout = TimeSpan.FromSeconds(3);
+
     private ClusterSide? _decidedFor;
 
     /// <summary>Returns an arbiter if a lease belongs to the split brain resolver; otherwise null.</summary>
@@ -42,28 +44,29 @@ internal sealed class DowningArbiter(Func<ClusterSide> currentSide, Func<Coordin
     public async Task<bool> MaySurviveAsync()
     {
         var side = Interlocked.Exchange(ref _decidedFor, null) ?? currentSide();
-        var survives = side.DecideLocally();
-        if (survives == true)
+        return side.DecideLocally() switch
         {
-            _ = RecordAsync(side);
-        }
-
-        return survives ?? await TryDownAsync(side).ConfigureAwait(false);
+            true => await SurviveUnlessDownedAsync(side).ConfigureAwait(false),
+            false => false,
+            null => await TryDownAsync(side).ConfigureAwait(false),
+        };
     }
 
     private Task<bool> TryDownAsync(ClusterSide side) =>
         client().TryDownAsync(side.Self, [.. side.Others.Select(static member => member.Id)]);
 
-    // Two members that were downed one by one while they were paused could otherwise resume as a side of their own.
-    private async Task RecordAsync(ClusterSide side)
+    // The group still records the decision if it can. Two members that were downed one by one while they were paused could
+    // otherwise resume as a side of their own.
+    private async Task<bool> SurviveUnlessDownedAsync(ClusterSide side)
     {
         try
         {
-            await TryDownAsync(side).ConfigureAwait(false);
+            return await TryDownAsync(side).WaitAsync(RecordTimeout, client().Time).ConfigureAwait(false);
         }
         catch (Exception failure)
         {
             logger.Warning("{0} failed to record a downed member in the lock group: {1}", side.Self, failure.Message);
+            return true;
         }
     }
 }

@@ -18,11 +18,13 @@ public sealed class DictionaryTransaction<TKey, TValue>
 {
     private readonly DictionaryFormat<TKey, TValue> _format;
     private readonly OrderedDictionary<TKey, KeyValueCommand> _commands = [];
+    private readonly List<(TKey Key, long? Version)> _changed = [];
+    private bool _setsValue;
 
     internal DictionaryTransaction(DictionaryFormat<TKey, TValue> format) => _format = format;
 
-    /// <summary>The keys that the transaction sets, with their expected versions.</summary>
-    internal List<(TKey Key, long? Version)> Writes { get; } = [];
+    /// <summary>The keys whose values the transaction may rewrite or move, with their expected versions.</summary>
+    internal IEnumerable<(TKey Key, long? Version)> Rewrites => _setsValue ? _changed : [];
 
     /// <summary>Adds a write to the transaction.</summary>
     /// <param name="key">The key to set.</param>
@@ -35,7 +37,8 @@ public sealed class DictionaryTransaction<TKey, TValue>
     public DictionaryTransaction<TKey, TValue> Set(TKey key, TValue value, long? ifVersion = null)
     {
         Add(key, KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(ifVersion)));
-        Writes.Add((key, ifVersion));
+        _changed.Add((key, ifVersion));
+        _setsValue = true;
         return this;
     }
 
@@ -46,8 +49,12 @@ public sealed class DictionaryTransaction<TKey, TValue>
     /// </param>
     /// <returns>This transaction, for chaining.</returns>
     /// <exception cref="ArgumentException">The transaction already contains the key, or already has 1,000 keys.</exception>
-    public DictionaryTransaction<TKey, TValue> Remove(TKey key, long? ifVersion = null) =>
+    public DictionaryTransaction<TKey, TValue> Remove(TKey key, long? ifVersion = null)
+    {
         Add(key, KeyValueCommand.Delete(_format.WriteKey(key), KeyValueCondition.Of(ifVersion)));
+        _changed.Add((key, ifVersion));
+        return this;
+    }
 
     /// <summary>Adds a condition on a key that the transaction does not change.</summary>
     /// <param name="key">The key to check.</param>

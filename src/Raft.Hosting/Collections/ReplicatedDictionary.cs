@@ -123,7 +123,7 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         var transaction = new DictionaryTransaction<TKey, TValue>(_format);
         build(transaction);
         var command = transaction.Encode();
-        var checks = transaction.Writes.Select(
+        var checks = transaction.Rewrites.Select(
             write => RefuseLossyRewriteAsync(write.Key, write.Version, wasRead: false, cancellationToken));
         await Task.WhenAll(checks).ConfigureAwait(false);
         var result = await _store.ApplyAsync(command, cancellationToken).ConfigureAwait(false);

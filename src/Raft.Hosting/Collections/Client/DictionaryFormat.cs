@@ -1,7 +1,9 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Raft.Actors.Client;
 using Raft.Actors.Json;
 
 namespace Raft.Collections.Client;
@@ -19,6 +21,7 @@ internal sealed class DictionaryFormat<TKey, TValue>
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     // Static, because a value that was read through one dictionary object may be written through another.
+    private static readonly ConditionalWeakTable<object, string> IncompleteValues = [];
     private static volatile bool _hasReadIncompleteValue;
 
     private readonly string _name;
@@ -81,6 +84,11 @@ internal sealed class DictionaryFormat<TKey, TValue>
     public byte[] WriteValue(TValue value)
     {
         ArgumentNullException.ThrowIfNull(value);
+        if (_hasReadIncompleteValue && IncompleteValues.TryGetValue(value, out var reason))
+        {
+            throw new RaftRequestException(new InvalidRequest($"the value was not written to '{_name}': {reason}"));
+        }
+
         return _json is not null ? JsonSerializer.SerializeToUtf8Bytes(value, _json)
             : (value as byte[])?.ToArray() ?? Utf8.GetBytes((string)(object)value);
     }
@@ -103,11 +111,18 @@ internal sealed class DictionaryFormat<TKey, TValue>
     /// <exception cref="InvalidDataException">The value was written with a different type.</exception>
     public TValue ReadValue(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
     {
-        if (!_hasReadIncompleteValue && FindLostProperty(value) is not null)
+        var read = Deserialize(key, value);
+        if (FindLostProperty(value) is { } lost)
         {
             _hasReadIncompleteValue = true;
+            IncompleteValues.AddOrUpdate(read, lost.DescribeUnknown());
         }
 
+        return read;
+    }
+
+    private TValue Deserialize(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
+    {
         try
         {
             return _json is not null

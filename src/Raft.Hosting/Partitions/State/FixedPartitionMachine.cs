@@ -45,7 +45,9 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
             return SlotEnvelope.WrapResult(state.Apply(command with { Extensions = command.Extensions[SlotEnvelope.Length..] }));
         }
 
-        var step = PartitionJson.TryRead<PartitionCommand>(command.Bytes);
+        // An application's command for another partition's slot is never a control command, whatever its bytes are.
+        var isForSlot = SlotEnvelope.SlotOf(command.Extensions.Span) is not null;
+        var step = isForSlot ? null : PartitionJson.TryRead<PartitionCommand>(command.Bytes);
         if (step is StartPartitionEpoch)
         {
             Epoch.RecoveryAt(command).StartIn(state);
