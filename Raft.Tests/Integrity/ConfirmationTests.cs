@@ -74,6 +74,9 @@ public sealed class ConfirmationTests
             await cluster.DelayAsync(TimeSpan.FromSeconds(15));
 
             Assert.Equal(CheckOutcome.NoMajority, (await RoutineActions.VerifyAsync(group)).Outcome);
+            var removal = await Assert.ThrowsAsync<RaftRequestException>(
+                () => service.Admin.RequestAsync<IRaftReply>(new RemoveServer(copy.Id)));
+            Assert.Contains("would lose its quorum", removal.Message, StringComparison.Ordinal);
             Assert.DoesNotContain(good.Id, service.Divergences[0].Holders);
             Assert.False(service.Backup is not null && (await Archive.WriteAsync(cluster, [service])).IsConfirmed);
             Assert.Equal(diverged.Id, (await RoutineActions.VerifyAsync(group, diverged.Id)).Source);

@@ -299,7 +299,15 @@ internal sealed class ConfigurationChanges(
     /// Returns a rejection reason if the change would leave no healthy majority, or null if the change is safe or forced.
     /// </summary>
     private string? CheckQuorumHealth(MembershipRequest request, Configuration next) =>
-        request.Force ? null : QuorumHealth.GetRejectionReason(state.Configuration, next, IsHealthy);
+        request.Force ? null : QuorumHealth.GetRejectionReason(state.Configuration, next, CanStoreEntries);
+
+    // During a dispute, a voter that lags may be denied the snapshot that it needs. A quorum that depended on it could commit
+    // nothing, not even the check that ends the dispute.
+    private bool CanStoreEntries(ServerId voter) =>
+        IsHealthy(voter)
+        && (followers.Find(voter) is not { } follower
+            || followers.MatchIndexOf(follower) >= state.CommitIndex
+            || !machine.Integrity.IsDisputedBy(voter, followers.JournalOf(follower)));
 
     /// <summary>
     /// Returns whether a voter responds to heartbeats with the journal recorded in the configuration. The leader always

@@ -21,7 +21,10 @@ internal static class Runbook
 
             // The first servers may all have been replaced, and must not bootstrap again when they lose their disks.
             service.State.InitialConfiguration = Configuration.Empty;
-            if (!service.IsRecovering && NextChange(service, configuration) is { } change)
+            // A partition that was reset waits for enough servers that are not being drained.
+            var lacksServers = service.State.Map.Partitions.Any(static one => one is { IsReset: true, Wanted: [] });
+            if (NextChange(service, configuration) is { } change
+                && (!service.IsRecovering || (lacksServers && change is AddVoter)))
             {
                 if (change is RemoveServer removal
                     && service.State.Map.FindServer(removal.Server.Value) is { Use: not ServerUse.None })
