@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Membership.Discovery;
-using Raft.Actors.Model;
 using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;

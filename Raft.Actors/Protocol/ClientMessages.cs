@@ -1,5 +1,3 @@
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Protocol;
 
 /// <summary>

@@ -53,7 +53,7 @@ internal sealed class DirectoryStorage : GroupStorage
         OpenChecked(settings, group, server, () =>
         {
             var directory = DurableDirectory.Create(Root(settings), group, server.Value);
-        PrivateFiles.CloseToOthers(directory);
+            PrivateFiles.CloseToOthers(directory);
             FormatMarker.Require(directory);
             var origin = new DataOrigin(directory, JournalDirectory.DatabaseFileName);
             var storage = CreateWithLock(
