@@ -112,7 +112,7 @@ internal sealed class SessionTable(PayloadCodec codec)
             RetainedBytes = 0;
         }
 
-        var epoch = new Epoch(cause, 0, entry.Timestamp, _time) { Index = entry.Index };
+        var epoch = new Epoch(cause, 0, entry.Timestamp, _time) { Index = entry.Index, Term = entry.Term };
         var revision = epoch.ContinueAfter(entry.Index + RevisionOffset);
         RevisionOffset = revision - entry.Index;
         return epoch with { Revision = revision };

@@ -31,6 +31,9 @@ public readonly record struct Epoch(EpochCause Cause, long Revision, long Timest
     /// <summary>The log index of the entry that started the epoch.</summary>
     internal long Index { get; init; }
 
+    /// <summary>The term of that entry.</summary>
+    internal long Term { get; init; }
+
     /// <summary>Returns the value from which a counter must continue, so that it repeats none of its lost values.</summary>
     /// <param name="lastKnown">The counter's highest value in the state that survived.</param>
     /// <returns>A number above <paramref name="lastKnown"/>: normally the Unix time in microseconds.</returns>
@@ -51,7 +54,11 @@ public readonly record struct Epoch(EpochCause Cause, long Revision, long Timest
 
     /// <summary>Creates the epoch that a command starts in the state machine that applies it.</summary>
     internal static Epoch RecoveryAt(in Command command) =>
-        new(EpochCause.Recovery, command.Revision, command.Timestamp, command.LogTime) { Index = command.Index };
+        new(EpochCause.Recovery, command.Revision, command.Timestamp, command.LogTime)
+        {
+            Index = command.Index,
+            Term = command.Term,
+        };
 
     /// <summary>Notifies a state machine. Every kind of rewind ends here.</summary>
     internal void StartIn(IStateMachine machine)

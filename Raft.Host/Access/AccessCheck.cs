@@ -1,6 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
 using Raft.Actors.Model;
-using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Access;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Raft.Actors.Model;
-using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Access;
 

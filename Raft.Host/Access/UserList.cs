@@ -8,7 +8,6 @@ using Akka.Configuration.Hocon;
 using Raft.Actors.Model;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Settings;
-using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Access;
 

@@ -196,6 +196,33 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
         });
     }
 
+    [Theory]
+    [InlineData(2, 3)]
+    [InlineData(3, 4)]
+    [InlineData(4, 3)]
+    public void Offset_of_a_lost_event_is_refused_if_the_survivor_kept_the_entry_that_it_replaced(int keptTerm, int lostTerm)
+    {
+        using Replica survivor = new() { Term = 2 }, lost = new() { Term = 2 }, follower = new();
+        survivor.Apply(Replica.Append("committed", 0, 2));
+        lost.Apply(Replica.Append("committed", 0, 2));
+        survivor.Term = keptTerm;
+        lost.Term = lostTerm;
+        survivor.Apply(Replica.Append("kept", 0, 3));
+        lost.Apply(Replica.Append("lost", 0, 1));
+        survivor.Commit();
+        survivor.Reopen();
+        follower.Restore(survivor.Blocks(), survivor.Applied);
+
+        Assert.All([survivor, follower], replica =>
+        {
+            At(Now).StartIn(replica.Log);
+            replica.Commit();
+
+            replica.Ask<NotAccepted>(EventsAfter(lost.Store.Totals.LastPosition));
+            Assert.Equal(3, replica.Ask<EventPage>(EventsAfter(2)).Events.Length);
+        });
+    }
+
     [Fact]
     public void Reset_entity_partition_refuses_all_old_offsets_until_a_backup_brings_their_events_back()
     {

@@ -2,7 +2,6 @@ using System.Threading.Channels;
 using Akka.Cluster.Sharding;
 using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
-using Akka.Coordination;
 using Akka.Hosting;
 using Akka.Remote;
 using Microsoft.Extensions.DependencyInjection;

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Http.Headers;
 using Akka.Configuration;
 using Raft.Actors.Settings;
-using Raft.AspNetCore.Requests;
 using Raft.Coordination;
 using Raft.Host.Access;
 using Raft.Host.CommandLine;

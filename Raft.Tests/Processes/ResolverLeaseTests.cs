@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using Akka.Configuration;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Raft.Coordination.Client;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes.Applications;

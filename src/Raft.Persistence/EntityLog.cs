@@ -42,7 +42,12 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskRes
     {
         var before = _store.Totals;
         var request = Decode(command.Bytes, EntityCodec.DecodeCommand, out var problem);
-        var result = request is null ? new NotAccepted(problem) : Execute(request, command.Timestamp);
+        if (request is AppendEvents or ImportEvents)
+        {
+            EventRules.EnterTerm(_store, command.Term);
+        }
+
+        var result = request is null ? new NotAccepted(problem) : Execute(request, command.Term, command.Timestamp);
         var hasChanged = _store.Totals.LastPosition != before.LastPosition || _store.Totals.Entities != before.Entities;
         _changes?.Applied(command.Revision, hasChanged ? new KeyChange(command.Revision, Topics.KeyOf(request), null) : null);
         return EntityCodec.Encode(result);
@@ -139,9 +144,9 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskRes
         }
     }
 
-    private EntityResult Execute(EntityCommand command, long timestamp) => command switch
+    private EntityResult Execute(EntityCommand command, long term, long timestamp) => command switch
     {
-        RestoreItems items => RestoreRules.Restore(_store, items, timestamp),
+        RestoreItems items => RestoreRules.Restore(_store, items, term, timestamp),
         _ when _store.Totals.IsRestoring => RestoreRules.Unfinished,
         AppendEvents append => EventRules.Append(_store, append),
         DeleteEvents delete => EventRules.Delete(_store, delete),

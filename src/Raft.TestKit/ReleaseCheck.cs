@@ -117,7 +117,7 @@ public sealed class ReleaseCheck(string file)
         }
     }
 
-    private IEnumerable<string> FindProblems(string line, PayloadCodec codec, JsonShapes shapes)
+    private static IEnumerable<string> FindProblems(string line, PayloadCodec codec, JsonShapes shapes)
     {
         if (JsonShapes.IsEnumeration(line))
         {

@@ -38,16 +38,16 @@ public sealed class FailoverTests(EntityGroup group) : IClassFixture<EntityGroup
         await EntityGroup.EventuallyAsync(() => seen.Count >= 4 * 8 * 20 || projection.IsCompleted);
 
         Assert.Null(projection.Exception);
-        Assert.Equal(
-            Enumerable.Range(1, 640).Select(static at => Offset.Sequence(at)),
-            seen.Select(static envelope => envelope.Offset));
+        var offsets = seen.Select(static envelope => ((Sequence)envelope.Offset).Value).ToList();
+        Assert.Equal(640, offsets.Count);
+        Assert.Equal(offsets.Distinct().Order(), offsets);
         Assert.All(
             seen.GroupBy(static envelope => envelope.PersistenceId, static envelope => (int)envelope.SequenceNr),
             static numbers => Assert.Equal(Enumerable.Range(1, 80), numbers));
 
         // The former leader, which was down during some writes, returns the same events at the same offsets.
         await using var afterRestart = new Application(group[leader]);
-        var remaining = await afterRestart.ToListAsync(afterRestart.Queries.CurrentAllEvents(Offset.Sequence(100)));
+        var remaining = await afterRestart.ToListAsync(afterRestart.Queries.CurrentAllEvents(Offset.Sequence(offsets[99])));
         Assert.Equal(seen.Skip(100).Select(static envelope => $"{envelope}"), remaining.Select(static envelope => $"{envelope}"));
 
         Task WriteAsync() => Task.WhenAll(entities.Select(static async entity =>

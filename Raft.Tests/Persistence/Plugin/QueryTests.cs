@@ -6,6 +6,7 @@ using Akka.Streams.Dsl;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Query;
+using Raft.Persistence.Store;
 
 namespace Raft.Tests.Persistence.Plugin;
 
@@ -85,7 +86,7 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
         {
             var found = await _application.ToListAsync(query);
             Assert.Equal(["word red", $"word {Tag}"], found.Select(static envelope => envelope.Event));
-            Assert.Equal(Offset.Sequence(_before.LastPosition + 1), found[0].Offset);
+            Assert.Equal(1, (((Sequence)found[0].Offset).Value - _before.LastPosition) % TermGap.OffsetsPerTerm);
             Assert.Equal(["red", Tag], found[0].Tags);
             Assert.InRange(found[0].Timestamp, startTicks, DateTime.UtcNow.Ticks);
         }
@@ -217,7 +218,8 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
         var completedQueryReads = Count(static query => query is ReadEntities);
         await ExpectAsync(Open(queries.EventsByPersistenceId(_id, 0, All)), 1, 1);
         Open(queries.EventsByTag(quiet, Offset.NoOffset()));
-        var busy = Open(queries.EventsByTag(Tag, Offset.Sequence(_before.LastPosition + 600)));
+        var written = await group[0].Groups.All[0].ReadAsync<EntityStatistics>(new ReadStatistics());
+        var busy = Open(queries.EventsByTag(Tag, Offset.Sequence(written.LastPosition)));
 
         for (var number = 601; number <= 620; number++)
         {

@@ -195,8 +195,8 @@ public sealed class EntityStoreTests
     }
 
     [Theory]
-    [InlineData("user_version = 2", "has format 2")]
-    [InlineData("user_version = 4", "has format 4")]
+    [InlineData("user_version = 3", "has format 3")]
+    [InlineData("user_version = 5", "has format 5")]
     [InlineData("application_id = 0", "is not a Raft.Persistence database")]
     public void Database_from_another_version_or_application_is_rejected(string pragma, string message)
     {

@@ -56,10 +56,12 @@ internal sealed class Replica : IDisposable
         Applied = Log.Open(Directory.Path) is { IsEmpty: false } bookmark ? BitConverter.ToInt32(bookmark.Span) : 0;
     }
 
+    public long Term { get; set; } = 1;
+
     public EntityResult Apply(EntityCommand command) => Apply(EntityCodec.Encode(command));
 
     public EntityResult Apply(byte[] bytes) =>
-        EntityCodec.DecodeResult((byte[])Log.Apply(new Command(++Applied, 1, bytes, null, default, 0))!);
+        EntityCodec.DecodeResult((byte[])Log.Apply(new Command(++Applied, Term, bytes, null, default, 0))!);
 
     public void Commit() => Log.Commit(BitConverter.GetBytes(Applied));
 

@@ -7,7 +7,7 @@ namespace Raft.Persistence.Messages;
 internal readonly record struct OffsetGap(long After, long Before);
 
 /// <summary>
-/// The offsets that a group has skipped, in ascending order: at most one gap per epoch. A projection with such an offset has
+/// The offsets that a group has skipped, in ascending order: at most two gaps per epoch. A projection with such an offset has
 /// processed events that the group does not have. The default value has no gaps.
 /// </summary>
 internal readonly record struct OffsetGaps

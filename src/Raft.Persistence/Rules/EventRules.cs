@@ -6,6 +6,18 @@ namespace Raft.Persistence.Rules;
 /// <summary>The state machine's rules for appending and deleting events.</summary>
 internal static class EventRules
 {
+    /// <summary>Skips offsets if the term has changed. See <see cref="TermGap"/>.</summary>
+    public static void EnterTerm(IEventStore store, long term)
+    {
+        var totals = store.Totals;
+        var terms = term - Math.Max(totals.TermGap.Term, TermGap.FirstTerm);
+        if (terms > 0)
+        {
+            var end = totals.End + (Math.Min(terms, TermGap.MaxTerms) * TermGap.OffsetsPerTerm);
+            store.Totals = totals with { TermGap = new TermGap(term, new OffsetGap(totals.LastPosition, end)) };
+        }
+    }
+
     public static EventsAppended Append(IEventStore store, AppendEvents append) =>
         new(ImmutableArray.CreateRange(append.Writes, Write, store));
 

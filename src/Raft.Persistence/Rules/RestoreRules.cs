@@ -20,10 +20,10 @@ internal static class RestoreRules
     // restore.
     private const long MaxPosition = long.MaxValue / 2;
 
-    public static EntityResult Restore(IEventStore store, RestoreItems items, long timestamp)
+    public static EntityResult Restore(IEventStore store, RestoreItems items, long term, long timestamp)
     {
         var totals = store.Totals;
-        var isEmpty = totals with { Gaps = default } == default;
+        var isEmpty = totals with { Gaps = default, TermGap = default } == default;
         if (items.Backup == Guid.Empty || (!isEmpty && totals.Backup != items.Backup))
         {
             return new NotAccepted($"the group has {totals.Entities} entities that are not of this backup; take a new group");
@@ -41,7 +41,7 @@ internal static class RestoreRules
         }
 
         // A partition that was reset has skipped all offsets, but the backup's events keep theirs.
-        store.Totals = totals with { Gaps = default };
+        store.Totals = totals with { Gaps = default, TermGap = new TermGap(term, default) };
         StoreItems(store, items);
         store.Totals = store.Totals with
         {
@@ -58,15 +58,26 @@ internal static class RestoreRules
         else if (!store.Totals.IsRestoring)
         {
             store.Totals = store.Totals with { Gaps = items.Gaps };
-            StartEpoch(store, new Epoch { Cause = EpochCause.Restore, Timestamp = timestamp });
+            StartEpoch(store, new Epoch { Cause = EpochCause.Restore, Timestamp = timestamp, Term = term });
         }
 
         return new RestoreProgress(store.Totals.RestoredItems, !store.Totals.IsRestoring);
     }
 
     /// <summary>Skips the offsets that the lost history may have issued.</summary>
-    public static void StartEpoch(IEventStore store, Epoch epoch) =>
-        store.Totals = store.Totals with { Gaps = store.Totals.Gaps.With(epoch, store.Totals.LastPosition) };
+    public static void StartEpoch(IEventStore store, Epoch epoch)
+    {
+        var totals = store.Totals;
+        var gaps = totals.Gaps;
+
+        // If the survivor led a term that never committed, the lost servers may have issued the offsets that it skipped.
+        if (totals.TermGap.Offsets != default)
+        {
+            gaps = gaps.With(totals.TermGap.Offsets);
+        }
+
+        store.Totals = totals with { Gaps = gaps.With(epoch, totals.LastPosition), TermGap = new TermGap(epoch.Term, default) };
+    }
 
     private static void StoreItems(IEventStore store, RestoreItems items)
     {

@@ -30,7 +30,7 @@ internal static class StoreChanges
     /// </summary>
     public static EntityHead Append(this IEventStore store, EntityHead head, string writer, EventData data)
     {
-        var position = Math.Max(store.Totals.LastPosition, store.Totals.Gaps.End) + 1;
+        var position = store.Totals.End + 1;
         var weight = head.Stretch + EventRow.WeightOf(data);
         var stretch = weight < EventRow.StretchWeight ? weight : 0;
         store.Add(new EventRow(position, head.Last, head.Id, stretch, writer, data));

@@ -14,9 +14,21 @@ namespace Raft.Persistence.Store;
 /// <param name="Backup">The ID of the backup that the group was restored from, or empty.</param>
 /// <param name="RestoredItems">The number of items of that backup restored so far.</param>
 /// <param name="IsRestoring">Whether the restore is still in progress.</param>
-/// <param name="Gaps">The positions that were skipped.</param>
+/// <param name="Gaps">The positions that epochs have skipped.</param>
+/// <param name="TermGap">The positions that the latest term has skipped.</param>
 internal readonly record struct Totals(
-    long Entities, long LastPosition, long Changes, Guid Backup, long RestoredItems, bool IsRestoring, OffsetGaps Gaps = default);
+    long Entities,
+    long LastPosition,
+    long Changes,
+    Guid Backup,
+    long RestoredItems,
+    bool IsRestoring,
+    OffsetGaps Gaps = default,
+    TermGap TermGap = default)
+{
+    /// <summary>The position before the next event's.</summary>
+    public long End => Math.Max(LastPosition, Math.Max(Gaps.End, TermGap.Offsets.Before));
+}
 
 /// <summary>An entity's metadata: its latest event, deletion point and snapshot revision.</summary>
 /// <param name="Id">The entity's numeric ID, assigned from 1 in order of creation.</param>

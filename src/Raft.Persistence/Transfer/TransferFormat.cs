@@ -20,7 +20,7 @@ internal sealed record TransferEnd(long Items);
 /// </summary>
 internal static class TransferFormat
 {
-    public const byte Version = 1;
+    public const byte Version = 2;
 
     public static void Write(ref WireWriter writer, object item)
     {
@@ -37,6 +37,7 @@ internal static class TransferFormat
                 writer.Index(begin.Totals.RestoredItems);
                 writer.Bool(begin.Totals.IsRestoring);
                 begin.Totals.Gaps.Write(ref writer);
+                begin.Totals.TermGap.Write(ref writer);
                 break;
             case EntityHead head:
                 writer.Byte(2);
@@ -91,7 +92,7 @@ internal static class TransferFormat
             new StateMark(reader.Index(), reader.Index()),
             new Totals(
                 reader.Index(), reader.Index(), reader.Index(), reader.Id(), reader.Index(), reader.Bool(),
-                OffsetGaps.Read(ref reader))),
+                OffsetGaps.Read(ref reader), TermGap.Read(ref reader))),
         2 => new EntityHead(reader.Index(), reader.Text())
         {
             Last = reader.Index(),

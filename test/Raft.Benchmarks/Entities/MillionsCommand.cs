@@ -29,6 +29,7 @@ internal static class MillionsCommand
                 + $"{await group[follower].AskAsync("memory")} |");
         }
 
+        var last = await leader.AskAsync("position");
         await AwaitAllEventsAsync(group[follower]);
         await RestartAsync("After kill -9", losesDisk: false);
         await RestartAsync("With an empty disk", losesDisk: true);
@@ -63,7 +64,7 @@ internal static class MillionsCommand
         {
             var clock = Stopwatch.StartNew();
             using var timeout = new CancellationTokenSource(WaitTimeout);
-            while (await node.AskAsync("position") != $"{entities * events}")
+            while (await node.AskAsync("position") != last)
             {
                 await Task.Delay(50, timeout.Token);
             }

@@ -1,4 +1,5 @@
 using Raft.Persistence.Messages;
+using Raft.Persistence.Store;
 
 namespace Raft.Simulation.Entities;
 
@@ -9,6 +10,8 @@ namespace Raft.Simulation.Entities;
 internal sealed class EntityModel
 {
     private readonly Dictionary<string, Entity> _entities = [];
+    private long _position;
+    private long _term = TermGap.FirstTerm;
 
     /// <summary>All events by position, including deleted ones.</summary>
     public List<StoredEvent> Events { get; } = [];
@@ -20,6 +23,12 @@ internal sealed class EntityModel
         EntityCodec.Encode(new EventPage([.. one], 0, 0)).SequenceEqual(EntityCodec.Encode(new EventPage([.. other], 0, 0)));
 
     public bool IsDeleted(StoredEvent stored) => stored.Data.Number <= this[stored.Entity].DeletedTo;
+
+    public void EnterTerm(long term)
+    {
+        _position += Math.Clamp(term - _term, 0, TermGap.MaxTerms) * TermGap.OffsetsPerTerm;
+        _term = Math.Max(_term, term);
+    }
 
     public EntityResult Apply(EntityCommand command) => command switch
     {
@@ -37,7 +46,7 @@ internal sealed class EntityModel
             entity.Writes.Add((write.Writer, last));
             foreach (var data in write.Events)
             {
-                Events.Add(new StoredEvent(Events.Count + 1, write.Entity, write.Writer, data));
+                Events.Add(new StoredEvent(++_position, write.Entity, write.Writer, data));
                 entity.Events.Add(Events[^1]);
             }
         }

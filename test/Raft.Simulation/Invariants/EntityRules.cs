@@ -28,11 +28,17 @@ internal sealed class EntityRules(Action<string> report)
     /// Checks that a server returns the same result as the model: a write is stored once, directly after the events that its
     /// writer has seen.
     /// </summary>
-    public void CheckApplied(long index, ReadOnlyMemory<byte> command, byte[] response)
+    public void CheckApplied(long index, long term, ReadOnlyMemory<byte> command, byte[] response)
     {
         if (!_results.TryGetValue(index, out var expected))
         {
-            _results[index] = expected = EntityCodec.Encode(_model.Apply(EntityCodec.DecodeCommand(command)));
+            var decoded = EntityCodec.DecodeCommand(command);
+            if (decoded is AppendEvents)
+            {
+                _model.EnterTerm(term);
+            }
+
+            _results[index] = expected = EntityCodec.Encode(_model.Apply(decoded));
         }
 
         if (!response.SequenceEqual(expected))
@@ -70,14 +76,15 @@ internal sealed class EntityRules(Action<string> report)
     /// </summary>
     public void CheckProjected(ReadEvents read, EventPage page)
     {
-        if (page.Reached > _model.Events.Count || page.Reached < read.After)
+        var last = _model.Events.LastOrDefault()?.Position ?? 0;
+        if (page.Reached > last || page.Reached < read.After)
         {
-            report($"entities: an offset moved from {read.After} to {page.Reached}, but the next event will get position "
-                + $"{_model.Events.Count + 1}");
+            report($"entities: an offset moved from {read.After} to {page.Reached}, but the last event has position {last}");
             return;
         }
 
-        var expected = _model.Events[(int)read.After..(int)page.Reached]
+        var expected = _model.Events
+            .Where(stored => read.After < stored.Position && stored.Position <= page.Reached)
             .Where(stored => read.Tag is null || stored.Data.Tags.Contains(read.Tag))
             .Where(stored => !_model.IsDeleted(stored) || page.Events.Any(seen => seen.Position == stored.Position));
         if (!EntityModel.AreEqual(expected, page.Events))

@@ -25,12 +25,10 @@ internal sealed class EntityService(SimulatedCluster cluster, string name, int p
         .WithFallback(EntitySettings.Reference).WithFallback(RaftSettings.DefaultConfig());
 
     private readonly EntitySettings _settings = new(ClientOnly, name, partitions);
-    private readonly Dictionary<(int Rewinds, int Group, long Offset), long> _offsets = [];
+    private readonly Dictionary<(int Group, long Offset), long> _offsets = [];
     private readonly List<long> _projected = [];
     private EntityGroups _groups = null!;
     private long _offset;
-    private int _ambiguousRewinds;
-    private int _rebuiltAfterRewinds;
 
     public override bool IsDurable => true;
 
@@ -44,16 +42,6 @@ internal sealed class EntityService(SimulatedCluster cluster, string name, int p
         .. blocks.SelectMany(static block => ((RestoreItems)EntityCodec.DecodeCommand(block)).Events)
             .Where(stored => stored.Entity == key.Name).Select(WriteOf),
     ];
-
-    /// <summary>
-    /// Accepts a documented limit of a forced recovery. The survivor's uncommitted entries, which a later leader had replaced,
-    /// get the offsets of their replacements, so the operator rebuilds the projection.
-    /// </summary>
-    public void OnReplacedEntriesKept()
-    {
-        Cluster.Coverage.Count("replaced entries kept");
-        _ambiguousRewinds++;
-    }
 
     protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => new EntityLog(new Store(replica!), feed);
 
@@ -76,13 +64,12 @@ internal sealed class EntityService(SimulatedCluster cluster, string name, int p
         var key = Random.Pick<KeyHistory>([.. Keys]);
         var client = _groups.For(key.Name);
         var start = Cluster.Now;
-        var rewinds = _ambiguousRewinds;
         var page = await client.ReadAsync<HistoryPage>(HistoryOf(key));
         long[] list = [.. page.Events.Select(WriteOf)];
         key.Observe(list, start, "a recovery");
-        foreach (var stored in page.Events.Where(_ => rewinds == _ambiguousRewinds))
+        foreach (var stored in page.Events)
         {
-            var offset = (rewinds, _groups.IndexOf(key.Name), stored.Position);
+            var offset = (_groups.IndexOf(key.Name), stored.Position);
             if (!_offsets.TryAdd(offset, WriteOf(stored)) && _offsets[offset] != WriteOf(stored))
             {
                 Cluster.Report($"an offset was issued twice; {stored.Position} in {Name}");
@@ -110,13 +97,6 @@ internal sealed class EntityService(SimulatedCluster cluster, string name, int p
     private async Task ProjectAsync(KeyHistory key)
     {
         var start = Cluster.Now;
-        if (_rebuiltAfterRewinds < _ambiguousRewinds)
-        {
-            _rebuiltAfterRewinds = _ambiguousRewinds;
-            _projected.Clear();
-            _offset = 0;
-        }
-
         var reader = new PageReader(_groups.For(key.Name), NoLogger.Instance, isLive: false);
         try
         {
@@ -126,10 +106,7 @@ internal sealed class EntityService(SimulatedCluster cluster, string name, int p
                 _offset = page.IsEmpty ? _offset : page[^1].Position;
             }
 
-            if (_rebuiltAfterRewinds == _ambiguousRewinds)
-            {
-                key.Observe([.. _projected], start, "a projection");
-            }
+            key.Observe([.. _projected], start, "a projection");
         }
         catch (RaftPersistenceException refused) when (refused.Message.Contains("rebuild", StringComparison.OrdinalIgnoreCase))
         {

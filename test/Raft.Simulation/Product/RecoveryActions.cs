@@ -313,13 +313,6 @@ internal static class RecoveryActions
         service.Cluster.Coverage.Count("majority lost", $"{group.Name}, survivor {survivor}");
         service.IsRecovering = true;
         var lost = group.Replicas.Where(one => one != survivor).ToList();
-        if (service is EntityService entities && survivor?.Node is { } kept && kept.LastApplied < kept.Log.LastIndex
-            && lost.Exists(one => one.Node?.Log is { } log && log.LastTerm != kept.Log.LastTerm
-                && log.TermAt(kept.Log.LastIndex) != kept.Log.LastTerm))
-        {
-            entities.OnReplacedEntriesKept();
-        }
-
         foreach (var replica in lost)
         {
             var process = service.ProcessOf(replica.Id);

@@ -10,8 +10,8 @@ namespace Raft.Simulation.Registers;
 /// registers.
 /// </summary>
 /// <param name="store">The entity log's store.</param>
-/// <param name="observe">A callback that receives the index, bytes and result of each command.</param>
-internal sealed class EntityTable(MemoryEventStore store, Action<long, ReadOnlyMemory<byte>, byte[]> observe)
+/// <param name="observe">A callback that receives the index, term, bytes and result of each command.</param>
+internal sealed class EntityTable(MemoryEventStore store, Action<long, long, ReadOnlyMemory<byte>, byte[]> observe)
 {
     // The prefix is unambiguous: no register has the key -2, and no lock query starts with these bytes.
     private static readonly byte[] Prefix = BitConverter.GetBytes(-2);
@@ -62,7 +62,7 @@ internal sealed class EntityTable(MemoryEventStore store, Action<long, ReadOnlyM
     {
         var bytes = command.Bytes[RegisterCommand.Size..];
         var result = (byte[])Log.Apply(command with { Bytes = bytes })!;
-        observe(command.Index, bytes, result);
+        observe(command.Index, command.Term, bytes, result);
         return result;
     }
 }

@@ -9,8 +9,8 @@ internal static class Schema
     public const string FileName = "entities.db";
     public const int PageBytes = PageTrailer.PageBytes;
 
-    /// <summary>The format version. Development versions wrote formats 1 and 2.</summary>
-    public const int Format = 3;
+    /// <summary>The format version. Development versions wrote formats 1 to 3.</summary>
+    public const int Format = 4;
 
     /// <summary>Pragmas with which a checkpoint fsyncs the database and the WAL, and a commit fsyncs neither.</summary>
     public const string SyncPragmas = "PRAGMA synchronous = NORMAL; PRAGMA checkpoint_fullfsync = ON;";
@@ -73,7 +73,7 @@ internal static class Schema
                 CREATE TABLE retired (name TEXT, key TEXT);
                 CREATE TABLE state (entities, last_position, changes, backup, restored_items, is_restoring, generation, heads_to,
                     backlog, bookmark, hash, gaps);
-                INSERT INTO state VALUES (0, 0, 0, x'', 0, 0, 0, 0, 0, x'', 0, x'00');
+                INSERT INTO state VALUES (0, 0, 0, x'', 0, 0, 0, 0, 0, x'', 0, x'00000000');
                 COMMIT;
                 """);
         }

@@ -19,7 +19,8 @@ internal readonly record struct StateRow(Totals Totals, long Generation, long He
         using var row = database["SELECT * FROM state"];
         row.Expect("its state");
         var gaps = WireReader.FromSpan(row.Bytes(11));
-        var totals = new Totals(row[0], row[1], row[2], row.Id(3), row[4], row[5] != 0, OffsetGaps.Read(ref gaps));
+        var totals = new Totals(
+            row[0], row[1], row[2], row.Id(3), row[4], row[5] != 0, OffsetGaps.Read(ref gaps), TermGap.Read(ref gaps));
         return new(totals, row[6], row[7], row[8], (ulong)row[10]);
     }
 
@@ -34,6 +35,7 @@ internal readonly record struct StateRow(Totals Totals, long Generation, long He
     {
         var gaps = new WireWriter(16);
         Totals.Gaps.Write(ref gaps);
+        Totals.TermGap.Write(ref gaps);
         database["""
             UPDATE state SET entities = ?, last_position = ?, changes = ?, backup = ?, restored_items = ?, is_restoring = ?,
                 generation = ?, heads_to = ?, backlog = ?, bookmark = ?, hash = ?, gaps = ?
