@@ -70,7 +70,7 @@ public sealed class EntityHashTests
     {
         using var replica = Sample();
 
-        Assert.Equal("010000010304000000000000003D0EA07CCD70CF0", replica.Canonical());
+        Assert.Equal("010000010304000000000000003D0EA07CCD70CF07", replica.Canonical());
     }
 
     [Fact]
