@@ -84,6 +84,35 @@ public sealed class ConfirmationTests
             Assert.Equal(service.IsDurable, cluster.Coverage.Counts.ContainsKey("state quarantined"));
         });
 
+    [Theory]
+    [InlineData("ledger")]
+    [InlineData("durable")]
+    public void Choosing_the_leader_revives_a_group_whose_quorum_depends_on_a_withheld_snapshot(string feature) =>
+        Run(feature, 0, seconds: 150, script: async (cluster, service) =>
+        {
+            var group = service.Root;
+            var leader = group.Leader!;
+            var failed = group.Voters.First(voter => voter != leader);
+            var lagging = group.Voters.Last(voter => voter != leader);
+            await DivergeAsync(failed);
+            await DivergeAsync(lagging);
+            Assert.Equal(CheckOutcome.NoMajority, (await RoutineActions.VerifyAsync(group)).Outcome);
+            await FallBehindAsync(lagging);
+            cluster.Start(lagging.Id);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(5));
+            cluster.Kill(failed.Id);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(5));
+            var stuckAt = leader.Node!.Value.LastApplied;
+
+            var refusal = await Assert.ThrowsAsync<RaftRequestException>(() => RoutineActions.VerifyAsync(group, lagging.Id));
+            await RoutineActions.VerifyAsync(group, leader.Id);
+
+            Assert.Contains($"choose {leader.Id} as the source", refusal.Message, StringComparison.Ordinal);
+            Assert.True(lagging.Node!.Value.LastApplied > stuckAt);
+            Assert.Equal(service.IsDurable, cluster.Coverage.Counts.ContainsKey("state quarantined"));
+            cluster.Start(failed.Id);
+        });
+
     [Fact]
     public void Draining_deletes_no_replica_while_its_partition_has_no_majority() =>
         Run("sharded", 1, seconds: 70, spare: 1, script: async (cluster, service) =>

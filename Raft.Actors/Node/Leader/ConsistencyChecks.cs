@@ -79,6 +79,20 @@ internal sealed class ConsistencyChecks(
             return;
         }
 
+        // The check's entry cannot commit, so the choice must take effect first. Only the leader can pass its state on.
+        if (!request.Source.IsNone && IsQuorumWithheld())
+        {
+            if (request.Source != state.Self)
+            {
+                admission.Refuse(outbox.Sender, new InvalidRequest(
+                    "the group commits nothing until a differing voter that lags is overwritten with the leader's state; choose "
+                    + $"{state.Self} as the source, or recover the group from {request.Source}"));
+                return;
+            }
+
+            _local.OnChosenAsSource();
+        }
+
         var start = IntegrityFormat.Encode(new CheckStart(Scrubs: true, request.Source));
         admission.Propose(new Proposal(EntryKind.StartCheck, start, default, outbox.Sender), null);
     }
@@ -249,6 +263,18 @@ internal sealed class ConsistencyChecks(
     /// </summary>
     private bool CanLeadRepair(ServerId source) =>
         source == state.Self || followers.Find(source)?.Progress?.MatchIndex >= state.Log.BaseIndex;
+
+    /// <summary>Returns whether the quorum depends on a voter that is denied the snapshot it needs.</summary>
+    private bool IsQuorumWithheld()
+    {
+        var configuration = state.Configuration;
+        var voters = followers.Members
+            .Where(follower => configuration.IsVoter(follower.Server.Id) && followers.HasRecentContact(follower.Server.Id))
+            .Where(follower => configuration.MatchesJournal(follower.Server.Id, follower.KnownJournal))
+            .ToList();
+        var withheld = voters.Count(static follower => follower.IsSnapshotWithheld);
+        return withheld > 0 && 1 + voters.Count - withheld < configuration.QuorumSize;
+    }
 
     /// <summary>Returns whether a follower may still report its hash.</summary>
     private bool IsAwaited(FollowerActors follower, LocalCheck check)

@@ -18,6 +18,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     private ulong _revisions;
     private ReplicaReport? _report;
     private bool _isChecked;
+    private long? _overruledDispute;
     private bool _hasAttemptedRepair;
     private string? _repairObstacle;
 
@@ -160,7 +161,11 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     /// </remarks>
     public bool IsDisputedBy(ServerId follower, JournalIdentity journal) =>
         Dispute?.Find(follower, journal) is { Outcome: ReplicaOutcome.Differs } theirs
+        && Dispute.Index != _overruledDispute
         && (theirs.Hash is null || theirs.Hash != Dispute.Find(state.Self, state.Identity.Journal)?.Hash);
+
+    /// <summary>Lets this replica's state replace those that dispute it, before the operator's choice is committed.</summary>
+    public void OnChosenAsSource() => _overruledDispute = Dispute?.Index;
 
     public void OnDamaged(string reason) => (Damage, _report) = (Damage ?? reason, null);
 

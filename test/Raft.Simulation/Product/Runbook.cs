@@ -104,9 +104,18 @@ internal static class Runbook
             && group.Leader?.Node is { Integrity.LastCheck.Outcome: CheckOutcome.NoMajority } leader
             && group.Voters.Where(IsServing).MinBy(service.HasDiverged) is { } source)
         {
+            // A group that cannot commit accepts only its leader as the source.
+            if (group.Voters.Count(CanStoreEntries) < leader.Configuration.QuorumSize)
+            {
+                source = group.Leader;
+                group.Accept(source.Id);
+            }
+
             service.Cluster.Coverage.Count("source chosen", $"{group.Name} {source.Id}");
             await service.Cluster.TryAsync(RoutineActions.VerifyAsync(group, source.Id));
         }
+
+        bool CanStoreEntries(Replica replica) => replica.Node is not { } node || node.Log.LastIndex >= leader.Log.BaseIndex;
 
         bool IsServing(Replica replica) => replica is { DamagedAt: null, Node: { HasState: true } node }
             && !node.Integrity.IsIsolated && node.LastApplied >= leader.Log.BaseIndex;
