@@ -59,7 +59,7 @@ internal sealed partial class StateMachineActor
         }
 
         return _sessions.FindRetainer(index) is { } session
-            ? $"session {session} retains an earlier result, until its client confirms that or the session expires"
+            ? $"session {session} retains an earlier result"
             : null;
     }
 }

@@ -402,6 +402,7 @@ internal sealed partial class StateMachineActor(
         { Kind: EntryKind.Command, Session: null } => SessionVerdict.Apply,
         { Kind: EntryKind.Command or EntryKind.RegisterSession or EntryKind.KeepSessionAlive or EntryKind.CloseSession } =>
             _sessions.Decide(entry),
+        { Kind: EntryKind.EraseResults } => _sessions.Decide(entry),
         { Kind: EntryKind.BeginRestore or EntryKind.RestoreBlock } =>
             SessionVerdict.Reply(_replacement.ApplyStep(entry, _sessions.Time)),
         _ => SessionVerdict.Reply(new Applied(entry.Index, entry.Term, null)),

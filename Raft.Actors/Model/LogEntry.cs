@@ -48,6 +48,9 @@ public enum EntryKind : byte
 
     /// <summary>Each replica keeps a view of its state at this entry, to confirm a backup or a slot move.</summary>
     Witness = 13,
+
+    /// <summary>Drops the results that sessions retain from entries up to an index, for an erasure.</summary>
+    EraseResults = 14,
 }
 
 /// <summary>

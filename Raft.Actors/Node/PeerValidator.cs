@@ -53,7 +53,7 @@ internal sealed class PeerValidator(NodeState state, Outbox outbox)
                 state.Name, LogText.Sanitize(outbox.Sender.Path.ToString()), unreadable.Reason);
         }
 
-        outbox.Reply(new InvalidRequest(unreadable.Reason));
+        outbox.Reply(new InvalidRequest($"{unreadable.Reason} (on server {state.Self})"));
     }
 
     /// <summary>

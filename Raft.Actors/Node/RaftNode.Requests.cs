@@ -105,7 +105,7 @@ internal sealed partial class RaftNode
         var isNonMember = !_state.Configuration.IsEmpty && !_state.Configuration.Contains(_state.Self);
         RaftFailure refusal = request switch
         {
-            UnreadableRequest unreadable => new InvalidRequest(unreadable.Reason),
+            UnreadableRequest unreadable => new InvalidRequest($"{unreadable.Reason} (on server {_state.Self})"),
             _ when _state.Leader.Id.IsNone && isNonMember => new Unavailable(
                 $"server {_state.Self} is not in the group's configuration at index {_state.Configurations.LatestIndex}: it "
                 + "was removed, or has not been added yet"),

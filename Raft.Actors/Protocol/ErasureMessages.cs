@@ -10,3 +10,9 @@ internal sealed record EraseDeleted(long Index) : IRaftRequest;
 /// <summary>The response to <see cref="EraseDeleted"/>.</summary>
 /// <param name="Pending">What the server is waiting for; null if it is done.</param>
 internal sealed record ErasureProgress(string? Pending) : IRaftReply;
+
+/// <summary>
+/// Makes all replicas drop the results that sessions retain from entries up to a log index. Those commands are still
+/// deduplicated, and a retry gets <see cref="ResultNotRetained"/>. The response is <see cref="Applied"/>.
+/// </summary>
+internal sealed record EraseResults(long Index) : IRaftRequest;

@@ -26,7 +26,7 @@ internal readonly record struct RequestRules(
             new(ServedBy.AnyServer, RequestEffect.None, Bytes: SizeOf(read.Query)),
         Read read => new(ServedBy.Leader, RequestEffect.None, ForwardingMode.Tracked, SizeOf(read.Query)),
         ApplyBarrier => new(ServedBy.Log, RequestEffect.None, ForwardingMode.Tracked),
-        RegisterSession or KeepSessionAlive or CloseSession =>
+        RegisterSession or KeepSessionAlive or CloseSession or EraseResults =>
             new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),
         WitnessState witness => new(ServedBy.Log, RequestEffect.None, Bytes: witness.Selection.Length),
         VerifyReplicas => new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),

@@ -81,8 +81,8 @@ public sealed record SessionLimitReached(string Reason) : RaftFailure(Outcome.No
 /// <param name="SessionId">The ID of the session.</param>
 /// <param name="Sequence">The command's sequence number.</param>
 /// <param name="Outcome">
-/// Done if the command was applied but its result exceeded <c>raft.sessions.max-result-bytes</c>. Unknown if the client had
-/// already released this sequence number; the command was then applied earlier or never will be.
+/// Done if the command was applied but its result exceeded <c>raft.sessions.max-result-bytes</c> or was erased. Unknown if
+/// the client had already released this sequence number; the command was then applied earlier or never will be.
 /// </param>
 public sealed record ResultNotRetained(long SessionId, long Sequence, Outcome Outcome) : RaftFailure(Outcome)
 {
@@ -92,7 +92,7 @@ public sealed record ResultNotRetained(long SessionId, long Sequence, Outcome Ou
     /// <inheritdoc />
     public override string Message => Outcome == Outcome.Done
         ? $"command {Sequence} of session {SessionId} was applied, but its result was too large to retain "
-            + "(raft.sessions.max-result-bytes)"
+            + "(raft.sessions.max-result-bytes), or was erased"
         : $"command {Sequence} of session {SessionId} is below the client's lowest pending sequence number; it was not "
             + "applied again";
 }

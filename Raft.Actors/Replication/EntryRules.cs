@@ -56,7 +56,7 @@ internal static class EntryRules
     /// <summary>Decodes an entry whose data the library itself interprets, and returns the error or null.</summary>
     private static string? GetDecodeError(LogEntry entry)
     {
-        if (entry.Kind is not (EntryKind.Configuration or EntryKind.SkipEntry or EntryKind.Witness)
+        if (entry.Kind is not (EntryKind.Configuration or EntryKind.SkipEntry or EntryKind.Witness or EntryKind.EraseResults)
             && !IntegrityFormat.IsCheckEntry(entry))
         {
             return null;
@@ -68,6 +68,7 @@ internal static class EntryRules
             {
                 EntryKind.SkipEntry => SkippedEntry.Of(entry),
                 EntryKind.Configuration => ConfigurationCodec.Decode(entry.Data),
+                EntryKind.EraseResults => SessionFormat.DecodeEraseResults(entry.Data),
                 _ => IntegrityFormat.Decode(entry),
             };
             return null;

@@ -84,7 +84,7 @@ internal static class EntryFormat
         for (var i = 0; i < count; i++)
         {
             var term = reader.Index();
-            var kind = reader.Choice((byte)EntryKind.Witness, WithSession, "entry kind", out var hasSession);
+            var kind = reader.Choice((byte)EntryKind.EraseResults, WithSession, "entry kind", out var hasSession);
             var timestamp = reader.Signed();
             var data = reader.Payload();
             entries[i] = new LogEntry(first + i, term, (EntryKind)kind, data, reader.Bytes(), timestamp)

@@ -107,6 +107,7 @@ internal static class MessageTable
         Request<WitnessState>("q.ws", IntegrityFormat.Write, IntegrityFormat.ReadWitnessState),
         Request<ReadWitness>("q.wr", (ref f, m) => new(f.Index(m?.Index))),
         Request<EraseDeleted>("q.ed", (ref f, m) => new(f.Index(m?.Index))),
+        Request<EraseResults>("q.es", (ref f, m) => new(f.Index(m?.Index))),
         Request<VerifyReplicas>("q.vr", (ref f, m) => new() { Source = f.Server(m?.Source) }),
 
         Reply<Applied>("r.a", ReplyFormat.Write, ReplyFormat.ReadApplied),

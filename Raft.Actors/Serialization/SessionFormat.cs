@@ -30,4 +30,19 @@ internal static class SessionFormat
     }
 
     public static CommandSession? ReadOptional(ref WireReader reader) => reader.Bool() ? ReadSession(ref reader) : null;
+
+    public static EncodedPayload Encode(EraseResults erase)
+    {
+        var writer = new WireWriter(16);
+        writer.Index(erase.Index);
+        return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
+    }
+
+    public static EraseResults DecodeEraseResults(EncodedPayload data)
+    {
+        var reader = new WireReader(data.Bytes);
+        var erase = new EraseResults(reader.Index());
+        reader.End();
+        return erase;
+    }
 }

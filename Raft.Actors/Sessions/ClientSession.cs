@@ -34,6 +34,19 @@ internal sealed class ClientSession(long id, long timeout)
     /// <summary>Returns whether the session retains the content of a result from an entry up to an index.</summary>
     public bool RetainsResultUpTo(long index) => _results.Values.Any(result => result is { Size: > 0 } && result.Index <= index);
 
+    /// <summary>Drops that content, but remembers that the commands were applied.</summary>
+    public void EraseResultsUpTo(long index)
+    {
+        foreach (var (sequence, result) in _results.ToArray())
+        {
+            if (result is { Size: > 0 } && result.Index <= index)
+            {
+                _results[sequence] = result with { Result = null };
+                Bytes -= result.Size;
+            }
+        }
+    }
+
     /// <summary>Discards the results below the client's lowest pending sequence number.</summary>
     public void DiscardResultsBelow(long lowestPendingSequence)
     {

@@ -140,13 +140,14 @@ internal sealed class SessionTable(PayloadCodec codec)
     }
 
     /// <summary>
-    /// Decides whether to apply a session's command, or handles an entry that registers, renews or closes a session.
+    /// Decides whether to apply a session's command, or handles an entry that manages sessions.
     /// </summary>
     public SessionVerdict Decide(LogEntry entry) => entry.Kind switch
     {
         EntryKind.RegisterSession => Register(entry),
         EntryKind.KeepSessionAlive => KeepAlive(entry.Session!),
         EntryKind.CloseSession => Close(entry.Session!),
+        EntryKind.EraseResults => EraseResults(entry),
         _ => AdmitCommand(entry.Session!),
     };
 
@@ -317,6 +318,24 @@ internal sealed class SessionTable(PayloadCodec codec)
         }
 
         return SessionVerdict.Reply(new SessionClosed(request.SessionId));
+    }
+
+    private SessionVerdict EraseResults(LogEntry entry)
+    {
+        if (_pending > 0)
+        {
+            return SessionVerdict.Wait;
+        }
+
+        var index = SessionFormat.DecodeEraseResults(entry.Data).Index;
+        foreach (var session in _sessions.Values)
+        {
+            RetainedBytes -= session.Bytes;
+            session.EraseResultsUpTo(index);
+            RetainedBytes += session.Bytes;
+        }
+
+        return SessionVerdict.Reply(new Applied(entry.Index, entry.Term, null));
     }
 
     private SessionVerdict AdmitCommand(CommandSession request)

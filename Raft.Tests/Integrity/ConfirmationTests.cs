@@ -97,6 +97,7 @@ public sealed class ConfirmationTests
             await DivergeAsync(failed);
             await DivergeAsync(lagging);
             Assert.Equal(CheckOutcome.NoMajority, (await RoutineActions.VerifyAsync(group)).Outcome);
+            await cluster.UntilAsync(() => lagging.Node?.Integrity.LastCheck?.Outcome == CheckOutcome.NoMajority);
             await FallBehindAsync(lagging);
             cluster.Start(lagging.Id);
             await cluster.DelayAsync(TimeSpan.FromSeconds(5));

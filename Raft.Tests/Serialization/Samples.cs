@@ -369,6 +369,7 @@ internal static class Samples
         ("StateWitnessed", new StateWitnessed(131, 3, new Configuration([new Server(new ServerId("n2"), "akka.tcp://r@b:1")]))),
         ("ReadWitness", new ReadWitness(131)),
         ("EraseDeleted", new EraseDeleted(131)),
+        ("EraseResults", new EraseResults(131)),
         ("ErasureProgress", new ErasureProgress("a snapshot")),
         ("WitnessReport", new WitnessReport(new JournalIdentity(9), true, false) { Hash = new StateHash(1, 2) }),
         ("VerifyReplicas", new VerifyReplicas { Source = new ServerId("n2") }),

@@ -48,13 +48,18 @@ internal sealed class SessionTableHarness
 
     /// <summary>
     /// Commits an entry and returns its index. The entry's response is available after the next <see cref="Flush"/> at the
-    /// latest.
+    /// latest. An erasure spares the result of the preceding entry.
     /// </summary>
     public long Commit(EntryKind kind, CommandSession? session, int resultBytes = 8)
     {
         var data = kind == EntryKind.RegisterSession
             ? Limits.Encode()
             : new EncodedPayload(PayloadFormat.Bytes, new byte[resultBytes]);
+        if (kind == EntryKind.EraseResults)
+        {
+            data = SessionFormat.Encode(new EraseResults(_index - 1));
+        }
+
         var entry = new LogEntry(++_index, Term, kind, data, default, Now) { Session = session };
         while (!TryProcess(entry))
         {
@@ -121,7 +126,7 @@ internal sealed class SessionTableHarness
     private bool TryProcess(LogEntry entry)
     {
         Table.Advance(entry);
-        var verdict = entry.Session is null && entry.Kind != EntryKind.RegisterSession
+        var verdict = entry.Session is null && entry.Kind is not (EntryKind.RegisterSession or EntryKind.EraseResults)
             ? SessionVerdict.Reply(new Applied(entry.Index, entry.Term, null))
             : Table.Decide(entry);
         switch (verdict.Kind)

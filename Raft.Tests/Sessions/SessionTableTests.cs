@@ -81,6 +81,22 @@ public sealed class SessionTableTests
     }
 
     [Fact]
+    public void Command_whose_result_was_erased_is_not_applied_again()
+    {
+        var session = _harness.Register();
+        _harness.Commit(EntryKind.Command, new CommandSession(session, 1, 1));
+        _harness.Commit(EntryKind.Command, new CommandSession(session, 2, 1));
+
+        _harness.Commit(EntryKind.EraseResults, null);
+
+        Assert.Equal(8, _harness.Table.RetainedBytes);
+        _harness.Restore();
+        Assert.Equal(new ResultNotRetained(session, 1, Outcome.Done), _harness.Send(session, 1));
+        Assert.IsType<Applied>(_harness.Send(session, 2));
+        Assert.Equal(2, _harness.Applied.Count);
+    }
+
+    [Fact]
     public void Command_below_the_lowest_pending_sequence_returns_ResultNotRetained()
     {
         var session = _harness.Register();

@@ -132,7 +132,6 @@ public sealed class ErasureTests : IDisposable
                 { id = n1, address = "akka.tcp://raft@127.0.0.1:{{_ports[1]}}" }
                 { id = n2, address = "akka.tcp://raft@127.0.0.1:{{_ports[2]}}" }
               ]
-              sessions.timeout = 10s
               storage.directory = {{HoconText.Quote(_directory.Path)}}
             }
             """)

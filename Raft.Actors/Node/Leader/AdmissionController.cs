@@ -73,6 +73,9 @@ internal sealed class AdmissionController(
     public void Propose(ApplyBarrier barrier) =>
         Propose(new Proposal(EntryKind.Barrier, EncodedPayload.None, default, outbox.Sender), barrier.EnqueueTimeout);
 
+    public void Propose(EraseResults erase) =>
+        Propose(new Proposal(EntryKind.EraseResults, SessionFormat.Encode(erase), default, outbox.Sender), null);
+
     /// <summary>
     /// Proposes an entry that registers, keeps alive or closes a client session. Session expiry is decided when the log is
     /// applied.

@@ -52,6 +52,9 @@ internal sealed class LeaderRequestRouter(
             case ApplyBarrier barrier:
                 admission.Propose(barrier);
                 break;
+            case EraseResults erase:
+                admission.Propose(erase);
+                break;
             case RegisterSession or KeepSessionAlive or CloseSession:
                 admission.ProposeSession(request);
                 break;

@@ -16,6 +16,9 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(3);
 
+    // The time for which a client may still fetch the result of a command that preceded the erasure.
+    private static readonly TimeSpan ResultGracePeriod = TimeSpan.FromSeconds(15);
+
     public async Task RunAsync(GroupBackup group)
     {
         try
@@ -86,15 +89,22 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
     private async Task PollAsync(RaftClient client, Server server, EraseDeleted erase)
     {
         var startedAt = client.Time.GetTimestamp();
+        var areResultsErased = false;
         while (await StepAsync(client, server, erase).ConfigureAwait(false) is { } pending)
         {
-            if (client.Time.GetElapsedTime(startedAt) >= timeout)
+            var elapsed = client.Time.GetElapsedTime(startedAt);
+            if (elapsed >= timeout)
             {
                 throw new BackupException($"server {server.Id} has not finished after {timeout}: {pending}");
             }
 
-            // Sessions expire only when entries advance the log time.
-            await AskAsync<Applied>(client, new ApplyBarrier()).ConfigureAwait(false);
+            // An idle or crashed client would keep its last results for minutes.
+            if (!areResultsErased && (elapsed >= ResultGracePeriod || elapsed >= timeout / 2))
+            {
+                await AskAsync<Applied>(client, new EraseResults(erase.Index)).ConfigureAwait(false);
+                areResultsErased = true;
+            }
+
             await Task.Delay(PollInterval, client.Time, cancellationToken).ConfigureAwait(false);
         }
     }
