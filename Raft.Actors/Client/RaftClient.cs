@@ -41,6 +41,7 @@ public sealed partial class RaftClient
 
     private readonly Lazy<CancellationToken> _stopped;
     private readonly RequestBatcher _batcher = new();
+    private readonly CommandArena _arena = new();
     private PayloadCodec? _codec;
 
     /// <summary>
@@ -145,7 +146,7 @@ public sealed partial class RaftClient
     /// unavailable.
     /// </exception>
     public Task<Applied> ApplyAsync(object command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        RequestAsync<Applied>(new Apply(command), timeout, cancellationToken);
+        RequestAsync<Applied>(_arena.CreateRequest(command), timeout, cancellationToken);
 
     /// <summary>Runs a read-only query against the state machine, without appending to the log (dissertation 6.4).</summary>
     /// <param name="query">The query to pass to the state machine.</param>
@@ -307,6 +308,11 @@ public sealed partial class RaftClient
         finally
         {
             batcher.OnCompleted();
+        }
+
+        if (response is Applied && request.Request is Apply applied)
+        {
+            _arena.OnApplied(applied);
         }
 
         return response switch
