@@ -15,6 +15,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     private readonly IRaftRequest _request = request;
     private readonly RequestRules _rules = RequestRules.Of(request);
     private RaftFailure? _lastFailure;
+    private string? _lastFailureAddress;
     private int _attemptsInFlight;
     private int _failures;
     private bool _hasUnknownOutcome;
@@ -101,7 +102,15 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     public TimeSpan? OnFailure(RaftFailure failure, RaftClientSettings settings, Random random)
     {
         _attemptsInFlight--;
-        _lastFailure = failure;
+
+        // After the leader's refusal, a retry may try a follower. Its redirect must not hide the reason for that refusal.
+        var isRedirectBack = failure is NotLeader { LeaderAddress: { } leader } && leader == _lastFailureAddress;
+        if (!isRedirectBack)
+        {
+            _lastFailure = failure;
+            _lastFailureAddress = Address;
+        }
+
         if (!RetryRule.ShouldRetry(failure, IsSafeToResend))
         {
             return null;
