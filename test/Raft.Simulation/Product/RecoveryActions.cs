@@ -254,6 +254,12 @@ internal static class RecoveryActions
                 await Task.WhenAll(lost.Select(RecoverPartitionAsync));
                 lost = [];
                 attemptsWithoutFaults += cluster.IsHealed ? 1 : 0;
+                if (attemptsWithoutFaults == 2 && service.State.Map.NeedsRebuild)
+                {
+                    // The survivor may have the last replica of a partition that was merged into a lost one.
+                    var adopted = service.State.Map.Partitions.Select(partition => service.GroupOf(partition.Id));
+                    lost = [.. adopted.Where(group => group.Leader is null && group[survivor.Id].Node is not null)];
+                }
             }
 
             await cluster.DelayAsync(TimeSpan.FromSeconds(1));
