@@ -203,7 +203,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         new("regression: a server is promoted with a journal that it has lost", "Node/Leader/ConfigurationChanges.cs",
             "follower.Journal != follower.Progress?.Journal ?", "follower.Journal.IsNone ?"),
         new("voter removed although the quorum needs it", "Node/Leader/ConfigurationChanges.cs",
-            "request.Force ? null : QuorumHealth.GetRejectionReason(state.Configuration, next, IsHealthy)", "null"),
+            "request.Force ? null : QuorumHealth.GetRejectionReason(state.Configuration, next, CanStoreEntries)", "null"),
         new("foreign disk: messages from another group accepted", "Node/PeerFilter.cs",
             "if (CheckGroupIdentity(message, own.Group) is { } identityMismatch)",
             "if (CheckGroupIdentity(message, own.Group) is { Length: 0 } identityMismatch)"),
