@@ -43,8 +43,8 @@ public sealed class ReleaseTests : IDisposable
     }
 
     /// <summary>
-    /// The steps are: add a property; roll back one release; remove a property and add a type; change a command's meaning and
-    /// the snapshot format. Clients are upgraded before or after the servers.
+    /// The steps are: add a property; roll back while it is unused; use it; remove it and add a type; change a command's meaning
+    /// and the snapshot format. Clients are upgraded before or after the servers.
     /// </summary>
     [Fact]
     public async Task Group_under_load_survives_rolling_upgrades_through_four_releases_and_a_rollback()
@@ -55,11 +55,12 @@ public sealed class ReleaseTests : IDisposable
         {
             await first.ProgressAsync(FirstCommands);
             await DeployAsync(release: 2);
+            await first.ProgressAsync();
+            await DeployAsync(release: 1);
+            await first.ProgressAsync();
+            await DeployAsync(release: 2);
             await using var second = new ShopLoad(2, Servers);
             await Task.WhenAll(first.ProgressAsync(), second.ProgressAsync());
-            await DeployAsync(release: 1);
-            await Task.WhenAll(first.ProgressAsync(), second.ProgressAsync());
-            await DeployAsync(release: 2);
             await DeployAsync(release: 3);
             await Task.WhenAll(first.ProgressAsync(), second.ProgressAsync());
             counted += await first.StopAsync() + await second.StopAsync();
