@@ -256,18 +256,29 @@ internal static class RecoveryActions
                 attemptsWithoutFaults += cluster.IsHealed ? 1 : 0;
                 if (attemptsWithoutFaults == 2 && service.State.Map.NeedsRebuild)
                 {
-                    // The survivor may have the last replica of a partition that was merged into a lost one.
+                    // A server may still have a replica of a partition that was merged into a lost one.
                     var adopted = service.State.Map.Partitions.Select(partition => service.GroupOf(partition.Id));
-                    lost = [.. adopted.Where(group => group.Leader is null && group[survivor.Id].Node is not null)];
+                    lost = [.. adopted.Where(group => group.Leader is null && HasData(group))];
                 }
             }
 
             await cluster.DelayAsync(TimeSpan.FromSeconds(1));
         }
 
+        // A forced rebuild gives the lost slots to the only silent partition, which may never have been bootstrapped.
+        while (attemptsWithoutFaults > 3 && service.DataGroups.Find(NeedsReset) is { } empty)
+        {
+            await cluster.TryAsync(service.Partitions!.ResetAsync(empty.Id));
+            await cluster.PauseAsync();
+        }
+
         await cluster.UntilAsync(() => service.State.Map.Partitions.All(static one => one.IsBootstrapped));
         rewind.End = cluster.Now;
         service.IsRecovering = false;
+
+        static bool HasData(ReplicaGroup group) => group.Replicas.Any(static one => one.Node?.Log.LastIndex > 0);
+
+        bool NeedsReset(ReplicaGroup group) => service.State.Map.Find(group.Id) is { IsBootstrapped: true } && !HasData(group);
 
         long[] PeekSurvivor(KeyHistory key) =>
             service.GroupOf(key)[survivor.Id] is { IsIntact: true } replica ? service.Peek(replica, key) : [];
