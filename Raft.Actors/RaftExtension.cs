@@ -46,14 +46,7 @@ public sealed class RaftExtension : IExtension
     internal RaftExtension(ExtendedActorSystem system)
     {
         _system = system;
-        var isValidated = system.Settings.Setup.Get<ValidatedKeys>().HasValue;
-        foreach (var unknown in isValidated ? [] : ConfigurationKeys.FindUnknown(system.Settings.Config))
-        {
-            system.Log.Warning("{0}", unknown);
-        }
-
-        system.Settings.InjectTopLevelFallback(RaftSettings.DefaultConfig());
-        RaftSerialization.Require(system);
+        SystemDefaults.AddTo(system);
         _codec = RaftSerialization.CodecOf(system);
     }
 
@@ -144,7 +137,7 @@ public sealed class RaftExtension : IExtension
             WarnIfExposed();
         }
 
-        var supervisor = _system.ActorOf(RaftSupervisor.Props(environment), RaftSupervisor.NameOf(settings.Group));
+        var supervisor = _system.ActorOf(RaftSupervisor.Props(environment), ServerPath.NameOf(settings.Group));
         StartDiscovery(settings, supervisor, resolver, cluster);
 
         ShutDownWithSystem(supervisor, settings);
@@ -361,7 +354,7 @@ public sealed class RaftExtension : IExtension
     private void ShutDownWithSystem(IActorRef supervisor, RaftSettings settings) =>
         CoordinatedShutdown.Get(_system).AddTask(
             CoordinatedShutdown.PhaseBeforeServiceUnbind,
-            $"shut-down-{RaftSupervisor.NameOf(settings.Group)}",
+            $"shut-down-{ServerPath.NameOf(settings.Group)}",
             async () =>
             {
                 await ShutDownAsync(supervisor, settings).ConfigureAwait(false);

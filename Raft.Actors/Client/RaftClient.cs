@@ -94,7 +94,7 @@ public sealed partial class RaftClient
     /// <exception cref="InvalidActorNameException">The actor system already has an actor with this name.</exception>
     public static RaftClient Start(ActorSystem system, RaftClientSettings settings, string? name = null)
     {
-        _ = RaftExtension.Get(system);
+        SystemDefaults.AddTo(system);
         var group = settings.Validate().Group;
         var props = RaftClientActor.Props(
             settings,
@@ -108,7 +108,7 @@ public sealed partial class RaftClient
 
     /// <summary>Returns the server of a group in the process with an address.</summary>
     internal static IActorRef ResolveServer(ActorSystem system, string address, string group) =>
-        ClientEnvironment.Of(system).Resolve(((ExtendedActorSystem)system).Provider, address, RaftSupervisor.NameOf(group));
+        ClientEnvironment.Of(system).Resolve(((ExtendedActorSystem)system).Provider, address, ServerPath.NameOf(group));
 
     private static Func<ImmutableArray<string>>? CreateContactProvider(ActorSystem system, RaftClientSettings settings)
     {

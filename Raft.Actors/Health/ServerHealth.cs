@@ -38,7 +38,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
 
         try
         {
-            var server = (await system.ActorSelection($"/user/{RaftSupervisor.NameOf(group)}")
+            var server = (await system.ActorSelection($"/user/{ServerPath.NameOf(group)}")
                 .Ask<ActorIdentity>(new Identify(null), timeout, cancellationToken)).Subject;
             var reason = server is null
                 ? "the node was shut down and will not restart in this process"

@@ -26,5 +26,5 @@ internal sealed class RemotePeerResolver(ExtendedActorSystem system, string grou
 {
     /// <inheritdoc />
     public IActorRef Resolve(Server server) =>
-        system.Provider.ResolveCurrent($"{server.Address}/user/{RaftSupervisor.NameOf(group)}");
+        system.Provider.ResolveCurrent($"{server.Address}/user/{ServerPath.NameOf(group)}");
 }

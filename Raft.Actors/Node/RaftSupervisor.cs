@@ -60,9 +60,6 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     internal static InvalidRequest RefusedShutdown { get; } = new(
         "a server can be shut down only from its own process; set raft.accept-remote-shutdown = on to allow remote shutdown");
 
-    /// <summary>Returns the actor name of a group's supervisor under <c>/user</c>.</summary>
-    public static string NameOf(string group) => $"raft-{group}";
-
     /// <summary>Creates the props for a supervisor.</summary>
     public static Props Props(RaftEnvironment environment) =>
         Akka.Actor.Props.Create(() => new RaftSupervisor(environment))

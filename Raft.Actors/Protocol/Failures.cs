@@ -1,36 +1,5 @@
 namespace Raft.Actors.Protocol;
 
-/// <summary>Indicates whether a command was applied, and so whether it is safe to retry.</summary>
-public enum Outcome : byte
-{
-    /// <summary>The command is committed and applied.</summary>
-    Done = 0,
-
-    /// <summary>The command is not in the log and never will be. It is safe to retry.</summary>
-    NotDone = 1,
-
-    /// <summary>
-    /// The command may have been applied, or may still be. Retrying it without a session may apply it twice.
-    /// </summary>
-    Unknown = 2,
-}
-
-/// <summary>
-/// The base type of all failure responses. <see cref="Outcome"/> says whether the request may have taken effect.
-/// </summary>
-/// <param name="Outcome">Whether the request was applied.</param>
-public abstract record RaftFailure(Outcome Outcome) : IRaftReply
-{
-    /// <summary>A one-sentence description of the problem and its remedy.</summary>
-    public abstract string Message { get; }
-
-    /// <summary>
-    /// Whether retrying the same request will always fail, so that the request must change. False if it may succeed later,
-    /// for example after an election or when the load drops. See <see cref="Outcome"/> for whether the command was applied.
-    /// </summary>
-    public virtual bool IsPermanent => false;
-}
-
 /// <summary>The node is not the leader. The request was not applied.</summary>
 /// <param name="LeaderId">The leader's id; none if no leader is known.</param>
 /// <param name="LeaderAddress">
@@ -272,4 +241,51 @@ public sealed record WrongResultType(string Expected, string? Actual, Outcome Ou
     public override string Message =>
         $"the result is {(Actual is null ? "null" : $"a {Actual}")}, but the caller expects a {Expected}"
         + (Outcome == Outcome.Done ? "; the command was applied" : string.Empty);
+}
+
+/// <summary>
+/// The failure returned when a read was not confirmed within its timeout (dissertation 6.4). The node may be partitioned from
+/// the group, or the entries that the read depends on are not yet committed or applied. It is safe to retry.
+/// </summary>
+/// <param name="Waited">How long the read waited.</param>
+public sealed record ReadTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override string Message =>
+        $"the read was not confirmed within {Waited.TotalMilliseconds:0} ms: the node may be partitioned from the group; "
+            + "retry, or use another server";
+}
+
+/// <summary>The failure returned when a node cannot serve a read within the requested staleness bound.</summary>
+/// <param name="Staleness">
+/// The maximum age of the node's state; <see langword="null"/> if the node has never been able to determine it.
+/// </param>
+/// <param name="MaxStaleness">The requested bound.</param>
+public sealed record TooStale(TimeSpan? Staleness, TimeSpan MaxStaleness) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override string Message => Staleness is { } staleness
+        ? $"the node may be {staleness.TotalMilliseconds:0} ms behind, but the maximum staleness is "
+            + $"{MaxStaleness.TotalMilliseconds:0} ms; use another server, or allow more staleness"
+        : $"the node's staleness is unknown, and the maximum staleness is {MaxStaleness.TotalMilliseconds:0} ms; use another "
+            + "server";
+}
+
+/// <summary>
+/// The failure returned when the requested changes are no longer available, because they were compacted into a snapshot or
+/// exceed the server's change history. Another server may still have them.
+/// </summary>
+/// <param name="CompactedIndex">
+/// The highest index whose changes this server no longer has. Read the current state, then resume watching after the revision
+/// that the read returns.
+/// </param>
+public sealed record ChangesCompacted(long CompactedIndex) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override bool IsPermanent => true;
+
+    /// <inheritdoc />
+    public override string Message =>
+        $"changes up to index {CompactedIndex} have been compacted; read the current state, "
+            + "then watch from the revision after that read";
 }

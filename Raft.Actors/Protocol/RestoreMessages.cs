@@ -100,25 +100,3 @@ public sealed record RestoreBegun(long RestoreId, long Offset) : IRaftReply;
 /// <param name="RestoreId">The ID of the restore.</param>
 /// <param name="Offset">The number of bytes that the group has. The next chunk must start at this offset.</param>
 public sealed record RestoreBlockAccepted(long RestoreId, long Offset) : IRaftReply;
-
-/// <summary>
-/// The response to a successful <see cref="CompleteRestore"/>. The state has been replaced, and subsequent reads reflect it.
-/// </summary>
-/// <param name="Index">
-/// The log index at which the state was replaced. The effects of earlier commands are discarded with the old state; later
-/// commands apply to the new state.
-/// </param>
-/// <param name="Term">The term of that entry.</param>
-/// <param name="Size">The length of the snapshot content in bytes.</param>
-public sealed record SnapshotRestored(long Index, long Term, long Size) : IRaftReply;
-
-/// <summary>The failure returned when a step of a restore is rejected.</summary>
-/// <param name="Reason">The reason for the rejection.</param>
-/// <param name="Outcome">
-/// Unknown only if the restore is so old that it may have completed before a later one. Otherwise this step changed nothing.
-/// </param>
-public sealed record RestoreRefused(string Reason, Outcome Outcome) : RaftFailure(Outcome)
-{
-    /// <inheritdoc />
-    public override string Message => $"the snapshot was not restored: {Reason}";
-}

@@ -33,44 +33,6 @@ public sealed record SnapshotNotTaken(string Reason) : RaftFailure(Outcome.NotDo
     public override string Message => $"no snapshot was taken: {Reason}";
 }
 
-/// <summary>
-/// The InstallSnapshot RPC (dissertation, figure 5.3): one chunk of the leader's snapshot, for a follower that needs entries
-/// which the leader has compacted.
-/// </summary>
-/// <param name="Header">The header, with the leader's term.</param>
-/// <param name="Sequence">The sequence number within the transfer, echoed in the response.</param>
-/// <param name="Content">The snapshot's descriptor, which is identical in every message of the transfer.</param>
-/// <param name="Offset">The byte offset of the chunk within the snapshot.</param>
-/// <param name="Bytes">The chunk; empty if the message only queries the follower's progress.</param>
-internal sealed record InstallSnapshot(
-    PeerHeader Header, long Sequence, SnapshotDescriptor Content, long Offset, ReadOnlyMemory<byte> Bytes) : IPeerMessage;
-
-/// <summary>A follower's status in a snapshot transfer.</summary>
-public enum InstallStatus : byte
-{
-    /// <summary>The follower is receiving chunks.</summary>
-    Receiving = 0,
-
-    /// <summary>The follower has durably stored the snapshot, or the log entries up to its index.</summary>
-    Installed = 1,
-
-    /// <summary>
-    /// The follower rejected the snapshot: the leader's term is stale, or the snapshot is invalid or older than the follower
-    /// needs.
-    /// </summary>
-    Refused = 2,
-}
-
-/// <summary>The response to <see cref="InstallSnapshot"/>.</summary>
-/// <param name="Header">The header, with the follower's term.</param>
-/// <param name="Sequence">The sequence number of the request.</param>
-/// <param name="Status">The follower's status.</param>
-/// <param name="Offset">
-/// While receiving, the number of bytes that the follower has, which is the offset of the next chunk.
-/// </param>
-internal sealed record InstallSnapshotResponse(PeerHeader Header, long Sequence, InstallStatus Status, long Offset)
-    : IPeerResponse;
-
 /// <summary>The progress of a snapshot transfer to a follower.</summary>
 /// <param name="Index">The index of the last entry included in the snapshot.</param>
 /// <param name="BytesSent">The number of bytes that the follower has acknowledged.</param>
@@ -99,3 +61,25 @@ public sealed record SnapshotStatus(long Index, long Term, long Size)
 /// <param name="BytesReceived">The number of bytes received so far.</param>
 /// <param name="Bytes">The total size in bytes.</param>
 public sealed record RestoreStatus(long RestoreId, long BytesReceived, long Bytes);
+
+/// <summary>
+/// The response to a successful <see cref="CompleteRestore"/>. The state has been replaced, and subsequent reads reflect it.
+/// </summary>
+/// <param name="Index">
+/// The log index at which the state was replaced. The effects of earlier commands are discarded with the old state; later
+/// commands apply to the new state.
+/// </param>
+/// <param name="Term">The term of that entry.</param>
+/// <param name="Size">The length of the snapshot content in bytes.</param>
+public sealed record SnapshotRestored(long Index, long Term, long Size) : IRaftReply;
+
+/// <summary>The failure returned when a step of a restore is rejected.</summary>
+/// <param name="Reason">The reason for the rejection.</param>
+/// <param name="Outcome">
+/// Unknown only if the restore is so old that it may have completed before a later one. Otherwise this step changed nothing.
+/// </param>
+public sealed record RestoreRefused(string Reason, Outcome Outcome) : RaftFailure(Outcome)
+{
+    /// <inheritdoc />
+    public override string Message => $"the snapshot was not restored: {Reason}";
+}

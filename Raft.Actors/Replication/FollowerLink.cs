@@ -48,3 +48,19 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
         return response.Term == Term;
     }
 }
+
+/// <summary>Reports to the node that a follower's response carries a higher term.</summary>
+internal sealed record LaterTermSeen(ServerId Follower, long Term);
+
+/// <summary>
+/// Requests that the leader's on-disk state be streamed to a follower. The snapshot sender that is transferring a checkpoint
+/// sends this message to the node, which forwards it to the state machine.
+/// </summary>
+/// <param name="Link">The link to the follower.</param>
+/// <param name="Request">The follower's request.</param>
+/// <param name="Transfer">The snapshot sender. The stream ends when that actor stops.</param>
+internal sealed record SendState(FollowerLink Link, StateTransferRequest Request, IActorRef Transfer) : IFollowerReport
+{
+    /// <inheritdoc />
+    public long Term => Link.Term;
+}

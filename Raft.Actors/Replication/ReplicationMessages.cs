@@ -78,9 +78,6 @@ internal sealed record HeartbeatAcknowledged(
 /// </summary>
 internal sealed record FollowerReturned(ServerId Follower, long Term, TimeSpan SilentFor) : IFollowerReport;
 
-/// <summary>Reports to the node that a follower's response carries a higher term.</summary>
-internal sealed record LaterTermSeen(ServerId Follower, long Term);
-
 /// <summary>
 /// Instructs a replicator to finish once its follower has learned that the entry which removed it is committed.
 /// </summary>
@@ -91,16 +88,3 @@ internal sealed record FollowerFinished(ServerId Follower, long Term) : IFollowe
 
 /// <summary>Reports to the node whether a prospective member responded at its address.</summary>
 internal sealed record ServerProbed(long Term, bool HasResponded) : IFollowerReport;
-
-/// <summary>
-/// Requests that the leader's on-disk state be streamed to a follower. The snapshot sender that is transferring a checkpoint
-/// sends this message to the node, which forwards it to the state machine.
-/// </summary>
-/// <param name="Link">The link to the follower.</param>
-/// <param name="Request">The follower's request.</param>
-/// <param name="Transfer">The snapshot sender. The stream ends when that actor stops.</param>
-internal sealed record SendState(FollowerLink Link, StateTransferRequest Request, IActorRef Transfer) : IFollowerReport
-{
-    /// <inheritdoc />
-    public long Term => Link.Term;
-}

@@ -76,7 +76,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     private bool IsStatusFresh => _status is not null && Now - _statusAt <= FreshIntervals * Settings.Interval;
 
     /// <summary>Returns the name of a group's discovery actor under <c>/user</c>.</summary>
-    public static string NameOf(string group) => $"{RaftSupervisor.NameOf(group)}-discovery";
+    public static string NameOf(string group) => $"{ServerPath.NameOf(group)}-discovery";
 
     public static Props Props(DiscoveryEnvironment environment) => Akka.Actor.Props.Create(() => new DiscoveryActor(environment));
 

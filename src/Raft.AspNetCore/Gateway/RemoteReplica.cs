@@ -64,7 +64,7 @@ internal sealed record RemoteReplica(IActorRef Actor, RaftStatus Status, Immutab
 
         async Task<RemoteReplica?> ProbeAsync(string address)
         {
-            var actor = ((ExtendedActorSystem)system).Provider.ResolveCurrent($"{address}/user/{RaftSupervisor.NameOf(group)}");
+            var actor = ((ExtendedActorSystem)system).Provider.ResolveCurrent($"{address}/user/{ServerPath.NameOf(group)}");
             try
             {
                 return await actor.AskRemoteAsync(new GetStatus(), StatusTimeout, aborted) is RaftStatus status

@@ -3,6 +3,7 @@ using Akka.Persistence;
 using Raft.Actors.Client;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Node;
+using Raft.Actors.Protocol;
 using Raft.Partitions;
 using Raft.Partitions.Model;
 using Raft.Persistence.Messages;
@@ -49,7 +50,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         if (settings.Partitions == 0)
         {
             var provider = ((ExtendedActorSystem)system).Provider;
-            var path = $"/user/{RaftSupervisor.NameOf(settings.Group)}";
+            var path = $"/user/{ServerPath.NameOf(settings.Group)}";
             var localServer = settings.HasServer ? provider.ResolveCurrent(addresses[0] + path) : null;
             var group = RaftClient.Start(system, client, "entity-client");
             var servers = Enumerable.Range(0, ReplicasToPoll).Select(group.ServerAt);

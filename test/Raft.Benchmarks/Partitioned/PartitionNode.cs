@@ -73,7 +73,7 @@ internal sealed class PartitionNode(RaftClient group, PartitionClient? client, P
         var system = ((ActorRefWithCell)group.Actor).Underlying.System;
         foreach (var id in _keys.Keys)
         {
-            var path = system.ActorSelection($"/user/{RaftSupervisor.NameOf(Partition.GroupOf(Name, id))}");
+            var path = system.ActorSelection($"/user/{ServerPath.NameOf(Partition.GroupOf(Name, id))}");
             if ((await path.Ask<ActorIdentity>(new Identify(null), RequestTimeout)).Subject is { } replica
                 && await replica.Ask<object>(new GetStatus(), RequestTimeout) is RaftStatus { Role: RaftRole.Leader })
             {

@@ -77,7 +77,7 @@ internal sealed class SimulatedCluster : ClientEnvironment
     public override IActorRef Resolve(IActorRefProvider provider, string address, string name)
     {
         var parts = name.Split(".p");
-        var service = Services.Concat(ForeignServices).First(one => RaftSupervisor.NameOf(one.Name) == parts[0]);
+        var service = Services.Concat(ForeignServices).First(one => ServerPath.NameOf(one.Name) == parts[0]);
         var partition = parts is [_, var id] ? int.Parse(id, CultureInfo.InvariantCulture) : Partition.MapId;
         return service.State.Connect(default, partition, address);
     }

@@ -109,7 +109,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
             else
             {
                 _supervisors[partition] =
-                    _system.ActorOf(RaftSupervisor.Props(environment), RaftSupervisor.NameOf(storage.Group));
+                    _system.ActorOf(RaftSupervisor.Props(environment), ServerPath.NameOf(storage.Group));
             }
 
             RaftExtension.Get(_system).DynamicServers[storage.Group] = new StartedServer(

@@ -145,7 +145,7 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     {
         try
         {
-            return await system.ActorSelection($"/user/{RaftSupervisor.NameOf(Partition.GroupOf(settings.Group, partition))}")
+            return await system.ActorSelection($"/user/{ServerPath.NameOf(Partition.GroupOf(settings.Group, partition))}")
                 .Ask<object>(request, timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (AskTimeoutException)

@@ -35,22 +35,3 @@ public sealed record ChangesRead(long Next, ImmutableArray<KeyChange> Changes) :
     /// <summary>The group's identity as known to the client. It is not serialized.</summary>
     internal string? GroupIdentity { get; init; }
 }
-
-/// <summary>
-/// The failure returned when the requested changes are no longer available, because they were compacted into a snapshot or
-/// exceed the server's change history. Another server may still have them.
-/// </summary>
-/// <param name="CompactedIndex">
-/// The highest index whose changes this server no longer has. Read the current state, then resume watching after the revision
-/// that the read returns.
-/// </param>
-public sealed record ChangesCompacted(long CompactedIndex) : RaftFailure(Outcome.NotDone)
-{
-    /// <inheritdoc />
-    public override bool IsPermanent => true;
-
-    /// <inheritdoc />
-    public override string Message =>
-        $"changes up to index {CompactedIndex} have been compacted; read the current state, "
-            + "then watch from the revision after that read";
-}
