@@ -1,4 +1,6 @@
-namespace Raft.Actors.Client;
+using Raft.Actors.Client;
+
+namespace Raft.Messages;
 
 /// <summary>
 /// A request with its own timeout, for actors that send to <see cref="RaftClient.Actor"/>. The sender receives exactly one

@@ -1,5 +1,5 @@
-using Raft.Actors.Serialization;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Client;
 

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Client;
+namespace Raft;
 
 /// <summary>A strongly typed client of a Raft group.</summary>
 /// <typeparam name="TCommand">The command type: bytes, or a type listed in <c>raft.types</c>.</typeparam>

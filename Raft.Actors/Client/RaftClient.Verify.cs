@@ -1,4 +1,4 @@
-namespace Raft.Actors.Client;
+namespace Raft;
 
 /// <summary>On-demand consistency checks of the replicas.</summary>
 public sealed partial class RaftClient

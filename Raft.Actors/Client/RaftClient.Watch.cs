@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
+using Raft.Actors.Client;
 
-namespace Raft.Actors.Client;
+namespace Raft;
 
 /// <summary>Watches, which deliver committed key changes in log order and without gaps, even if servers fail.</summary>
 public sealed partial class RaftClient
@@ -16,7 +17,7 @@ public sealed partial class RaftClient
     /// <param name="prefix">The key prefix to watch. The default, an empty prefix, matches all keys.</param>
     /// <remarks>
     /// The watch runs until the subscriber stops or receives <see cref="WatchEnded"/>. Calling this method is equivalent to
-    /// sending <see cref="Client.Watch"/> to <see cref="Actor"/>.
+    /// sending <see cref="Watch"/> to <see cref="Actor"/>.
     /// </remarks>
     public void Watch(IActorRef subscriber, long from, ReadOnlyMemory<byte> prefix = default) =>
         Actor.Tell(new Watch(subscriber, from, prefix));

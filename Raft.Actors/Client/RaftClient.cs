@@ -1,13 +1,11 @@
 using System.Diagnostics;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Membership.Discovery;
-using Raft.Actors.Node;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
-using Raft.Actors.Telemetry;
+using Raft.Actors.Client;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.Transport.Peers;
 
-namespace Raft.Actors.Client;
+namespace Raft;
 
 /// <summary>
 /// A client of one Raft group. It discovers the leader, follows leader and membership changes, and retries requests when that
@@ -74,7 +72,7 @@ public sealed partial class RaftClient
 
     /// <summary>
     /// The actor that implements this client. It accepts Raft requests, <see cref="ClientRequest"/> and
-    /// <see cref="Client.Watch"/>.
+    /// <see cref="Watch"/>.
     /// </summary>
     public IActorRef Actor { get; }
 

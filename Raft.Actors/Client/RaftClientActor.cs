@@ -1,8 +1,8 @@
 using Akka.Event;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Remoting;
-using Raft.Actors.Remoting.FastPath;
-using Raft.Actors.Serialization;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Transport;
+using Raft.Actors.Transport.FastPath;
 
 namespace Raft.Actors.Client;
 

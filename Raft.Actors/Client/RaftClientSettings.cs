@@ -1,6 +1,6 @@
-using Raft.Actors.Settings;
+using Raft.Settings;
 
-namespace Raft.Actors.Client;
+namespace Raft;
 
 /// <summary>
 /// The settings of a <see cref="RaftClient"/>: how it finds its group, and its timeouts, retries and limits. Instances are
@@ -69,7 +69,7 @@ public sealed record RaftClientSettings
 
     /// <summary>
     /// The maximum number of requests that are in flight or queued in the client. Further requests fail with
-    /// <see cref="Protocol.Overloaded"/>. Default: 65,536.
+    /// <see cref="Overloaded"/>. Default: 65,536.
     /// </summary>
     /// <remarks>
     /// Each request uses a few hundred bytes in addition to its command. This setting does not control how many are sent

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Client;
+namespace Raft.Messages;
 
 /// <summary>
 /// Subscribes an actor to committed key changes, in log order and without gaps, even if servers fail. Send it to

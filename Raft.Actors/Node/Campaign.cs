@@ -1,5 +1,5 @@
-using Raft.Actors.Elections;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.State;
 

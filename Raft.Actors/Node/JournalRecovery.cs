@@ -1,5 +1,4 @@
 using Akka.Event;
-using Raft.Actors.Elections;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;

@@ -2,9 +2,9 @@ using System.Collections.Concurrent;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
+using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Leader;
-using Raft.Actors.Settings;
-using Raft.Actors.Telemetry;
+using Raft.Settings;
 
 namespace Raft.Actors.Node;
 

@@ -1,7 +1,7 @@
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
 
 namespace Raft.Actors.Node;
 

@@ -1,5 +1,4 @@
-using Raft.Actors.Elections;
-using Raft.Actors.Logging;
+using Raft.Actors.Common.Logging;
 
 namespace Raft.Actors.Node;
 

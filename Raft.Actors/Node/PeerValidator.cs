@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Logging;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;

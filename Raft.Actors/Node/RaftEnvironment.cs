@@ -1,12 +1,13 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using Raft.Actors.Applying;
-using Raft.Actors.Integrity;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.StateMachine;
-using Raft.Actors.Telemetry;
+using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.Transport.Peers;
+using Raft.Settings;
 
 namespace Raft.Actors.Node;
 
@@ -27,9 +28,9 @@ internal sealed record RaftEnvironment(
     int Seed)
 {
     /// <summary>The state machine's change feed for watchers; null if it publishes no changes.</summary>
-    public Watching.ChangeFeed? Changes { get; init; }
+    public ChangeFeed? Changes { get; init; }
 
-    /// <summary>The process's <see cref="Quiescence.CoalescedHeartbeatActor"/>; null if the group never quiesces.</summary>
+    /// <summary>The process's <see cref="CoalescedHeartbeatActor"/>; null if the group never quiesces.</summary>
     public IActorRef? HeartbeatCoalescer { get; init; }
 
     /// <summary>The election rate limiter shared by the process's groups; null if this group is not limited.</summary>

@@ -1,11 +1,10 @@
 using Akka.Persistence;
-using Raft.Actors.Applying;
-using Raft.Actors.Durable;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Quiescence;
-using Raft.Actors.Replication;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Replication.Quiescence;
+using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node;
 

@@ -1,7 +1,7 @@
 using Akka.Event;
-using Raft.Actors.Log;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node;
 

@@ -1,6 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Elections;
-using Raft.Actors.Integrity;
+using Raft.Actors.StateMachine.Integrity;
 
 namespace Raft.Actors.Node;
 

@@ -1,9 +1,8 @@
 using Akka.Event;
-using Raft.Actors.Applying;
-using Raft.Actors.Durable;
-using Raft.Actors.Integrity;
-using Raft.Actors.Node.StateMachine;
-using Raft.Actors.Replication;
+using Raft.Actors.Node.Applying;
+using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.StateMachine.Integrity;
 
 namespace Raft.Actors.Node;
 

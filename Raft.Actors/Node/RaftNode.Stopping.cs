@@ -1,6 +1,7 @@
 using Akka.Event;
-using Raft.Actors.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node;
 
@@ -68,7 +69,7 @@ internal sealed partial class RaftNode
             case StateMachineFault fault:
                 _faults.OnFault(fault);
                 break;
-            case Snapshots.ViewTaken view:
+            case ViewTaken view:
                 view.Discard(_logger);
                 break;
             case NodeTick.StopDeadline:

@@ -1,18 +1,18 @@
 using Akka.Event;
 using Akka.Persistence;
-using Raft.Actors.Applying;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Integrity;
-using Raft.Actors.Log;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Follower;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
-using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Segments;
+using Raft.Settings;
 
 namespace Raft.Actors.Node;
 

@@ -1,13 +1,13 @@
 using Akka.Event;
 using Akka.Persistence;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Integrity;
-using Raft.Actors.Logging;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Observation;
 using Raft.Actors.Node.Supervision;
-using Raft.Actors.Observation;
-using Raft.Actors.Settings;
-using Raft.Actors.Watching;
+using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Watching;
+using Raft.Settings;
 
 namespace Raft.Actors.Node;
 

@@ -40,7 +40,7 @@ internal sealed class Capabilities
     public ImmutableArray<ulong> Types { get; }
 
     /// <summary>
-    /// The command version that the server's state machine supports (<see cref="StateMachine.IVersionedStateMachine"/>); 0 if
+    /// The command version that the server's state machine supports (<see cref="IVersionedStateMachine"/>); 0 if
     /// it is unversioned or has not been created yet.
     /// </summary>
     public int StateMachineVersion { get; }

@@ -16,7 +16,7 @@ public sealed record SnapshotNotFound(string Reason) : RaftFailure(Outcome.NotDo
 /// <param name="Group">The identity of the group whose state is wanted.</param>
 /// <param name="Verified">The leader's commit index and term. The state must include that entry.</param>
 /// <param name="Selection">
-/// The argument of <see cref="StateMachine.IBackupSource.TakeBackup"/>; empty for the state machine's ordinary snapshot.
+/// The argument of <see cref="IBackupSource.TakeBackup"/>; empty for the state machine's ordinary snapshot.
 /// </param>
 internal sealed record OpenExport(long Export, GroupIdentity Group, LeaderVerified Verified, ReadOnlyMemory<byte> Selection)
     : IRaftRequest;

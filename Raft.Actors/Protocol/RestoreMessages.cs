@@ -8,7 +8,7 @@ namespace Raft.Actors.Protocol;
 /// <remarks>
 /// Send <see cref="BeginRestore"/>, then each <see cref="RestoreBlock"/> in order, then <see cref="CompleteRestore"/>. The
 /// group keeps serving the old state until the last step. The configuration and the client sessions are not changed.
-/// <see cref="Client.RaftClient.RestoreSnapshotAsync"/> performs the whole sequence.
+/// <see cref="RaftClient.RestoreSnapshotAsync"/> performs the whole sequence.
 /// </remarks>
 public abstract record RestoreRequest : IRaftRequest;
 

@@ -1,6 +1,5 @@
-using Raft.Actors.Elections;
-using Raft.Actors.Log;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Replication;
 

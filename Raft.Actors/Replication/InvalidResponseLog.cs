@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Logging;
+using Raft.Actors.Common.Logging;
 
 namespace Raft.Actors.Replication;
 

@@ -1,8 +1,9 @@
 using Akka.Event;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Log;
-using Raft.Actors.Settings;
-using Raft.Actors.Telemetry;
+using Raft.Actors.Common;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Storage.Log;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
 
 namespace Raft.Actors.Replication;
 
@@ -71,10 +72,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case FinishAt finish:
                 _finishAt = finish.Index;
                 break;
-            case Snapshots.SnapshotInstalled installed:
+            case SnapshotInstalled installed:
                 OnSnapshotInstalled(installed);
                 break;
-            case Snapshots.SnapshotNotInstalled:
+            case SnapshotNotInstalled:
                 if (_progress.State == ProgressState.Snapshot)
                 {
                     _progress.SnapshotAborted();
@@ -164,7 +165,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         {
             // The follower's log is intact, but it has no state. Replication continues alongside the snapshot, because the
             // group may need this follower for a majority.
-            Context.Parent.Tell(new Snapshots.SnapshotNeeded(_link.Follower, _link.Term));
+            Context.Parent.Tell(new SnapshotNeeded(_link.Follower, _link.Term));
         }
 
         SendPending();
@@ -189,7 +190,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _journal = journal;
     }
 
-    private void OnSnapshotInstalled(Snapshots.SnapshotInstalled installed)
+    private void OnSnapshotInstalled(SnapshotInstalled installed)
     {
         CheckJournalIdentity(installed.Journal);
         ResetBackoff();
@@ -204,7 +205,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     {
         _progress.BecomeSnapshot();
         ReportProgress();
-        Context.Parent.Tell(new Snapshots.SnapshotNeeded(_link.Follower, _link.Term));
+        Context.Parent.Tell(new SnapshotNeeded(_link.Follower, _link.Term));
     }
 
     private void OnRejected(Rejection rejection)

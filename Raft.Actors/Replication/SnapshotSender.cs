@@ -1,8 +1,10 @@
 using Akka.Event;
 using Akka.Persistence;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Common;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
 
 namespace Raft.Actors.Replication;
 
@@ -213,7 +215,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         {
             _chunk = (number, ChunkReader.BytesOf(_snapshot, number, loaded));
         }
-        catch (Serialization.MalformedMessageException missing)
+        catch (MalformedMessageException missing)
         {
             Finish(missing.Message, isUnreadable: true);
             return;

@@ -1,5 +1,4 @@
 using System.Text;
-using Raft.Actors.Settings;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage;

@@ -1,8 +1,8 @@
 using System.Data.Common;
-using Raft.Actors.Settings;
 using Raft.Actors.Storage.Chunks;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
+using Raft.Settings;
 
 namespace Raft.Actors.Storage;
 

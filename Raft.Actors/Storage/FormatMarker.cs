@@ -1,6 +1,6 @@
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Files;
+using Raft.Settings;
 
 namespace Raft.Actors.Storage;
 

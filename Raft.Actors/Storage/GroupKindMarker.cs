@@ -1,4 +1,4 @@
-using Raft.Actors.Settings;
+using Raft.Settings;
 
 namespace Raft.Actors.Storage;
 

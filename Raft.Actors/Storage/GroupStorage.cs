@@ -1,5 +1,5 @@
-using Raft.Actors.Settings;
 using Raft.Actors.Storage.Files;
+using Raft.Settings;
 
 namespace Raft.Actors.Storage;
 

@@ -1,6 +1,6 @@
 using Akka.Actor.Setup;
-using Raft.Actors.Settings;
 using Raft.Actors.Storage.Files;
+using Raft.Settings;
 
 namespace Raft.Actors.Storage;
 
@@ -45,7 +45,7 @@ internal sealed class Databases
 
     /// <summary>Returns the database storage, loading Raft.Sql on first use.</summary>
     /// <param name="requiredBy">The setting (with its value) or file that requires the package, for the error message.</param>
-    /// <exception cref="Settings.RaftConfigurationException">The application does not reference the package.</exception>
+    /// <exception cref="RaftConfigurationException">The application does not reference the package.</exception>
     public IDatabaseStorage Require(string requiredBy) =>
         _loaded ??= OptionalPackage.Require<IDatabaseStorage>("Raft.Sql", "SqlStorage", requiredBy);
 

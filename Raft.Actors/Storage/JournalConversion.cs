@@ -1,4 +1,5 @@
 using Raft.Actors.Storage.Files;
+using Raft.Settings;
 
 namespace Raft.Actors.Storage;
 

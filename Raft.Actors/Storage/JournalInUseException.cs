@@ -1,4 +1,4 @@
-namespace Raft.Actors.Storage;
+namespace Raft;
 
 /// <summary>
 /// The exception that is thrown when another process or actor system is already running the same server on the same storage.

@@ -2,10 +2,11 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Akka.Actor.Setup;
 using Akka.Configuration;
-using Raft.Actors.Settings;
+using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
+using Raft.Settings;
 
-namespace Raft.Actors.Storage;
+namespace Raft;
 
 /// <summary>
 /// Owns the storage of a process's Raft groups. It creates and validates the files or tables, locks them against other

@@ -1,7 +1,6 @@
 using Akka.Configuration;
-using Raft.Actors.Settings;
 
-namespace Raft.Actors.Storage;
+namespace Raft.Settings;
 
 /// <summary>Specifies where journals and snapshots are stored.</summary>
 public enum StorageProvider : byte

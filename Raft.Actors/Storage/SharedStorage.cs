@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using Akka.Configuration;
 using Akka.Persistence;
-using Raft.Actors.Snapshots;
 using Raft.Actors.Storage.Chunks;
 using Raft.Actors.Storage.Segments;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Storage;
 

@@ -1,5 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
-using Raft.Actors.Model;
+using Raft.Messages;
 
 namespace Raft.Host.Access;
 

@@ -5,9 +5,8 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using Raft.Actors.Model;
-using Raft.Actors.Remoting.Identity;
-using Raft.Actors.Settings;
+using Raft.Actors.Transport.Identity;
+using Raft.Settings;
 
 namespace Raft.Host.Access;
 

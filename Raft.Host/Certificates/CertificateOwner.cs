@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
-using Raft.Actors.Model;
-using Raft.Actors.Remoting.Identity;
+using Raft.Actors.Transport.Identity;
 
 namespace Raft.Host.Certificates;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Snapshots;
 using Raft.AspNetCore.Endpoints;
 using Raft.Backups;
 
@@ -23,7 +23,7 @@ internal static class BackupCommands
     // A server stops reading while a group loads its state, which it allows ten minutes.
     private static readonly TimeSpan RestoreIdleTimeout = TimeSpan.FromMinutes(15);
 
-    public static IEnumerable<Command> Create(ServerOptions options)
+    public static IEnumerable<CliCommand> Create(ServerOptions options)
     {
         var groups = CommandHelpers.NonEmpty<string[]>("--group", "Include only this group; may be repeated");
         var partition = CommandHelpers.Number("--partition", "Restore only this partition of the --group", 1, int.MaxValue);
@@ -33,11 +33,11 @@ internal static class BackupCommands
             Description = "Read groups without a leader from any replica, which may lack acknowledged writes",
         };
         var yes = CommandHelpers.Yes();
-        yield return new Command("backup", "Write everything that the cluster holds to one archive")
+        yield return new CliCommand("backup", "Write everything that the cluster holds to one archive")
         {
             groups,
             stale,
-            new Command("verify", "Verify an archive and list its contents, without contacting a server").WithFile(
+            new CliCommand("verify", "Verify an archive and list its contents, without contacting a server").WithFile(
                 async (parsed, file) => await PrintAsync(await VerifyAsync(file, parsed), $"{file}: valid", parsed)),
         }.WithFile(async (parsed, file) =>
         {
@@ -46,13 +46,13 @@ internal static class BackupCommands
             var isConfirmed = manifest.Groups.All(static group => group.Unconfirmed is null);
             return await PrintAsync(manifest, $"{file}: written{(isConfirmed ? " and verified" : ", but unconfirmed")}", parsed);
         });
-        yield return new Command("restore", "Replace the cluster's state with an archive's") { groups, from, partition, yes }
+        yield return new CliCommand("restore", "Replace the cluster's state with an archive's") { groups, from, partition, yes }
             .WithFile(RestoreAsync);
         yield return options.WithRequest(
             new("erase", "Remove deleted data, and the quarantines, from the files of all servers") { groups },
             parsed => (HttpMethod.Post, "/erase" + Query(TargetsOf(options.UrlsOf(parsed), parsed.All(groups)))),
             EraseTimeout);
-        yield return new Command("snapshot", "Manage a server's snapshots")
+        yield return new CliCommand("snapshot", "Manage a server's snapshots")
         {
             options.WithRequest(
                 new("take", "Take a snapshot on the server"),

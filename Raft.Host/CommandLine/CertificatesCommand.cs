@@ -3,8 +3,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Raft.Actors.Model;
-using Raft.Actors.Remoting.Identity;
+using Raft.Actors.Transport.Identity;
 using Raft.Host.Certificates;
 
 namespace Raft.Host.CommandLine;
@@ -17,7 +16,7 @@ internal static class CertificatesCommand
 {
     private const int DefaultDays = 365;
 
-    public static Command Create()
+    public static CliCommand Create()
     {
         var outputDirectory = CommandHelpers.NonEmpty<string>("--out", "The output directory");
         var authority = CommandHelpers.NonEmpty<string>(
@@ -31,7 +30,7 @@ internal static class CertificatesCommand
         {
             Description = "Replace the existing certificates of the named servers and clients",
         };
-        var command = new Command("certificates", "Create the group's certificate authority and any missing certificates")
+        var command = new CliCommand("certificates", "Create the group's certificate authority and any missing certificates")
         {
             outputDirectory, authority, servers, clients, groups, days, renew,
         };

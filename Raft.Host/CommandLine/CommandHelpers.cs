@@ -46,14 +46,14 @@ internal static class CommandHelpers
     };
 
     /// <summary>Sets a command's action, which returns the exit code.</summary>
-    public static Command WithAction(this Command command, Func<ParseResult, Task<int>> action)
+    public static CliCommand WithAction(this CliCommand command, Func<ParseResult, Task<int>> action)
     {
         command.SetAction((parsed, _) => action(parsed));
         return command;
     }
 
     /// <summary>Adds a file argument to a command, and prefixes its I/O errors with the file name.</summary>
-    public static Command WithFile(this Command command, Func<ParseResult, string, Task<int>> run)
+    public static CliCommand WithFile(this CliCommand command, Func<ParseResult, string, Task<int>> run)
     {
         var file = new Argument<string>("file")
         {

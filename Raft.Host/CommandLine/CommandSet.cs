@@ -2,9 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using System.Reflection;
-using Raft.Actors.Maintenance;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
+using Raft.Actors.Servers.Maintenance;
 using Raft.Host.Hosting;
 
 namespace Raft.Host.CommandLine;
@@ -19,15 +17,15 @@ internal sealed class CommandSet
     private readonly ServerOptions _options;
 
     // The commands that operate on the local machine and therefore have no --url.
-    private readonly Command[] _local;
+    private readonly CliCommand[] _local;
 
     /// <summary>Creates the command set from the executable's own commands, followed by the operator commands.</summary>
-    public CommandSet(string description, IReadOnlyDictionary<string, string> environment, params Command[] ownCommands)
+    public CommandSet(string description, IReadOnlyDictionary<string, string> environment, params CliCommand[] ownCommands)
     {
         _options = new ServerOptions(environment);
         _root = new RootCommand(description);
         _options.AddTo(_root);
-        Command[] forRunningServers =
+        CliCommand[] forRunningServers =
         [
             StatusCommand.Create(_options),
             .. MemberCommands.Create(_options),

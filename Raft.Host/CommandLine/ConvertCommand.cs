@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Akka.Configuration;
-using Raft.Actors.Storage;
+using Raft.Settings;
 
 namespace Raft.Host.CommandLine;
 
@@ -10,7 +10,7 @@ namespace Raft.Host.CommandLine;
 /// </summary>
 internal static class ConvertCommand
 {
-    public static Command Create(IReadOnlyDictionary<string, string> environment)
+    public static CliCommand Create(IReadOnlyDictionary<string, string> environment)
     {
         var kind = new Option<string>("--to") { Description = "segments (append-only files) or sql (SQLite)", Required = true };
         kind.AcceptOnlyFromAmong("segments", "sql");

@@ -10,14 +10,14 @@ internal static class HealthCheckCommand
     private const string ReadyPath = "/health/ready";
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(4);
 
-    public static Command Create(IReadOnlyDictionary<string, string> environment)
+    public static CliCommand Create(IReadOnlyDictionary<string, string> environment)
     {
         var server = new Argument<string?>("url")
         {
             Description = "The server's URL. Default: the server configured by the environment variables",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        return new Command("healthcheck", "Exit with 0 if a server is ready, otherwise with 1") { server }
+        return new CliCommand("healthcheck", "Exit with 0 if a server is ready, otherwise with 1") { server }
             .WithAction(
                 parsed => RunAsync(parsed.GetValue(server) is { } text ? UrlOf(text) : null, environment, parsed.Error()));
     }

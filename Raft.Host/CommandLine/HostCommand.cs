@@ -12,7 +12,7 @@ internal static class HostCommand
     private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(30);
 
-    public static IEnumerable<Command> Create(IReadOnlyDictionary<string, string> environment)
+    public static IEnumerable<CliCommand> Create(IReadOnlyDictionary<string, string> environment)
     {
         var files = CommandHelpers.ConfigFiles();
         var insecure = new Option<bool>("--insecure")
@@ -20,11 +20,11 @@ internal static class HostCommand
             Description = "Allow listening on non-loopback addresses without TLS. Anyone who can reach the ports can then "
                 + "read and change all data (host.insecure = on)",
         };
-        var dev = new Command("dev", "Run three servers in this process: HTTP on 127.0.0.1:8080 to 8082, data in ./data")
+        var dev = new CliCommand("dev", "Run three servers in this process: HTTP on 127.0.0.1:8080 to 8082, data in ./data")
         {
             files, insecure,
         };
-        var node = new Command("node", "Run one server, configured by files and the environment") { files, insecure };
+        var node = new CliCommand("node", "Run one server, configured by files and the environment") { files, insecure };
         yield return dev.WithAction(parsed => RunDevelopmentAsync(parsed.All(files), parsed.GetValue(insecure)));
         yield return node.WithAction(parsed => RunNodeAsync(parsed.All(files), parsed.GetValue(insecure), environment));
     }

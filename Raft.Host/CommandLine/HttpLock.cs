@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
-using Raft.Coordination.Client;
+using Raft.Locks;
 
 namespace Raft.Host.CommandLine;
 

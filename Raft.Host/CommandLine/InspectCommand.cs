@@ -1,14 +1,14 @@
 using System.CommandLine;
 using System.Globalization;
 using Akka.Configuration;
-using Raft.Actors.Maintenance;
+using Raft.Actors.Servers.Maintenance;
 
 namespace Raft.Host.CommandLine;
 
 /// <summary>The <c>inspect</c> command: prints a stopped server's journal without modifying it.</summary>
 internal static class InspectCommand
 {
-    public static Command Create(IReadOnlyDictionary<string, string> environment, Option<bool> asJson)
+    public static CliCommand Create(IReadOnlyDictionary<string, string> environment, Option<bool> asJson)
     {
         var from = CommandHelpers.Number("--from", "The first index to list", min: 1);
         var to = CommandHelpers.Number("--to", "The last index to list", min: 1);

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Raft.Actors.Maintenance;
-using Raft.Actors.Model;
+using Raft.Actors.Protocol;
+using Raft.Actors.Servers.Maintenance;
+using Raft.Messages;
 
 namespace Raft.Host.CommandLine;
 

@@ -15,7 +15,7 @@ internal static class KeyCommands
 
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    public static IEnumerable<Command> Create(ServerOptions options)
+    public static IEnumerable<CliCommand> Create(ServerOptions options)
     {
         var key = new Argument<string>("key");
         var value = new Argument<string?>("value")
@@ -30,12 +30,12 @@ internal static class KeyCommands
             DefaultValueFactory = static _ => string.Empty,
         };
 
-        var get = new Command("get", "Print a key's raw value") { key };
+        var get = new CliCommand("get", "Print a key's raw value") { key };
         get.SetAction(
             (parsed, cancellationToken) => CopyAsync(options, parsed, $"kv?key={parsed.Escaped(key)}", cancellationToken));
         yield return get;
 
-        var put = new Command("put", "Write a key") { key, value, expected };
+        var put = new CliCommand("put", "Write a key") { key, value, expected };
         put.SetAction(async (parsed, cancellationToken) =>
         {
             using var servers = options.ServersOf(parsed);
@@ -52,11 +52,11 @@ internal static class KeyCommands
         yield return options.WithRequest(new("delete", "Delete a key") { key }, parsed =>
             (HttpMethod.Delete, $"kv?key={parsed.Escaped(key)}"));
 
-        var list = new Command("list", "List keys with their values; --json: with their versions") { prefix };
+        var list = new CliCommand("list", "List keys with their values; --json: with their versions") { prefix };
         list.SetAction((parsed, cancellationToken) => ListAsync(options, parsed, parsed.Escaped(prefix), cancellationToken));
         yield return list;
 
-        var watch = new Command("watch", "Print changes as they happen, until Ctrl-C; --json: values in base64") { prefix };
+        var watch = new CliCommand("watch", "Print changes as they happen, until Ctrl-C; --json: values in base64") { prefix };
         watch.SetAction((parsed, cancellationToken) => WatchAsync(options, parsed, parsed.Escaped(prefix), cancellationToken));
         yield return watch;
 

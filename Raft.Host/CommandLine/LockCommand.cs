@@ -12,7 +12,7 @@ internal static class LockCommand
 
     private const int DefaultTimeToLive = 15;
 
-    public static Command Create(ServerOptions options)
+    public static CliCommand Create(ServerOptions options)
     {
         var name = new Argument<string>("name") { Description = "The lock's name, in a lock group (host.lock-groups)" };
         var childCommand = new Argument<string[]>("command")
@@ -23,7 +23,7 @@ internal static class LockCommand
         var wait = CommandHelpers.Number("--wait", "Seconds to wait for the lock. Default: 0", 0, int.MaxValue);
         var ttl = CommandHelpers.Number(
             "--ttl", $"Seconds until the lock expires if this machine fails. Default: {DefaultTimeToLive}", 1, int.MaxValue);
-        var command = new Command(Name, "NAME -- COMMAND: run a command while holding a lock; kill it if the lock is lost")
+        var command = new CliCommand(Name, "NAME -- COMMAND: run a command while holding a lock; kill it if the lock is lost")
         {
             name, childCommand, wait, ttl,
         };

@@ -1,12 +1,12 @@
 using System.CommandLine;
-using Raft.Actors.Membership;
+using Raft.Actors.Node.Membership;
 
 namespace Raft.Host.CommandLine;
 
 /// <summary>The <c>member</c> and <c>transfer</c> commands, for membership changes and leadership transfer.</summary>
 internal static class MemberCommands
 {
-    public static IEnumerable<Command> Create(ServerOptions options)
+    public static IEnumerable<CliCommand> Create(ServerOptions options)
     {
         var force = new Option<bool>("--force")
         {
@@ -21,7 +21,7 @@ internal static class MemberCommands
         {
             Description = "Apply the change to every group of the process; safe to repeat",
         };
-        var member = new Command("member", "Show and change the members")
+        var member = new CliCommand("member", "Show and change the members")
         {
             options.WithRequest(new("list", "Show the members"), List),
             MembershipChange(new("add", "Add a running server") { id, address, isNonvoter, previous, force }, parsed => (
@@ -40,7 +40,7 @@ internal static class MemberCommands
 
         static (HttpMethod, string) List(ParseResult parsed) => (HttpMethod.Get, "members");
 
-        Command MembershipChange(Command command, Func<ParseResult, (HttpMethod Method, string Path)> request)
+        CliCommand MembershipChange(CliCommand command, Func<ParseResult, (HttpMethod Method, string Path)> request)
         {
             command.Add(inAllGroups);
             command.SetAction(async (parsed, cancellationToken) =>
@@ -73,7 +73,7 @@ internal static class MemberCommands
             + (parsed.GetValue(force) ? "&force=true" : string.Empty);
     }
 
-    private static Command Transfer(ServerOptions options)
+    private static CliCommand Transfer(ServerOptions options)
     {
         var successor = new Argument<string?>("id")
         {

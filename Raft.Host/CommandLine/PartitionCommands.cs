@@ -25,7 +25,7 @@ internal static class PartitionCommands
         {Precondition}
         """;
 
-    public static Command Create(ServerOptions options)
+    public static CliCommand Create(ServerOptions options)
     {
         var id = new Argument<int>("id") { Description = "A partition's id, such as 7" };
         var target = new Argument<int>("into") { Description = "The partition that receives the key slots" };
@@ -34,7 +34,7 @@ internal static class PartitionCommands
         var from = CommandHelpers.NonEmpty<string>("--from", "The server whose replica is kept; by default the newest");
         var force = new Option<bool>("--force") { Description = "Finish although partitions or slots are missing" };
         use.AcceptOnlyFromAmong(PartitionEndpoints.Uses);
-        var command = new Command("partitions", "Show and change an application's partitions")
+        var command = new CliCommand("partitions", "Show and change an application's partitions")
         {
             options.WithRequest(new("split", "Move half of a partition's slots to a new partition") { id }, parsed =>
                 (HttpMethod.Post, $"partitions/{parsed.GetValue(id)}/split")),
@@ -66,8 +66,8 @@ internal static class PartitionCommands
     }
 
     /// <summary>Makes a command print what is left of a lost partition, and send its request only with <c>--yes</c>.</summary>
-    private static Command Repair(
-        ServerOptions options, Command command, Argument<int> id, string warning, Func<ParseResult, string?> query)
+    private static CliCommand Repair(
+        ServerOptions options, CliCommand command, Argument<int> id, string warning, Func<ParseResult, string?> query)
     {
         var yes = CommandHelpers.Yes();
         command.Add(yes);

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using Akka.Configuration;
 
 namespace Raft.Host.CommandLine;
@@ -18,7 +17,7 @@ internal static class ReadmitCommand
         - If this server is right, stop the others and see the recover command.
         """;
 
-    public static Command Create(IReadOnlyDictionary<string, string> environment)
+    public static CliCommand Create(IReadOnlyDictionary<string, string> environment)
     {
         var yes = CommandHelpers.Yes();
         return StoppedServerCommand.Create(

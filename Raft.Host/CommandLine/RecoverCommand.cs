@@ -1,12 +1,11 @@
-using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
-using Raft.Actors.Maintenance;
-using Raft.Actors.Model;
-using Raft.Actors.Settings;
+using Raft.Actors.Servers.Maintenance;
 using Raft.Host.Hosting;
+using Raft.Messages;
+using Raft.Settings;
 
 namespace Raft.Host.CommandLine;
 
@@ -27,12 +26,12 @@ internal static class RecoverCommand
         - The lost servers must never be restarted with their old data.
         """;
 
-    public static Command Create(IReadOnlyDictionary<string, string> environment)
+    public static CliCommand Create(IReadOnlyDictionary<string, string> environment)
     {
         var servers = CommandHelpers.NonEmpty<string>("--servers", "The new configuration: n1@host:port,...");
         var peers = CommandHelpers.NonEmpty<string>("--peers", "A JSON file with the new configuration, instead of --servers");
         var yes = CommandHelpers.Yes();
-        var command = new Command(
+        var command = new CliCommand(
             "recover", "Force a new configuration on a stopped server after the permanent loss of a majority")
         {
             servers, peers, yes,

@@ -27,7 +27,7 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     public Option<bool> AsJson { get; } = new("--json") { Description = "Print machine-readable JSON" };
 
     /// <summary>Adds the options to a command and to its existing subcommands.</summary>
-    public void AddTo(Command command)
+    public void AddTo(CliCommand command)
     {
         command.Add(Urls);
         command.Add(AsJson);
@@ -59,8 +59,8 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     /// <param name="command">The command, with its arguments and options.</param>
     /// <param name="request">Builds the request from the parsed command line.</param>
     /// <param name="timeout">The server-side timeout; null for that of a membership change.</param>
-    public Command WithRequest(
-        Command command, Func<ParseResult, (HttpMethod Method, string Path)> request, TimeSpan? timeout = null)
+    public CliCommand WithRequest(
+        CliCommand command, Func<ParseResult, (HttpMethod Method, string Path)> request, TimeSpan? timeout = null)
     {
         command.SetAction((parsed, cancellationToken) => RequestAsync(parsed, request(parsed), timeout, cancellationToken));
         return command;

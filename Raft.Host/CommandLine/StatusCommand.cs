@@ -10,10 +10,10 @@ internal static class StatusCommand
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    public static Command Create(ServerOptions options)
+    public static CliCommand Create(ServerOptions options)
     {
         var watch = new Option<bool>("--watch", "-w") { Description = "Refresh until Ctrl-C" };
-        var command = new Command("status", "Show the group's servers, its leader and the replication progress") { watch };
+        var command = new CliCommand("status", "Show the group's servers, its leader and the replication progress") { watch };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             using var servers = options.ServersOf(parsed);

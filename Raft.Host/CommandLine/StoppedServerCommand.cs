@@ -1,10 +1,8 @@
 using System.CommandLine;
 using Akka.Configuration;
-using Raft.Actors.Maintenance;
-using Raft.Actors.Model;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
+using Raft.Actors.Servers.Maintenance;
 using Raft.Host.Hosting;
+using Raft.Settings;
 
 namespace Raft.Host.CommandLine;
 
@@ -15,8 +13,8 @@ namespace Raft.Host.CommandLine;
 internal static class StoppedServerCommand
 {
     /// <summary>Adds <c>--config</c> to a command, and runs it with the configuration that <c>node</c> would use.</summary>
-    public static Command Create(
-        Command command, IReadOnlyDictionary<string, string> environment, Func<ParseResult, Config, Task<int>> run)
+    public static CliCommand Create(
+        CliCommand command, IReadOnlyDictionary<string, string> environment, Func<ParseResult, Config, Task<int>> run)
     {
         var files = CommandHelpers.ConfigFiles();
         command.Add(files);

@@ -18,7 +18,7 @@ internal static class SupportCommands
         ("metrics.txt", "/metrics"), ("log.txt", "/log"), ("settings.txt", "/settings"),
     ];
 
-    public static IEnumerable<Command> Create(ServerOptions options)
+    public static IEnumerable<CliCommand> Create(ServerOptions options)
     {
         var level = new Option<string?>("--level") { Description = "Set the minimum log level" };
         level.AcceptOnlyFromAmong("debug", "info", "warning", "error");
@@ -30,7 +30,7 @@ internal static class SupportCommands
                 (HttpMethod.Get, "/settings"));
 
         var file = new Argument<string>("file") { Description = "A new zip file" };
-        var bundle = new Command(
+        var bundle = new CliCommand(
             "bundle", "Collect the status, log, settings and metrics of each --url in a zip file for a bug report; excludes "
                 + "keys and values")
         {
@@ -42,7 +42,7 @@ internal static class SupportCommands
 
         var index = new Argument<long>("index") { Description = "The entry's index, as reported by status" };
         var term = new Argument<long>("term") { Description = "The entry's term" };
-        yield return new Command("entry", "Repair a group whose state machines cannot apply a command")
+        yield return new CliCommand("entry", "Repair a group whose state machines cannot apply a command")
         {
             options.WithRequest(new("skip", "Skip the command on all replicas") { index, term }, parsed =>
                 (HttpMethod.Post, $"entries/{parsed.GetValue(index)}/skip?term={parsed.GetValue(term)}")),

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using System.Text.Json.Nodes;
 
 namespace Raft.Host.CommandLine;
@@ -8,12 +7,12 @@ namespace Raft.Host.CommandLine;
 /// </summary>
 internal static class VerifyCommand
 {
-    public static Command Create(ServerOptions options)
+    public static CliCommand Create(ServerOptions options)
     {
         var source = CommandHelpers.NonEmpty<string?>(
             "--source", "If no majority of replicas agrees: the server whose state replaces that of the differing replicas");
         var partition = CommandHelpers.Number("--partition", "Only this partition", 1, int.MaxValue);
-        var command = new Command("verify", "Compare the replicas' states; fails unless all are equal") { source, partition };
+        var command = new CliCommand("verify", "Compare the replicas' states; fails unless all are equal") { source, partition };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             using var servers = options.ServersOf(parsed);

@@ -3,8 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using Akka.Configuration;
-using Raft.Actors.Model;
-using Raft.Actors.Settings;
+using Raft.Settings;
 
 namespace Raft.Host.Hosting;
 

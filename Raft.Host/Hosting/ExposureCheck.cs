@@ -1,5 +1,4 @@
 using System.Net;
-using Raft.Actors.Remoting;
 
 namespace Raft.Host.Hosting;
 

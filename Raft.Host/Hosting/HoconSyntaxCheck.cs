@@ -1,5 +1,3 @@
-using Raft.Actors.Settings;
-
 namespace Raft.Host.Hosting;
 
 /// <summary>

@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Configuration;
-using Raft.Actors.Model;
-using Raft.Actors.Remoting.Identity;
-using Raft.Actors.Settings;
+using Raft.Actors.Transport.Identity;
 using Raft.AspNetCore.Requests;
 using Raft.Host.Access;
 

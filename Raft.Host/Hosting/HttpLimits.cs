@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Raft.Actors.Settings;
 
 namespace Raft.Host.Hosting;
 

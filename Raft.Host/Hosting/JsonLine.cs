@@ -1,7 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Akka.Event;
-using Raft.Actors.Logging;
+using Raft.Actors.Common.Logging;
 
 namespace Raft.Host.Hosting;
 

@@ -3,7 +3,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Dispatch;
 using Akka.Event;
-using Raft.Actors.Logging;
+using Raft.Actors.Common.Logging;
 using LogLevel = Akka.Event.LogLevel;
 
 namespace Raft.Host.Hosting;

@@ -5,13 +5,13 @@ using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote;
-using Raft.Actors.Remoting;
-using Raft.Actors.Settings;
+using Raft.Actors.Transport;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
 using Raft.Collections.Hosting;
 using Raft.Host.Access;
 using Raft.Hosting;
+using Raft.Settings;
 
 namespace Raft.Host.Hosting;
 

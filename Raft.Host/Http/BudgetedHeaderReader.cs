@@ -39,14 +39,14 @@ internal sealed class BudgetedHeaderReader(PipeReader connection, MemoryBudget b
     public void Release() => budget.Return(Interlocked.Exchange(ref _reserved, 0));
 
     /// <inheritdoc />
-    public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    public override ValueTask<System.IO.Pipelines.ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         var read = connection.ReadAsync(cancellationToken);
-        return read.IsCompletedSuccessfully ? new ValueTask<ReadResult>(Charge(read.Result)) : ChargeAsync(read);
+        return read.IsCompletedSuccessfully ? new ValueTask<System.IO.Pipelines.ReadResult>(Charge(read.Result)) : ChargeAsync(read);
     }
 
     /// <inheritdoc />
-    public override bool TryRead(out ReadResult result)
+    public override bool TryRead(out System.IO.Pipelines.ReadResult result)
     {
         if (!connection.TryRead(out result))
         {
@@ -71,9 +71,9 @@ internal sealed class BudgetedHeaderReader(PipeReader connection, MemoryBudget b
     public override void Complete(Exception? exception = null) => connection.Complete(exception);
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<ReadResult> ChargeAsync(ValueTask<ReadResult> read) => Charge(await read);
+    private async ValueTask<System.IO.Pipelines.ReadResult> ChargeAsync(ValueTask<System.IO.Pipelines.ReadResult> read) => Charge(await read);
 
-    private ReadResult Charge(ReadResult result)
+    private System.IO.Pipelines.ReadResult Charge(System.IO.Pipelines.ReadResult result)
     {
         var needed = result.Buffer.Length <= FreeBytes ? 0 : result.Buffer.Length * CostPerByte;
         if (needed > _reserved)

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Primitives;
 using Raft.AspNetCore.Requests;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 
 namespace Raft.Host.Http;
 

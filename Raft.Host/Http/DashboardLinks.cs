@@ -1,6 +1,6 @@
 using System.Net;
 using Akka.Actor;
-using Raft.Actors.Model;
+using Raft.Messages;
 
 namespace Raft.Host.Http;
 

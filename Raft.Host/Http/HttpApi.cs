@@ -2,15 +2,13 @@ using Akka.Actor;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging.Console;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-using Raft.Actors.Watching;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 using Raft.Host.Access;
+using Raft.Messages;
 
 namespace Raft.Host.Http;
 

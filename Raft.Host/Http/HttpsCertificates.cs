@@ -3,8 +3,8 @@ using Akka.Actor;
 using Akka.Event;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
-using Raft.Actors.Remoting.Identity;
-using Raft.Actors.Remoting.Sockets.Tls;
+using Raft.Actors.Transport.Identity;
+using Raft.Actors.Transport.Tls;
 
 namespace Raft.Host.Http;
 

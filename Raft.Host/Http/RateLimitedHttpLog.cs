@@ -1,4 +1,4 @@
-using Raft.Actors.Logging;
+using Raft.Actors.Common.Logging;
 
 namespace Raft.Host.Http;
 

@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol;
 using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Http;

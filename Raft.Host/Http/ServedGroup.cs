@@ -1,12 +1,11 @@
 using Akka.Actor;
-using Raft.Actors.Watching;
 using Raft.AspNetCore.Dashboard;
 
 namespace Raft.Host.Http;
 
 /// <summary>A group that the HTTP API serves.</summary>
 /// <param name="Name">The group's name.</param>
-/// <param name="Raft">The actor that <see cref="Actors.RaftExtension.Start"/> returned.</param>
+/// <param name="Raft">The actor that <see cref="RaftExtension.Start"/> returned.</param>
 /// <param name="Feed">The change feed for watchers, or null for a lock group, which has no keys.</param>
 internal sealed record ServedGroup(string Name, IActorRef Raft, ChangeFeed? Feed)
 {

@@ -1,8 +1,7 @@
 using System.Globalization;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
+using Raft.Messages;
 
 namespace Raft.Host.Http;
 

@@ -1,9 +1,8 @@
 using Akka.Actor;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Requests;
 using Raft.Host.Hosting;
+using Raft.Messages;
 using LogLevel = Akka.Event.LogLevel;
 
 namespace Raft.Host.Http;

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http.Features;
 using Raft.AspNetCore.Requests;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 
 namespace Raft.Host.Http;
 

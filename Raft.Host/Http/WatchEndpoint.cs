@@ -1,12 +1,10 @@
 using System.Globalization;
 using System.IO.Pipelines;
 using System.Text;
-using Raft.Actors.Model;
 using Raft.Actors.Protocol;
-using Raft.Actors.Watching;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 
 namespace Raft.Host.Http;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Akka.Configuration;
-using Raft.Actors.Settings;
 using Raft.Host.Hosting;
 
 namespace Raft.Host.Running;

@@ -2,18 +2,16 @@ using System.Collections.Immutable;
 using System.Net;
 using Akka;
 using Akka.Actor;
-using Raft.Actors;
-using Raft.Actors.Protocol;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
+using Raft.Actors.Servers;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
-using Raft.Collections.KeyValue;
-using Raft.Coordination;
+using Raft.Collections;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
 using Raft.Host.Telemetry;
 using Raft.Hosting;
+using Raft.Locks;
+using Raft.Messages;
 
 namespace Raft.Host.Running;
 

@@ -2,8 +2,7 @@ using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
-using Raft.Actors.Remoting.Sockets.Tls;
-using Raft.Actors.Telemetry;
+using Raft.Actors.Transport.Tls;
 
 namespace Raft.Host.Telemetry;
 

@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Text.RegularExpressions;
 
 namespace Raft.Tests.Architecture;
 
@@ -7,7 +6,7 @@ namespace Raft.Tests.Architecture;
 /// Tests that folder dependencies are acyclic, so that a folder can be understood without the folders that depend on it. A
 /// cycle that must remain temporarily is listed here until it is broken; no cycle may be added or grow.
 /// </summary>
-public sealed partial class FolderCycleTests
+public sealed class FolderCycleTests
 {
     /// <summary>The remaining known cycles, by project. Remove a cycle from this list when you break it.</summary>
     public static TheoryData<string, string[]> KnownCycles => new()
@@ -42,46 +41,6 @@ public sealed partial class FolderCycleTests
             {string.Join('\n', knownCycles)}
             Break a new cycle by moving a type. If a cycle is gone, or a folder has left one, remove it from the list.
             """);
-    }
-
-    [Theory]
-    [InlineData("Raft.Actors")]
-    [InlineData("Raft.Cluster")]
-    [InlineData("Raft.Hosting")]
-    [InlineData("Raft.AspNetCore")]
-    [InlineData("Raft.Hyperion")]
-    [InlineData("Raft.Persistence")]
-    [InlineData("Raft.Sql")]
-    [InlineData("Raft.Host")]
-    [InlineData("Raft.Simulation")]
-    [InlineData("Raft.TestKit")]
-    [InlineData("Raft.Fuzz")]
-    public void Namespaces_match_folders(string project)
-    {
-        var (files, root) = (SourceFiles.Of(project), FolderReferences.RootNamespaceOf(project));
-
-        var mismatches = files
-            .Where(file => NamespaceLine().Match(string.Join('\n', file.Lines)) is { Success: true } match
-                && match.Groups[1].Value != string.Join('.', [root, .. file.Path.Split('/')[..^1]]))
-            .Select(static file => file.Path);
-
-        Assert.NotEmpty(files);
-        Assert.Empty(mismatches);
-    }
-
-    /// <summary>Folders that all other code depends on must be understandable on their own.</summary>
-    [Theory]
-    [InlineData("Model", new string[0])]
-    [InlineData("Settings", new[] { "Model" })]
-    [InlineData("Protocol", new[] { "Model", "Settings" })]
-    [InlineData("Json", new string[0])]
-    [InlineData("StateMachine", new[] { "Json", "Model" })]
-    public void Leaf_folder_depends_only_on_the_allowed_folders(string folder, string[] allowed)
-    {
-        var references = FolderReferences.Of(Assembly.Load("Raft.Actors"));
-
-        Assert.Contains(references, reference => reference.To == folder);
-        Assert.DoesNotContain(references, reference => reference.From == folder && !allowed.Contains(reference.To));
     }
 
     [Fact]
@@ -130,7 +89,4 @@ public sealed partial class FolderCycleTests
                 $"    {step.Key.From} -> {step.Key.To}: " + string.Join("; ", step.Take(3).Select(static use => use.Reason)));
         return string.Join('\n', steps.Prepend(cycle));
     }
-
-    [GeneratedRegex(@"^namespace ([\w.]+);", RegexOptions.Multiline)]
-    private static partial Regex NamespaceLine();
 }

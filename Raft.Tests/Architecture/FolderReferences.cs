@@ -13,7 +13,7 @@ namespace Raft.Tests.Architecture;
 public sealed record FolderReference(string From, string To, string Reason);
 
 /// <summary>
-/// Reads the dependencies between folders (namespaces) from a compiled assembly: base types, interfaces, constraints,
+/// Reads the dependencies between folders from a compiled assembly: base types, interfaces, constraints,
 /// attributes, fields, signatures, and references in method bodies.
 /// </summary>
 /// <remarks>Constants and <c>nameof</c> are not detected, because the compiler leaves no reference for them.</remarks>
@@ -26,24 +26,22 @@ public sealed class FolderReferences : ISignatureTypeProvider<bool, bool>
 
     private readonly MetadataReader _reader;
     private readonly PEReader _file;
-    private readonly string _root;
+    private readonly Dictionary<string, string> _folders;
     private readonly HashSet<TypeDefinitionHandle> _used = [];
 
-    private FolderReferences(PEReader file, string root)
+    private FolderReferences(PEReader file, Dictionary<string, string> folders)
     {
         _file = file;
         _reader = file.GetMetadataReader();
-        _root = root;
+        _folders = folders;
     }
-
-    public static string RootNamespaceOf(string project) => project == "Raft.Hosting" ? "Raft" : project;
 
     /// <summary>Reads an assembly.</summary>
     /// <returns>One reference for each pair of folders and types.</returns>
     public static ImmutableArray<FolderReference> Of(Assembly assembly)
     {
         using var file = new PEReader(File.OpenRead(assembly.Location));
-        return new FolderReferences(file, RootNamespaceOf(assembly.GetName().Name!)).Read();
+        return new FolderReferences(file, SourceFiles.FoldersOfTypes(assembly.GetName().Name!)).Read();
     }
 
     private ImmutableArray<FolderReference> Read()
@@ -79,9 +77,7 @@ public sealed class FolderReferences : ISignatureTypeProvider<bool, bool>
 
         var name = _reader.GetString(type.Name);
         var space = _reader.GetString(type.Namespace);
-        return space == _root || (space.Length == 0 && name == "Program") ? (string.Empty, name)
-            : space.StartsWith(_root + ".", StringComparison.Ordinal) ? (space[(_root.Length + 1)..].Replace('.', '/'), name)
-            : (null, name);
+        return (_folders.GetValueOrDefault($"{space}.{name.Split('`')[0]}"), name);
     }
 
     private void Visit(TypeDefinition type)

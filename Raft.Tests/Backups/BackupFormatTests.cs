@@ -2,12 +2,11 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using Raft.Actors.Client;
-using Raft.Actors.Serialization;
-using Raft.Actors.Snapshots;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Snapshots;
 using Raft.Backups;
 using Raft.Partitions.Messages;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
 using Raft.Tests.Partitions;
 
 namespace Raft.Tests.Backups;

@@ -1,9 +1,8 @@
 using System.Diagnostics.Metrics;
-using Raft.Actors.Health;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Servers.Health;
 using Raft.Backups;
 using Raft.Hosting;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

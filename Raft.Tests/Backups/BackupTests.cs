@@ -1,4 +1,3 @@
-using Raft.Actors.StateMachine;
 using Raft.Backups;
 using Raft.Hosting;
 using Raft.Persistence;
@@ -110,7 +109,7 @@ public sealed class BackupTests : IAsyncLifetime
         var state = await store.ReadAsync();
         Assert.Equal([.. Keys, .. later], state[0]);
         Assert.Equal(
-            [.. Keys, .. later.Where(key => map.Owners[Raft.Partitions.Model.Slots.Of(key)] != map.Owners[0])], state[1]);
+            [.. Keys, .. later.Where(key => map.Owners[Raft.Partitions.Slots.Of(key)] != map.Owners[0])], state[1]);
     }
 
     [Fact]

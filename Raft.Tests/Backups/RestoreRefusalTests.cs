@@ -1,4 +1,3 @@
-using Raft.Actors.StateMachine;
 using Raft.Backups;
 using Raft.Hosting;
 using Raft.Persistence;

@@ -1,7 +1,6 @@
-using Raft.Actors.Client;
 using Raft.Collections;
 using Raft.Hosting;
-using Raft.Partitions.Model;
+using Raft.Partitions;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
 using Raft.Tests.Partitions;

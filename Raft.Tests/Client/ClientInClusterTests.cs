@@ -1,6 +1,4 @@
 using Akka.Configuration;
-using Raft.Actors.Client;
-using Raft.Actors.Settings;
 using Raft.Tests.Host;
 
 namespace Raft.Tests.Client;

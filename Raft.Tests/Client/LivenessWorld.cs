@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Client;
-using Raft.Actors.Watching;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;

@@ -1,6 +1,3 @@
-using Raft.Actors.Client;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
 using Raft.Hosting;
 using Raft.Persistence.Client;
 using Raft.Tests.Deploys;

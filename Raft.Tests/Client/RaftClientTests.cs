@@ -516,7 +516,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
 /// <summary>A request that a fake server received.</summary>
 internal sealed record CapturedRequest(string Address, IRaftRequest Request, IActorRef From)
 {
-    public Raft.Actors.Model.CommandSession Session => ((Apply)Request).Session!;
+    public Raft.Messages.CommandSession Session => ((Apply)Request).Session!;
 
     public bool Respond(object response)
     {

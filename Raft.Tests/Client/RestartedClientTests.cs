@@ -1,8 +1,5 @@
 using System.Threading.Channels;
 using Akka.Configuration;
-using Raft.Actors;
-using Raft.Actors.Client;
-using Raft.Actors.Remoting;
 
 namespace Raft.Tests.Client;
 

@@ -1,6 +1,6 @@
 using Raft.Actors.Client;
 using Raft.Actors.Node;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Client;

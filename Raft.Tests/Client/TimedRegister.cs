@@ -1,6 +1,3 @@
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
-
 namespace Raft.Tests.Client;
 
 /// <summary>A watchable register. A write returns the previous value.</summary>

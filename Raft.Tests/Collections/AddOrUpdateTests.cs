@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Raft.Actors.Client;
 using Raft.Collections;
 using Raft.Collections.Client;
 

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Raft.Actors.Client;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Tests.Documentation;

@@ -3,14 +3,12 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Raft.Actors.Client;
-using Raft.AspNetCore;
 using Raft.Collections;
 using Raft.Collections.Hosting;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 using Raft.Hosting;
 using Raft.Partitions.Messages;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Collections;

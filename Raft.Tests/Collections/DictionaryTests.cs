@@ -2,11 +2,8 @@ using System.Text;
 using Akka.Actor.Dsl;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Raft.Actors.Client;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
 using Raft.Collections;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 using Raft.Hosting;
 
 namespace Raft.Tests.Collections;

@@ -1,9 +1,8 @@
 using System.Text;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
-using Raft.Collections.KeyValue;
+using Raft.Collections;
+using Raft.Collections.StateMachine;
 using Raft.Tests.Integrity;
-using Usage = Raft.Collections.KeyValue.KeyValueQueryResult.Usage;
+using Usage = Raft.Collections.StateMachine.KeyValueQueryResult.Usage;
 
 namespace Raft.Tests.Collections;
 

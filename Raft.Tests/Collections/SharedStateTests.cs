@@ -6,10 +6,9 @@ using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
-using Raft.Actors.Client;
-using Raft.AspNetCore;
 using Raft.AspNetCore.DataProtection;
 using Raft.Collections;
+using Raft.Hosting;
 using static Raft.Tests.Collections.CollectionsGroup;
 using static Raft.Tests.Documentation.CollectionsExample;
 

@@ -7,12 +7,10 @@ using Akka.Remote;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Raft.Actors.Client;
-using Raft.Actors.Settings;
-using Raft.Cluster.Leases;
-using Raft.Coordination.Client;
-using Raft.Coordination.Messages;
 using Raft.Hosting;
+using Raft.Locks;
+using Raft.Locks.Messages;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

@@ -1,9 +1,7 @@
 using Microsoft.Extensions.Time.Testing;
-using Raft.Actors.Client;
-using Raft.Actors.StateMachine;
-using Raft.Coordination;
-using Raft.Coordination.Client;
-using Raft.Coordination.Messages;
+using Raft.Locks;
+using Raft.Locks.Client;
+using Raft.Locks.Messages;
 
 namespace Raft.Tests.Coordination;
 

@@ -1,7 +1,6 @@
 using System.Text.Json;
-using Raft.Actors.StateMachine;
-using Raft.Coordination;
-using Raft.Coordination.Messages;
+using Raft.Locks;
+using Raft.Locks.Messages;
 using Raft.TestKit;
 
 namespace Raft.Tests.Coordination;

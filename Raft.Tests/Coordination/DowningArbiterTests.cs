@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Cluster.Leases;
-using Raft.Coordination.Client;
-using Raft.Coordination.Messages;
+using Raft.Locks;
+using Raft.Locks.Messages;
 using MemberStatus = Akka.Cluster.MemberStatus;
 
 namespace Raft.Tests.Coordination;

@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Akka.Coordination;
 using Raft.Cluster.Leases;
-using Raft.Coordination.Client;
+using Raft.Locks;
 
 namespace Raft.Tests.Coordination;
 

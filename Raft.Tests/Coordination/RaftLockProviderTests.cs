@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Medallion.Threading;
-using Raft.Coordination;
-using Raft.Coordination.DistributedLock;
+using Raft.Locks;
+using Raft.Locks.Messages;
 
 namespace Raft.Tests.Coordination;
 

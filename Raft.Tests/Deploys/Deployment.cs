@@ -1,6 +1,5 @@
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Settings;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;

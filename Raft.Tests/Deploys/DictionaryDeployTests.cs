@@ -1,4 +1,3 @@
-using Raft.Actors.Client;
 using Raft.Tests.Collections;
 
 namespace Raft.Tests.Deploys;

@@ -1,8 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Raft.Actors.Json;
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
 
 namespace Raft.Tests.Deploys;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Dispatch;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Event;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Settings;
+using Raft.Actors.Common.Dispatch;
+using Raft.Settings;
 
 namespace Raft.Tests.Dispatch;
 
@@ -182,7 +182,7 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
     }
 
     private static ActorSystem StartSystem() => ActorSystem.Create("timers", Akka.Configuration.ConfigurationFactory
-        .ParseString("""akka.scheduler.implementation = "Raft.Actors.Dispatch.DedicatedThreadScheduler, Raft.Actors" """)
+        .ParseString("""akka.scheduler.implementation = "Raft.Actors.Common.Dispatch.DedicatedThreadScheduler, Raft.Actors" """)
         .WithFallback(RaftSettings.DefaultConfig()));
 
     private void Schedule(string name, int milliseconds) =>

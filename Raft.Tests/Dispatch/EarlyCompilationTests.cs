@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
 
 namespace Raft.Tests.Dispatch;
 

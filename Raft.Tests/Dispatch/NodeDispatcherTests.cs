@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Settings;
+using Raft.Actors.Common.Dispatch;
+using Raft.Settings;
 
 namespace Raft.Tests.Dispatch;
 

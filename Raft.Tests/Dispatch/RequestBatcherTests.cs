@@ -1,4 +1,4 @@
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
 
 namespace Raft.Tests.Dispatch;
 

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
 
 namespace Raft.Tests.Dispatch;
 

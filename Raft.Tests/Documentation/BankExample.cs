@@ -1,4 +1,3 @@
-using Raft.Actors.StateMachine;
 using Raft.TestKit;
 
 namespace Raft.Tests.Documentation;

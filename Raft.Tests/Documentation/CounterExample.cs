@@ -1,9 +1,5 @@
 using Akka.Configuration;
-using Raft.Actors;
-using Raft.Actors.Remoting;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Storage;
+using Raft.Settings;
 
 namespace Raft.Tests.Documentation;
 

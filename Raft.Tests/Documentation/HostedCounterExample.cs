@@ -1,6 +1,4 @@
 using Microsoft.AspNetCore.Builder;
-using Raft.Actors.Client;
-using Raft.AspNetCore;
 using Raft.Hosting;
 using static Raft.Tests.Documentation.CounterExample;
 

@@ -5,10 +5,8 @@ using Akka.Remote.Hosting;
 using Medallion.Threading;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Raft.Cluster.Leases;
-using Raft.Coordination.Client;
-using Raft.Coordination.DistributedLock;
 using Raft.Hosting;
+using Raft.Locks;
 
 namespace Raft.Tests.Documentation;
 

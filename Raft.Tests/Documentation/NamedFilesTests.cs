@@ -33,7 +33,7 @@ public sealed partial class NamedFilesTests
         AssertAll(document, Markdown.Links(RepositoryFiles.Lines(document)), link => LinkResolves(document, link));
 
     [Theory]
-    [InlineData("Log/LogMatching.cs", true)]
+    [InlineData("Storage/Log/LogMatching.cs", true)]
     [InlineData("Log/LogMatching", true)]
     [InlineData("Storage/Segments/", true)]
     [InlineData("Raft.Actors/Model", true)]

@@ -1,6 +1,5 @@
 using System.Text;
 using Microsoft.Data.Sqlite;
-using Raft.Actors.StateMachine;
 using Raft.TestKit;
 using Raft.Tests.Infrastructure;
 

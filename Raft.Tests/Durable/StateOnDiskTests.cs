@@ -1,10 +1,7 @@
 using System.Text;
 using Akka.Configuration;
-using Raft.Actors;
-using Raft.Actors.Maintenance;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Storage;
+using Raft.Actors.Servers.Maintenance;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Documentation.VisitsExample;
 using static Raft.Tests.Infrastructure.LogBuilder;

@@ -1,7 +1,6 @@
-using Raft.Actors.Durable;
-using Raft.Actors.Serialization;
-using Raft.Actors.Sessions;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.StateMachine.Sessions;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Durable;

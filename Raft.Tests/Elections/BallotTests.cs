@@ -1,5 +1,5 @@
 using CsCheck;
-using Raft.Actors.Elections;
+using Raft.Actors.Node.Elections;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.Elections;
+using Raft.Actors.Node.Elections;
 
 namespace Raft.Tests.Elections;
 

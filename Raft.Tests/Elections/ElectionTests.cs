@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using Raft.Actors.Node;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Elections;

@@ -1,5 +1,5 @@
-using Raft.Actors.Elections;
 using Raft.Actors.Node;
+using Raft.Actors.Node.Elections;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Elections;

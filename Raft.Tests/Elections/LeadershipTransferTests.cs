@@ -1,4 +1,4 @@
-using Raft.Actors.Elections;
+using Raft.Actors.Node.Elections;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Elections;

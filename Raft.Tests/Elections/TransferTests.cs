@@ -55,7 +55,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
 
         async Task<string> Failure(string to) =>
             Assert.IsType<LeadershipTransferFailed>(
-                await Ask<object>(leader, new TransferLeadership(new Raft.Actors.Model.ServerId(to)))).Reason;
+                await Ask<object>(leader, new TransferLeadership(new Raft.ServerId(to)))).Reason;
     }
 
     [Fact]

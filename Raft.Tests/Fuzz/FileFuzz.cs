@@ -1,10 +1,9 @@
 using System.Globalization;
-using Raft.Actors.Maintenance;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
+using Raft.Actors.Servers.Maintenance;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
 using Raft.Backups;
+using Raft.Settings;
 using Raft.Tests.Backups;
 using Raft.Tests.Infrastructure;
 

@@ -1,7 +1,6 @@
 using Akka.Configuration;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

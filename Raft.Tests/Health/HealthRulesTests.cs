@@ -1,4 +1,4 @@
-using Raft.Actors.Health;
+using Raft.Actors.Servers.Health;
 using Raft.Tests.Host;
 
 namespace Raft.Tests.Health;

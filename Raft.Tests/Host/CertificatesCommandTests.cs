@@ -1,6 +1,6 @@
 using System.Runtime.Versioning;
 using System.Security.Cryptography.X509Certificates;
-using Raft.Actors.Remoting.Identity;
+using Raft.Actors.Transport.Identity;
 using Raft.Host.CommandLine;
 using Raft.Tests.Infrastructure;
 

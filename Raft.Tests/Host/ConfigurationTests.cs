@@ -1,11 +1,11 @@
 using Akka.Configuration;
-using Raft.Actors.Remoting;
-using Raft.Actors.Settings;
+using Raft.Actors.Transport;
 using Raft.AspNetCore.Requests;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
 using Raft.Host.Running;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;

@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Raft.Actors.Remoting;
 using Raft.Host.Hosting;
 
 namespace Raft.Tests.Host;

@@ -1,4 +1,3 @@
-using Raft.Actors.Settings;
 using Raft.Host.Hosting;
 using Raft.Host.Running;
 using Raft.Tests.Infrastructure;

@@ -1,12 +1,12 @@
 using System.Net;
 using System.Net.Http.Headers;
 using Akka.Configuration;
-using Raft.Actors.Settings;
-using Raft.Coordination;
 using Raft.Host.Access;
 using Raft.Host.CommandLine;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
+using Raft.Locks;
+using Raft.Settings;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 

@@ -6,11 +6,9 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Requests;
-using Raft.Collections.KeyValue;
+using Raft.Collections;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
 

@@ -2,11 +2,11 @@ using System.Net;
 using System.Text.Json;
 using Akka.Actor.Dsl;
 using Akka.Configuration;
-using Raft.Actors.Settings;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
+using Raft.Settings;
 
 namespace Raft.Tests.Host;
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 
 namespace Raft.Tests.Host;
 
@@ -331,7 +331,7 @@ public sealed class HttpKeyValueTests
             static _ => HttpApiFixture.Status with
             {
                 LeaderId = default,
-                Configuration = Raft.Actors.Model.Configuration.Empty,
+                Configuration = Raft.Messages.Configuration.Empty,
             });
 
         using var ready = await fixture.Client.GetAsync("/health/ready");

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using Raft.Coordination;
 using Raft.Host.CommandLine;
 using Raft.Host.Http;
+using Raft.Locks;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;

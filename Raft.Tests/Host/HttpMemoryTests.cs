@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
-using Raft.Actors.Watching;
 using Raft.AspNetCore.Requests;
 using Raft.Host.Hosting;
 using Raft.Host.Http;

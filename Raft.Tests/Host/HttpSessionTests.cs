@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 using Raft.Host.Hosting;
 
 namespace Raft.Tests.Host;

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text;
-using Raft.Actors.Watching;
 using Raft.Host.Hosting;
 using Raft.Tests.Infrastructure;
 

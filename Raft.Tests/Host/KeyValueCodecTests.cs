@@ -1,5 +1,5 @@
 using CsCheck;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;

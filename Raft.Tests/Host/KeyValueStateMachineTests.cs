@@ -1,7 +1,7 @@
 using System.Text;
 using CsCheck;
-using Raft.Actors.StateMachine;
-using Raft.Collections.KeyValue;
+using Raft.Collections;
+using Raft.Collections.StateMachine;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;

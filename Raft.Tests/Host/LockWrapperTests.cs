@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Raft.Coordination;
 using Raft.Host.Http;
+using Raft.Locks;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;

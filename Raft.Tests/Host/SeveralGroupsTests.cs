@@ -1,8 +1,6 @@
 using System.Net;
 using System.Text.Json;
 using Akka.Configuration;
-using Raft.Actors.Settings;
-using Raft.Actors.Watching;
 using Raft.Host.CommandLine;
 using Raft.Host.Hosting;
 using Raft.Host.Http;

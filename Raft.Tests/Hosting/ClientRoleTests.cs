@@ -1,13 +1,11 @@
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
-using Raft.Actors.Remoting.Identity;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Transport.Identity;
 using Raft.Host.Hosting;
 using Raft.Hosting;
 using Raft.Partitions.Messages;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
 using Raft.Persistence;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;

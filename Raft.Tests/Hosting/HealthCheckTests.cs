@@ -1,8 +1,8 @@
 using Akka.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Raft.Actors.Settings;
 using Raft.Hosting;
+using Raft.Settings;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 

@@ -2,9 +2,8 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Raft.Actors.Client;
-using Raft.Actors.Settings;
 using Raft.Hosting;
+using Raft.Settings;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 

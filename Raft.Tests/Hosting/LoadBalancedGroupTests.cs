@@ -5,8 +5,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Raft.Actors.Client;
-using Raft.AspNetCore;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Partitions;

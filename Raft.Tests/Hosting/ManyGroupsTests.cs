@@ -2,8 +2,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Raft.Actors.Client;
-using Raft.AspNetCore;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Partitions;

@@ -11,12 +11,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Raft.Actors.Client;
-using Raft.Actors.StateMachine;
-using Raft.AspNetCore;
-using Raft.Coordination.Client;
 using Raft.Hosting;
-using Raft.Persistence;
+using Raft.Locks;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -211,7 +207,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
             App.MapRaft("/closed").AllowAnonymous();
             App.MapGet("/Account/Login", static () => Results.Text("<form></form>", "text/html")).AllowAnonymous();
             App.MapGet("/login/{role}", static (string role) =>
-                Results.SignIn(new(new ClaimsIdentity([new Claim(ClaimTypes.Role, role)], "test")))).AllowAnonymous();
+                Results.SignIn(new(new ClaimsIdentity([new(ClaimTypes.Role, role)], "test")))).AllowAnonymous();
 
             IConfigurationRoot Settings(string group) => RaftConfigurationTests.Of(
                 $"Group={group}", "ServerId=n1", $"Servers:n1=127.0.0.1:{HostGroup.FreePorts(1)[0]}",

@@ -1,10 +1,8 @@
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.Hosting;
-using Raft.Actors.Client;
-using Raft.Actors.Remoting;
-using Raft.Actors.Settings;
 using Raft.Hosting;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

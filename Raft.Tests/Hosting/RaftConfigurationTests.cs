@@ -2,10 +2,8 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Raft.Actors.Client;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
 using Raft.Hosting;
+using Raft.Settings;
 using Raft.Tests.Documentation;
 
 namespace Raft.Tests.Hosting;

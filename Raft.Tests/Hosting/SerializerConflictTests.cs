@@ -1,7 +1,5 @@
 using Akka.Configuration;
 using Akka.Serialization;
-using Raft.Actors;
-using Raft.Actors.Settings;
 
 namespace Raft.Tests.Hosting;
 

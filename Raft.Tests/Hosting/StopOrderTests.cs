@@ -2,10 +2,9 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
-using Raft.Coordination.Client;
 using Raft.Hosting;
+using Raft.Locks;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

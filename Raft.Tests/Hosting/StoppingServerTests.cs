@@ -1,9 +1,6 @@
 using System.Diagnostics;
 using Akka.Configuration;
-using Raft.Actors;
-using Raft.Actors.Client;
-using Raft.Actors.Remoting;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Reflection;
-using Raft.Actors.Storage;
+using Raft.Settings;
 
 namespace Raft.Tests.Infrastructure;
 

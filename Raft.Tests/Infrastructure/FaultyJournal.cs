@@ -97,7 +97,7 @@ public sealed class FaultyJournal : MemoryJournal
             _control.CountWrite();
             _control.HasIdentity |= writes.Any(static write =>
                 ((IImmutableList<IPersistentRepresentation>)write.Payload)
-                    .Any(static row => row.Payload is Raft.Actors.Model.JournalIdentified));
+                    .Any(static row => row.Payload is Raft.Actors.Protocol.JournalIdentified));
             return await base.WriteMessagesAsync(writes, cancellationToken);
         }
     }

@@ -2,12 +2,9 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using Akka.Event;
-using Raft.Actors;
 using Raft.Actors.Node;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Settings;
 
 namespace Raft.Tests.Infrastructure;
 

@@ -1,5 +1,5 @@
-using Raft.Actors.Log;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Log;
 
 namespace Raft.Tests.Infrastructure;
 

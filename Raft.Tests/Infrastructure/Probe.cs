@@ -52,7 +52,7 @@ public sealed class Probe : MinimalActorRef
     public void Watch(IActorRef actor)
     {
         var watched = (IInternalActorRef)actor;
-        watched.SendSystemMessage(new Watch(watched, this));
+        watched.SendSystemMessage(new Akka.Dispatch.SysMsg.Watch(watched, this));
     }
 
     public override void SendSystemMessage(ISystemMessage message)

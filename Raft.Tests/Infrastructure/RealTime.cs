@@ -11,7 +11,7 @@ internal sealed class RealTime(string plugins, ITestOutputHelper output)
           loglevel = INFO
           stdout-loglevel = OFF
           log-dead-letters = off
-          scheduler.implementation = "Raft.Actors.Dispatch.DedicatedThreadScheduler, Raft.Actors"
+          scheduler.implementation = "Raft.Actors.Common.Dispatch.DedicatedThreadScheduler, Raft.Actors"
           persistence.max-concurrent-recoveries = 50
         }
         """;

@@ -1,5 +1,5 @@
 using Akka.Persistence;
-using Raft.Actors.Settings;
+using Raft.Settings;
 
 namespace Raft.Tests.Infrastructure;
 

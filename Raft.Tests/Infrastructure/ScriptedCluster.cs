@@ -1,4 +1,4 @@
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Simulation.Faults;
 using Raft.Simulation.Product;
 using Raft.TestKit.Groups;

@@ -1,5 +1,5 @@
 using Akka.Serialization;
-using Raft.Actors.Node;
+using Raft.Actors.Transport.Peers;
 
 namespace Raft.Tests.Infrastructure;
 

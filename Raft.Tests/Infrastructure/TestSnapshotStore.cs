@@ -4,7 +4,7 @@ using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Snapshot;
 using Akka.Serialization;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Tests.Infrastructure;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Raft.Actors.StateMachine;
 
 namespace Raft.Tests.Infrastructure;
 

@@ -24,7 +24,7 @@ public sealed class TrackedRequest(ActorSystem system, TestServer server, string
         !_first.Task.IsCompleted
             ? null
             : _first.Task.Result is RaftFailure failure ? failure.Outcome
-            : Actors.Protocol.Outcome.Done;
+            : Raft.Outcome.Done;
 
     public override ActorPath Path { get; } =
         new RootActorPath(new Address("akka", "raft-test")) / "inquiries" / $"{Interlocked.Increment(ref _count)}";

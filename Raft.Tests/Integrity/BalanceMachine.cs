@@ -1,5 +1,4 @@
 using System.Text;
-using Raft.Actors.StateMachine;
 
 namespace Raft.Tests.Integrity;
 

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Raft.Actors.StateMachine;
 
 namespace Raft.Tests.Integrity;
 

@@ -2,8 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Raft.Actors.Json;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Api.Json;
 
 namespace Raft.Tests.Integrity;
 

@@ -1,11 +1,11 @@
 using System.Text;
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
-using Raft.Collections.KeyValue;
-using Raft.Coordination;
-using Raft.Coordination.Messages;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Collections;
+using Raft.Collections.StateMachine;
+using Raft.Locks;
+using Raft.Locks.Messages;
 using Raft.Partitions.Messages;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
 
 namespace Raft.Tests.Integrity;
 
@@ -54,7 +54,7 @@ public sealed class CanonicalSnapshotTests
             2 => new SplitPartition(1 + random.Next(3)),
             3 => new BeginMove(8),
             4 => new SetZone($"s{random.Next(3)}", $"zone {random.Next(3)}"),
-            5 => new SetUse($"s{random.Next(3)}", Raft.Partitions.Model.ServerUse.NoLeaders),
+            5 => new SetUse($"s{random.Next(3)}", Raft.Partitions.ServerUse.NoLeaders),
             _ => new CancelReshaping(),
         })));
 

@@ -1,5 +1,4 @@
 using Akka.Event;
-using Raft.Actors.Client;
 using Raft.Backups;
 using Raft.Simulation.Product;
 using Raft.Tests.Infrastructure;

@@ -1,5 +1,4 @@
-using Raft.Actors.Integrity;
-using Raft.Actors.Watching;
+using Raft.Actors.StateMachine.Integrity;
 using Raft.Backups;
 
 namespace Raft.Tests.Integrity;

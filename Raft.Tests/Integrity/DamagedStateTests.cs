@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
-using Raft.Actors.Integrity;
-using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Integrity;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Integrity;

@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
-using Raft.Actors.Integrity;
 using Raft.Actors.Node;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Integrity;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Integrity;

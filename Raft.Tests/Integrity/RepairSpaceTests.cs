@@ -1,4 +1,4 @@
-using Raft.Actors.Integrity;
+using Raft.Actors.StateMachine.Integrity;
 
 namespace Raft.Tests.Integrity;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.Integrity;
+using Raft.Actors.StateMachine.Integrity;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Integrity;

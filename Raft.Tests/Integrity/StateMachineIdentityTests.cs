@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Akka.Event;
-using Raft.Actors.StateMachine;
 
 namespace Raft.Tests.Integrity;
 

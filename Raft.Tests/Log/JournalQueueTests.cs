@@ -1,4 +1,4 @@
-using Raft.Actors.Log;
+using Raft.Actors.Storage.Log;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Log;

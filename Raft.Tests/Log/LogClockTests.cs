@@ -1,4 +1,4 @@
-using Raft.Actors.Log;
+using Raft.Actors.Storage.Log;
 
 namespace Raft.Tests.Log;
 

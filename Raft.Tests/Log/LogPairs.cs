@@ -1,5 +1,5 @@
 using CsCheck;
-using Raft.Actors.Log;
+using Raft.Actors.Storage.Log;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Log;

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using CsCheck;
-using Raft.Actors.Log;
+using Raft.Actors.Storage.Log;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

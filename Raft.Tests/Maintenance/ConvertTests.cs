@@ -1,6 +1,7 @@
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
 using Raft.Host.CommandLine;
+using Raft.Settings;
 using Raft.Tests.Fuzz;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Storage;

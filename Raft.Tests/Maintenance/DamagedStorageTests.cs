@@ -1,9 +1,8 @@
-using Raft.Actors.Maintenance;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
+using Raft.Actors.Servers.Maintenance;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
 using Raft.Host.CommandLine;
+using Raft.Settings;
 using Raft.Sql.Sqlite;
 using Raft.Tests.Fuzz;
 using Raft.Tests.Infrastructure;

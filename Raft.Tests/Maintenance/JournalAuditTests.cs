@@ -1,5 +1,5 @@
-using Raft.Actors.Maintenance;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Servers.Maintenance;
 using Raft.Actors.Storage.Files;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

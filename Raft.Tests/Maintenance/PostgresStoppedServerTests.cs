@@ -1,7 +1,6 @@
 using Npgsql;
-using Raft.Actors.Maintenance;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
+using Raft.Actors.Servers.Maintenance;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Storage;
 using static Raft.Tests.Maintenance.StoppedServerContract;

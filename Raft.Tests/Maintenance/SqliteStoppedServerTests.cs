@@ -1,9 +1,8 @@
 using System.Text.Json;
 using Microsoft.Data.Sqlite;
-using Raft.Actors.Maintenance;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
+using Raft.Actors.Servers.Maintenance;
 using Raft.Host.CommandLine;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Maintenance.StoppedServerContract;
 

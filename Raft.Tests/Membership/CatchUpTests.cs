@@ -1,4 +1,4 @@
-using Raft.Actors.Membership;
+using Raft.Actors.Node.Membership;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Membership;

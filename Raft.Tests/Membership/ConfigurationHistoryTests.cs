@@ -1,5 +1,5 @@
-using Raft.Actors.Membership;
-using Raft.Actors.Serialization;
+using Raft.Actors.Node.Membership;
+using Raft.Actors.Protocol.Serialization;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Membership;

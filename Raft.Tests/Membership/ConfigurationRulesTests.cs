@@ -1,5 +1,5 @@
 using CsCheck;
-using Raft.Actors.Membership;
+using Raft.Actors.Node.Membership;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Membership;

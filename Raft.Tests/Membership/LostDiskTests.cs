@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Membership;

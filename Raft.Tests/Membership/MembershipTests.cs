@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Membership;
@@ -277,7 +277,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
     {
         var first = StartServer(SettingsOf(1, 1) with
         {
-            InitialConfiguration = Raft.Actors.Model.Configuration.Empty,
+            InitialConfiguration = Raft.Messages.Configuration.Empty,
             Membership = new MembershipSettings { ResponseTimeout = TimeSpan.FromMilliseconds(500) },
         });
         await Eventually(

@@ -1,4 +1,4 @@
-using Raft.Actors.Membership;
+using Raft.Actors.Node.Membership;
 
 namespace Raft.Tests.Membership;
 

@@ -1,15 +1,13 @@
 using System.Collections.Concurrent;
 using Akka.Event;
-using Raft.Actors;
-using Raft.Actors.Health;
+using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
 using Raft.Actors.Node.State;
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Storage;
+using Raft.Actors.Servers;
+using Raft.Actors.Servers.Health;
 using Raft.Actors.Storage.Files;
-using Raft.Actors.Telemetry;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Node;

@@ -1,9 +1,8 @@
 using Akka.Configuration;
 using Akka.Dispatch.MessageQueues;
 using Akka.TestKit;
-using Raft.Actors;
 using Raft.Actors.Node;
-using Raft.Actors.Settings;
+using Raft.Settings;
 
 namespace Raft.Tests.Node;
 

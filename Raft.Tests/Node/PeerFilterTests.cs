@@ -1,5 +1,4 @@
-using Raft.Actors.Elections;
-using Raft.Actors.Logging;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Node;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

@@ -1,6 +1,6 @@
 using Akka.Event;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Node;

@@ -1,5 +1,5 @@
 using Raft.Actors.Node;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Node;

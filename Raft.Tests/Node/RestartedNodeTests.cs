@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Configuration;
-using Raft.Actors;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Node;

@@ -1,4 +1,4 @@
-using Raft.Actors.Observation;
+using Raft.Actors.Node.Observation;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Observation;

@@ -1,5 +1,5 @@
-using Raft.Actors.Observation;
-using Raft.Actors.Settings;
+using Raft.Actors.Node.Observation;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Observation;

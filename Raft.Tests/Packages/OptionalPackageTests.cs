@@ -1,5 +1,5 @@
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Settings;
 
 namespace Raft.Tests.Packages;
 

@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
 using Raft.Simulation.Product;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.Servers;

@@ -1,7 +1,6 @@
-using Raft.Actors.Client;
+using Raft.Partitions;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
 using Raft.Simulation.Product;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
 

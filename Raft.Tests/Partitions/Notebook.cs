@@ -1,5 +1,3 @@
-using Raft.Actors.StateMachine;
-
 namespace Raft.Tests.Partitions;
 
 /// <summary>

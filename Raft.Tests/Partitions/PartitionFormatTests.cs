@@ -1,10 +1,9 @@
 using System.Reflection;
 using System.Text;
 using System.Text.Json.Serialization;
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Partitions.Messages;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
 
 namespace Raft.Tests.Partitions;
 

@@ -4,14 +4,11 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Raft.Actors.Client;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
 using Raft.Collections;
-using Raft.Coordination.Client;
 using Raft.Hosting;
+using Raft.Locks;
 using Raft.Partitions;
-using Raft.Partitions.Model;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

@@ -4,11 +4,8 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Raft.Actors.Client;
-using Raft.AspNetCore;
 using Raft.Hosting;
 using Raft.Partitions;
-using Raft.Partitions.Model;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Partitions;

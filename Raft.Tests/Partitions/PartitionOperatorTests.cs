@@ -6,8 +6,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using PuppeteerSharp;
-using Raft.Actors.Client;
-using Raft.AspNetCore;
 using Raft.Hosting;
 using Raft.Partitions;
 using Raft.Tests.Infrastructure;

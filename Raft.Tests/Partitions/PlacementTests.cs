@@ -1,7 +1,6 @@
-using Raft.Actors.Client;
+using Raft.Partitions;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
 using Raft.Simulation.Product;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;

@@ -1,7 +1,7 @@
+using Raft.Partitions;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
 using Raft.Partitions.Planning;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
 
 namespace Raft.Tests.Partitions;
 

@@ -1,6 +1,4 @@
-using Raft.Actors.Client;
 using Raft.Partitions;
-using Raft.Partitions.Model;
 
 namespace Raft.Tests.Partitions;
 

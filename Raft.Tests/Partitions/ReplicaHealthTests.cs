@@ -1,8 +1,8 @@
 using Akka.Actor.Dsl;
-using Raft.Actors.Settings;
+using Raft.Partitions;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
 using Raft.Partitions.Serving;
+using Raft.Settings;
 
 namespace Raft.Tests.Partitions;
 

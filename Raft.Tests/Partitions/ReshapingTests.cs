@@ -1,9 +1,8 @@
-using Raft.Actors.Client;
-using Raft.Actors.StateMachine;
+using Raft.Partitions;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
 

@@ -1,10 +1,8 @@
 using System.Text;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Partitions;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
 using Raft.Tests.Integrity;
 
 namespace Raft.Tests.Partitions;

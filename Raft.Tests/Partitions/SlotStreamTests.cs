@@ -1,8 +1,7 @@
-using Raft.Actors.Serialization;
-using Raft.Actors.Snapshots;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Snapshots;
 using Raft.Partitions.Messages;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Partitions;

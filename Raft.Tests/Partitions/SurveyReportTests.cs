@@ -1,4 +1,4 @@
-using Raft.Partitions.Model;
+using Raft.Partitions;
 using Raft.Partitions.Planning;
 
 namespace Raft.Tests.Partitions;

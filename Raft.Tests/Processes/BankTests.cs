@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json;
 using Akka.Persistence.Query;
-using Raft.Actors.Client;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Tests.Infrastructure;

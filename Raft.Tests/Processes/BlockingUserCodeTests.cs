@@ -1,13 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Akka.Configuration;
-using Raft.Actors;
-using Raft.Actors.Client;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Storage;
+using Raft.Actors.Common.Dispatch;
 using Raft.Host.Hosting;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;

@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using Akka.Configuration;
-using Raft.Actors.Client;
-using Raft.Actors.Remoting;
-using Raft.Coordination.Client;
+using Raft.Locks;
 
 namespace Raft.Tests.Processes;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Raft.Actors.Settings;
+using Raft.Settings;
 
 namespace Raft.Tests.Processes;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Raft.Actors.Remoting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Remoting.Filtering;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Raft.Actors.Remoting;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;

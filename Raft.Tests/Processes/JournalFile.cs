@@ -1,9 +1,9 @@
 using Akka.Configuration;
 using Microsoft.Data.Sqlite;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Segments;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;

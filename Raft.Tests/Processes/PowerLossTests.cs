@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Raft.Actors;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Storage;
 

@@ -4,8 +4,6 @@ using Microsoft.AspNetCore.DataProtection;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Raft.Actors.Client;
-using Raft.AspNetCore;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;

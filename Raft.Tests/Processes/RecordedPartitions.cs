@@ -1,8 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Raft.Actors.Client;
 using Raft.Collections;
-using Raft.Collections.KeyValue;
 using Raft.Hosting;
 using Raft.Partitions;
 using Raft.Tests.Infrastructure;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Tests.Documentation;
 using Raft.Tests.Serialization;
 

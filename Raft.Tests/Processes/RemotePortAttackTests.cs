@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Fuzz.Inputs;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Serialization;

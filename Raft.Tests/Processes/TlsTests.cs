@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
-using Raft.Actors;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;

@@ -1,4 +1,4 @@
-using Raft.Actors.Quiescence;
+using Raft.Actors.Replication.Quiescence;
 
 namespace Raft.Tests.Quiescence;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Reads;

@@ -1,4 +1,4 @@
-using Raft.Actors.Remoting.Sockets;
+using Raft.Actors.Transport.Sockets;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Remoting;

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
-using Raft.Actors.Remoting.Sockets.Tls;
+using Raft.Actors.Transport.Tls;
 
 namespace Raft.Tests.Remoting;
 

@@ -1,6 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using Raft.Actors.Remoting.Sockets.Tls;
+using Raft.Actors.Transport.Tls;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Remoting;

@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Leader;
-using Raft.Actors.Remoting;
-using Raft.Actors.Remoting.FastPath;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Transport.FastPath;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Serialization;
 

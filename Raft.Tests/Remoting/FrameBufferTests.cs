@@ -1,6 +1,6 @@
 using CsCheck;
 using Google.Protobuf;
-using Raft.Actors.Remoting.Sockets;
+using Raft.Actors.Transport.Sockets;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Remoting;

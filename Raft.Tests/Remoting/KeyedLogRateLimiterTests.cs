@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
-using Raft.Actors.Logging;
+using Raft.Actors.Common.Logging;
 
 namespace Raft.Tests.Remoting;
 

@@ -1,7 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 using Akka.Event;
-using Raft.Actors.Remoting.Sockets.Tls;
+using Raft.Actors.Transport.Tls;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

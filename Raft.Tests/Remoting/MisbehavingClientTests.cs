@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using System.Threading.Channels;
 using Akka.Event;
 using Akka.Remote.Transport;
-using Raft.Actors.Remoting.Sockets;
+using Raft.Actors.Transport.Sockets;
 
 namespace Raft.Tests.Remoting;
 

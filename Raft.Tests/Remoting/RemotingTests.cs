@@ -1,7 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor.Setup;
 using Akka.Remote.Transport.DotNetty;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
@@ -10,7 +10,7 @@ namespace Raft.Tests.Remoting;
 /// <summary>Tests Akka.Remote over the socket transport, including interoperability with Akka's own transport.</summary>
 public sealed class RemotingTests : IAsyncLifetime
 {
-    private const string Sockets = "transport-class = \"Raft.Actors.Remoting.Sockets.SocketTransport, Raft.Actors\"\n";
+    private const string Sockets = "transport-class = \"Raft.Actors.Transport.Sockets.SocketTransport, Raft.Actors\"\n";
     private const string DotNetty = "";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);

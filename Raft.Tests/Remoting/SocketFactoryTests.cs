@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Raft.Actors.Remoting.Sockets;
+using Raft.Actors.Transport.Sockets;
 
 namespace Raft.Tests.Remoting;
 

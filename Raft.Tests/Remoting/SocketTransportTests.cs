@@ -3,8 +3,8 @@ using System.Net.Sockets;
 using Akka.Configuration;
 using Akka.Remote.Transport;
 using Google.Protobuf;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Remoting.Sockets;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Transport.Sockets;
 
 namespace Raft.Tests.Remoting;
 

@@ -2,7 +2,7 @@ using System.Threading.Channels;
 using Akka.Configuration;
 using Akka.Remote.Transport;
 using Google.Protobuf;
-using Raft.Actors.Remoting.Sockets;
+using Raft.Actors.Transport.Sockets;
 
 namespace Raft.Tests.Remoting;
 

@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Akka.Event;
-using Raft.Actors.Remoting.Sockets.Tls;
+using Raft.Actors.Transport.Tls;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Replication;

@@ -1,5 +1,5 @@
-using Raft.Actors.Log;
 using Raft.Actors.Replication;
+using Raft.Actors.Storage.Log;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Replication;

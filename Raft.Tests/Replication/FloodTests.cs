@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Raft.Actors.Node;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

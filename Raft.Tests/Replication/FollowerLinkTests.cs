@@ -1,5 +1,3 @@
-using Raft.Actors.Replication;
-
 namespace Raft.Tests.Replication;
 
 /// <summary>Tests which messages a leader accepts as responses from a follower.</summary>

@@ -1,6 +1,6 @@
 using CsCheck;
-using Raft.Actors.Log;
 using Raft.Actors.Replication;
+using Raft.Actors.Storage.Log;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Log;
 using static Raft.Tests.Infrastructure.LogBuilder;

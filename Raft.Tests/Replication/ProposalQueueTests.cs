@@ -1,5 +1,5 @@
 using Raft.Actors.Node.Leader;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Replication;

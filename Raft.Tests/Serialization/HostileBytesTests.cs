@@ -1,5 +1,5 @@
 using CsCheck;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Serialization;

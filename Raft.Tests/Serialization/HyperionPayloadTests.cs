@@ -1,6 +1,5 @@
 using CsCheck;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Hyperion;
 using Raft.Tests.Infrastructure;
 

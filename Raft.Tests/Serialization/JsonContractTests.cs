@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Raft.Actors.Json;
-using Raft.Actors.Serialization;
+using Raft.Actors.Api.Json;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Tests.Serialization;
 

@@ -3,8 +3,7 @@ using System.Collections.ObjectModel;
 using System.Text;
 using System.Text.Json.Serialization;
 using CsCheck;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Serialization;

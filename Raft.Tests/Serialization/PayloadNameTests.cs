@@ -17,7 +17,7 @@ public sealed class PayloadNameTests
         new Applied(5, 1, new Secret("1234")),
         new ReadResult(5, "1234"),
         new ForwardedRequest(Header, new Apply(new Secret("1234"))),
-        new Raft.Actors.Client.ClientRequest(new Apply(new Secret("1234"))),
+        new Raft.Messages.ClientRequest(new Apply(new Secret("1234"))),
     ];
 
     [Theory]

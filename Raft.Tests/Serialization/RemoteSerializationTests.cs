@@ -1,7 +1,6 @@
 using Akka.Configuration;
 using Akka.Serialization;
-using Raft.Actors;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Tests.Serialization;
 

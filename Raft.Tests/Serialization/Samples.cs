@@ -1,7 +1,6 @@
 using System.Text;
-using Raft.Actors.Log;
-using Raft.Actors.Serialization;
-using ApplyBarrier = Raft.Actors.Protocol.ApplyBarrier;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Log;
 
 namespace Raft.Tests.Serialization;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Serialization;

@@ -1,5 +1,5 @@
-using Raft.Actors.Serialization;
-using Raft.Actors.Sessions;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Sessions;
 using Raft.Tests.Serialization;
 
 namespace Raft.Tests.Sessions;

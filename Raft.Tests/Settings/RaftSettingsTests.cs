@@ -1,5 +1,5 @@
 using Akka.Configuration;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Settings;

@@ -2,7 +2,7 @@ using System.Collections;
 using System.Globalization;
 using System.Reflection;
 using Akka.Configuration.Hocon;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Settings;
@@ -98,7 +98,7 @@ public sealed class ReferenceConfTests
         int number => (long)number,
         string text => text,
         IEnumerable list => string.Join(';', list.Cast<object>()),
-        Raft.Actors.Model.Configuration configuration => configuration.IsEmpty ? string.Empty : configuration.ToString(),
+        Raft.Messages.Configuration configuration => configuration.IsEmpty ? string.Empty : configuration.ToString(),
         _ => value.ToString()!,
     };
 

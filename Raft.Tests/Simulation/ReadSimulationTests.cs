@@ -1,4 +1,4 @@
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Simulation.Faults;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Seeds;

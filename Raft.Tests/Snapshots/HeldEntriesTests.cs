@@ -1,4 +1,4 @@
-using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Tests.Snapshots;
 

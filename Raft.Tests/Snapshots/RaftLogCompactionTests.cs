@@ -1,5 +1,5 @@
 using CsCheck;
-using Raft.Actors.Log;
+using Raft.Actors.Storage.Log;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

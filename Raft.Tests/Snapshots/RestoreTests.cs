@@ -1,6 +1,6 @@
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Snapshots;

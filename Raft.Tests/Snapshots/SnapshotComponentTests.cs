@@ -2,7 +2,7 @@ using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Snapshots;
 using Raft.Tests.Node.Parts;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

@@ -1,9 +1,7 @@
 using Akka.Persistence;
-using Raft.Actors;
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
-using Raft.Actors.Storage;
 using Raft.Actors.Storage.Chunks;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Storage;
 

@@ -1,7 +1,6 @@
 using CsCheck;
-using Raft.Actors.Serialization;
-using Raft.Actors.Snapshots;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Snapshots;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Snapshots;

@@ -1,5 +1,5 @@
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
 
 namespace Raft.Tests.Snapshots;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Snapshots;
@@ -312,7 +312,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         var status = await StatusOf(follower);
         var probe = CreateTestProbe();
         var header = await HeaderTo(follower, leader.Id, status.Term);
-        var content = new SnapshotDescriptor(1000, status.Term, Raft.Actors.Model.Configuration.Empty, 1, 1, 0);
+        var content = new SnapshotDescriptor(1000, status.Term, Raft.Messages.Configuration.Empty, 1, 1, 0);
 
         TellNode(follower, new InstallSnapshot(header, 1, content, 0, new byte[] { 1 }), probe);
 

@@ -1,5 +1,5 @@
 using CsCheck;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Snapshots;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Snapshots;

@@ -1,4 +1,3 @@
-using Raft.Actors.Applying;
 using Raft.Actors.StateMachine;
 
 namespace Raft.Tests.StateMachine;

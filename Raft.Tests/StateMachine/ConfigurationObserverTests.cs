@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Raft.Actors.StateMachine;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.StateMachine;
@@ -40,7 +39,7 @@ public sealed class ConfigurationObserverTests(ITestOutputHelper output) : Membe
 
         public IStateMachineRestore BeginRestore() => _inner.BeginRestore();
 
-        public void OnConfiguration(long index, Raft.Actors.Model.Configuration configuration)
+        public void OnConfiguration(long index, Raft.Messages.Configuration configuration)
         {
             var members = configuration.Servers.Select(
                 static member => member.Id + (member.Suffrage == Suffrage.Nonvoter ? "?" : string.Empty));

@@ -1,5 +1,5 @@
-using Raft.Actors.Applying;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.StateMachine;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.StateMachine;

@@ -1,6 +1,5 @@
-using Raft.Actors.StateMachine;
-using Raft.Coordination;
-using Raft.Coordination.Messages;
+using Raft.Locks;
+using Raft.Locks.Messages;
 using Raft.TestKit;
 
 namespace Raft.Tests.StateMachine;

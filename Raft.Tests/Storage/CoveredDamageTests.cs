@@ -1,5 +1,5 @@
 using Raft.Actors.Node;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
 using Raft.Tests.Infrastructure;

@@ -1,10 +1,10 @@
 using System.Text;
-using Raft.Actors.Maintenance;
-using Raft.Actors.Settings;
+using Raft.Actors.Servers.Maintenance;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Store;
 using Raft.Tests.Processes;

@@ -1,6 +1,5 @@
-using Raft.Actors.Maintenance;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
+using Raft.Actors.Servers.Maintenance;
+using Raft.Settings;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Store;

@@ -1,10 +1,9 @@
 using System.Text;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
 using Raft.Backups;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

@@ -1,5 +1,5 @@
 using Akka.Persistence.Sql.Config;
-using Raft.Actors.Storage;
+using Raft.Settings;
 
 namespace Raft.Tests.Storage;
 

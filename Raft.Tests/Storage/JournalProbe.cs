@@ -1,5 +1,4 @@
 using Akka.Persistence;
-using Raft.Actors.Storage;
 
 namespace Raft.Tests.Storage;
 

@@ -1,8 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Npgsql;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
+using Raft.Settings;
 using Raft.Sql.Postgres;
 using Raft.Tests.Infrastructure;
 

@@ -1,12 +1,8 @@
 using System.Threading.Channels;
 using Akka.Configuration;
 using Akka.Event;
-using Raft.Actors;
-using Raft.Actors.Remoting;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Storage;
 using Raft.Actors.Storage.Scrubbing;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Storage;

@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
 using Akka.Persistence;
 using LinqToDB.Data;
-using Raft.Actors;
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
-using Raft.Actors.Storage;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Storage;
@@ -32,7 +30,7 @@ internal static class SnapshotContract
         Assert.Equal(SnapshotKeys.SequenceNr(3, 2), (await Load(store, keys.Load(3, 3))).Snapshot.Metadata.SequenceNr);
         var missing = await Load(store, keys.Load(2, 1));
         Assert.Equal(SnapshotKeys.SequenceNr(1, 2), missing.Snapshot.Metadata.SequenceNr);
-        Assert.Throws<Raft.Actors.Serialization.MalformedMessageException>(
+        Assert.Throws<Raft.Actors.Protocol.Serialization.MalformedMessageException>(
             () => ChunkReader.BytesOf(snapshot with { Number = 2 }, 1, missing));
 
         // Deleting a row leaves the earlier rows in place.

@@ -1,4 +1,3 @@
-using Raft.Actors.Settings;
 using Raft.Sql.Sqlite;
 using Raft.Sql.Tables;
 using Raft.Tests.Infrastructure;
@@ -14,7 +13,7 @@ public sealed class SqliteDatabaseTests : IDisposable
     {
         var database = new SqliteDatabase(_directory["journal.db"]);
 
-        database.Prepare(Schema.SqliteJournal);
+        database.Prepare(TableSchema.SqliteJournal);
         database.CheckReadable(isStrictlyReadOnly: false);
         database.Release();
         database.CheckReadable(isStrictlyReadOnly: true);
@@ -44,7 +43,7 @@ public sealed class SqliteDatabaseTests : IDisposable
         var refused = Assert.Throws<RaftConfigurationException>(() => database.CheckReadable(isStrictlyReadOnly));
 
         Assert.StartsWith($"{database.File} cannot be used (", refused.Message, StringComparison.Ordinal);
-        Assert.Throws<RaftConfigurationException>(() => database.Prepare(Schema.SqliteJournal));
+        Assert.Throws<RaftConfigurationException>(() => database.Prepare(TableSchema.SqliteJournal));
         database.Release();
     }
 

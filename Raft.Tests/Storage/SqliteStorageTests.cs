@@ -2,10 +2,9 @@ using Akka.Configuration;
 using Akka.Persistence;
 using LinqToDB.Data;
 using Microsoft.Data.Sqlite;
-using Raft.Actors;
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
 using Raft.Actors.Storage;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
 using Raft.Sql.Sqlite;
 using Raft.Tests.Infrastructure;
 

@@ -2,7 +2,7 @@ using System.Threading.Channels;
 using Akka.Configuration;
 using LinqToDB;
 using LinqToDB.Data;
-using Raft.Actors.Storage;
+using Raft.Settings;
 
 namespace Raft.Tests.Storage;
 

@@ -4,8 +4,7 @@ using Akka.Persistence.Sql;
 using Akka.Persistence.Sql.Config;
 using LinqToDB;
 using LinqToDB.Data;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
+using Raft.Settings;
 
 namespace Raft.Tests.Storage;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
-using Raft.Actors.Telemetry;
+using Raft.Actors.Common.Telemetry;
 using Raft.Tests.Documentation;
 
 namespace Raft.Tests.Telemetry;

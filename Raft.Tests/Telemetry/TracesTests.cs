@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Raft.Actors.Telemetry;
 
 namespace Raft.Tests.Telemetry;
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Raft.Actors.StateMachine;
 
 namespace Raft.Tests.TestKit;
 

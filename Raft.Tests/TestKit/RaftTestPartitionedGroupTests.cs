@@ -1,5 +1,3 @@
-using Raft.Actors.Client;
-using Raft.Actors.StateMachine;
 using Raft.TestKit;
 
 namespace Raft.Tests.TestKit;

@@ -1,5 +1,3 @@
-using Raft.Actors.Json;
-using Raft.Actors.Serialization;
 using Raft.TestKit;
 
 namespace Raft.Tests.TestKit;

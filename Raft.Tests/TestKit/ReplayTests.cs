@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Raft.Actors.StateMachine;
 using Raft.TestKit;
 using Raft.Tests.Infrastructure;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using Raft.Actors.StateMachine;
 using Raft.TestKit;
 
 namespace Raft.Tests.TestKit;

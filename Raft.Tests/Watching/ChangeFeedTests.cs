@@ -1,7 +1,6 @@
 using System.Text;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
-using Raft.Collections.KeyValue;
+using Raft.Collections;
+using Raft.Collections.StateMachine;
 
 namespace Raft.Tests.Watching;
 

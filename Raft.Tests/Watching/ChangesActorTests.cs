@@ -1,6 +1,6 @@
 using System.Text;
-using Raft.Actors.Settings;
-using Raft.Actors.Watching;
+using Raft.Actors.StateMachine.Watching;
+using Raft.Settings;
 
 namespace Raft.Tests.Watching;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Raft.Actors.Client;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
+using Raft.Actors.StateMachine.Watching;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Watching;

@@ -4,8 +4,6 @@ using Microsoft.Extensions.Hosting;
 using Raft.Backups;
 using Raft.Hosting;
 using Raft.Persistence;
-using Raft.Persistence.Client;
-using Raft.Persistence.Migration;
 
 namespace ShardedBank;
 

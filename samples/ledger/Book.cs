@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine;
+using Raft;
 
 namespace Samples.Ledger;
 

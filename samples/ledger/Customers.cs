@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
-using Raft.Actors.Client;
-using Raft.Actors.Remoting;
+using Raft;
 
 namespace Samples.Ledger;
 

@@ -1,9 +1,8 @@
 using Akka.Actor;
 using Akka.Configuration;
-using Raft.Actors.Client;
-using Raft.Actors.Protocol;
-using Raft.Actors.Remoting;
+using Raft;
 using Raft.Hosting;
+using Raft.Messages;
 using Samples.Ledger;
 
 var common = ConfigurationFactory.ParseString(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "ledger.conf")));

@@ -1,13 +1,11 @@
 using Akka.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Raft.Actors.Client;
-using Raft.AspNetCore;
+using Raft;
 using Raft.Collections;
-using Raft.Coordination.Client;
 using Raft.Hosting;
+using Raft.Locks;
 using Raft.Partitions;
-using Raft.Persistence;
 
 namespace Market;
 

@@ -1,13 +1,10 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Akka.Configuration;
-using Raft.Actors;
-using Raft.Actors.Client;
+using Raft;
 using Raft.Actors.Protocol;
-using Raft.Actors.Remoting;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Storage;
+using Raft.Messages;
+using Raft.Settings;
 
 // A group of three processes keeps a running sum. This process starts them, writes a value, kills the leader, and reads the
 // value back.

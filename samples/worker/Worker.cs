@@ -1,4 +1,4 @@
-using Raft.Actors.Client;
+using Raft;
 
 namespace Samples.Worker;
 

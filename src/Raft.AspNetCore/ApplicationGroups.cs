@@ -1,18 +1,17 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Microsoft.Extensions.Hosting;
-using Raft.Actors;
-using Raft.Actors.Model;
-using Raft.Actors.Settings;
+using Raft.Actors.Servers;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
-using Raft.Coordination;
 using Raft.Hosting;
+using Raft.Locks;
+using Raft.Messages;
 using Raft.Partitions;
-using Raft.Partitions.Model;
+using Raft.Settings;
 
 namespace Raft.AspNetCore;
 

@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Authorization.Policy;
-using Raft.Actors.Model;
 using Raft.AspNetCore.Requests;
+using Raft.Messages;
 
 namespace Raft.AspNetCore;
 

@@ -3,9 +3,8 @@ using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Raft.AspNetCore.DataProtection;
 using Raft.Collections;
-using Raft.Hosting;
 
-namespace Raft.AspNetCore;
+namespace Raft.Hosting;
 
 /// <summary>Extension methods that store ASP.NET Core Data Protection keys in a Raft group.</summary>
 public static class RaftDataProtectionExtensions

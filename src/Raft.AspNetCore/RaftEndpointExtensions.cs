@@ -1,11 +1,12 @@
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Http.Features;
-using Raft.Actors.Model;
+using Raft.AspNetCore;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Requests;
+using Raft.Messages;
 
-namespace Raft.AspNetCore;
+namespace Raft.Hosting;
 
 /// <summary>
 /// Extension methods that expose the process's Raft groups over HTTP, for operators and <c>raftctl</c> (docs/guide/hosting.md).

@@ -2,8 +2,9 @@ using System.Net;
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Microsoft.Extensions.DependencyInjection;
+using Raft.Aspire;
 
-namespace Raft.Aspire;
+namespace Raft.Hosting;
 
 /// <summary>Extension methods that run Raft groups in an Aspire app host (docs/guide/hosting.md).</summary>
 public static class RaftResourceExtensions

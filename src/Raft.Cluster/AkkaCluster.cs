@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster;
-using Raft.Actors.Membership.Discovery;
+using Raft.Actors.Transport.Peers;
 
 namespace Raft.Cluster;
 

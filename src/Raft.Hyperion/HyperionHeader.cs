@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Hyperion;
 

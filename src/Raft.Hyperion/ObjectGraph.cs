@@ -1,6 +1,5 @@
 using System.Collections;
 using System.Reflection;
-using Raft.Actors.Serialization;
 
 namespace Raft.Hyperion;
 

@@ -1,5 +1,3 @@
-using Raft.Actors.Serialization;
-
 namespace Raft.Hyperion;
 
 /// <summary>The output stream for Hyperion. It ends the serialization at the first write beyond a size limit.</summary>

@@ -1,7 +1,4 @@
-using Raft.Actors.Model;
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Persistence.Backups;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Rules;
@@ -103,20 +100,20 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskRes
     public ReadOnlyMemory<byte> Mark() => StateMark.Of(_store.Totals).ToBytes();
 
     /// <inheritdoc />
-    public IStateMachineSnapshot TakeSnapshot() => new OutgoingState(_store.TakeView(), default);
+    public IStateMachineSnapshot TakeSnapshot() => new OutgoingEvents(_store.TakeView(), default);
 
     /// <inheritdoc />
     public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark)
     {
         var from = StateMark.Read(mark.Span);
-        return new OutgoingState(_store.TakeView(), StateMark.Of(_store.Totals).IsAtLeast(from) ? from : default);
+        return new OutgoingEvents(_store.TakeView(), StateMark.Of(_store.Totals).IsAtLeast(from) ? from : default);
     }
 
     IStateMachineSnapshot IBackupSource.TakeBackup(ReadOnlyMemory<byte> selection, long index, long logTime) =>
         new BackupItems(_store.TakeView());
 
     /// <inheritdoc />
-    public IStateMachineRestore BeginRestore() => new IncomingState(_store);
+    public IStateMachineRestore BeginRestore() => new IncomingEvents(_store);
 
     /// <inheritdoc />
     public void OnRestored(long revision) => _changes?.Restored(revision);

@@ -1,4 +1,3 @@
-using Raft.Actors.Client;
 using Raft.Partitions;
 using Raft.Persistence.Client;
 

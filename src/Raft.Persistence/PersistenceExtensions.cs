@@ -1,9 +1,10 @@
 using Akka.Persistence.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry.Metrics;
-using Raft.Hosting;
+using Raft.Partitions;
+using Raft.Persistence;
 
-namespace Raft.Persistence;
+namespace Raft.Hosting;
 
 /// <summary>Adds Akka.Persistence to a <see cref="RaftBuilder"/> (docs/guide/entities.md).</summary>
 public static class PersistenceExtensions
@@ -53,7 +54,7 @@ public static class PersistenceExtensions
     {
         ArgumentNullException.ThrowIfNull(raft);
         ArgumentOutOfRangeException.ThrowIfNegative(partitions);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(partitions, Partitions.Model.PartitionMap.MaxPartitions);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(partitions, PartitionMap.MaxPartitions);
         if (raft.Features.Exists(static feature => feature is PersistenceFeature))
         {
             throw new InvalidOperationException("A process has one Raft journal; call AddPersistence once.");

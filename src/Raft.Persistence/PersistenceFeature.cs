@@ -3,14 +3,14 @@ using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Raft.Actors.Model;
-using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Hosting;
+using Raft.Messages;
+using Raft.Partitions;
 using Raft.Partitions.Hosting;
-using Raft.Partitions.Model;
 using Raft.Persistence.Backups;
 using Raft.Persistence.Client;
+using Raft.Settings;
 
 namespace Raft.Persistence;
 

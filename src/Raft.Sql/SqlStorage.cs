@@ -1,8 +1,8 @@
 using Akka.Actor.Setup;
 using Akka.Persistence.Sql.Config;
-using Raft.Actors.Model;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
+using Raft.Settings;
 using Raft.Sql.Postgres;
 using Raft.Sql.Sqlite;
 using Raft.Sql.Tables;

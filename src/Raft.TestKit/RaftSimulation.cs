@@ -1,4 +1,3 @@
-using Raft.Actors.StateMachine;
 using Raft.TestKit.Checking;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Histories;

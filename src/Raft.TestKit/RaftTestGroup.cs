@@ -1,7 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Client;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
+using Raft.Settings;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;

@@ -1,11 +1,10 @@
 using Akka.Event;
-using Raft.Actors.Client;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Partitions;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
+using Raft.Partitions.StateMachine;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
@@ -57,7 +56,7 @@ public sealed class RaftTestPartitionedGroup
         ArgumentOutOfRangeException.ThrowIfGreaterThan(partitions, PartitionMap.MaxPartitions);
         ArgumentNullException.ThrowIfNull(factory);
         _world = new SimulatedWorld(1, new Trace(false), types) { Logged = OnLogged };
-        _ = new Partitions.State.PartitionMachine(factory, Actors.Serialization.RaftSerialization.CodecOf(_world.System));
+        _ = new PartitionMachine(factory, RaftSerialization.CodecOf(_world.System));
         var settings = new PartitionSettings { SlotsPerMove = 256, RetireAfter = TimeSpan.FromSeconds(1) };
         _state = new PartitionedState(_world, new PartitionPlan(servers, partitions) { Settings = settings }, _ => factory());
         _send = _state.StartClient();

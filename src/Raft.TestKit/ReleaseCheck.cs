@@ -1,6 +1,5 @@
 using System.Text;
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
 using Raft.TestKit.Checking;
 
 namespace Raft.TestKit;

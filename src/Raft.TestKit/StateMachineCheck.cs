@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using Raft.Actors.Snapshots;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Storage.Snapshots;
 using Raft.TestKit.Checking;
 
 namespace Raft.TestKit;

@@ -46,7 +46,7 @@ internal sealed record FuzzArguments
     {
         var targets = new Argument<string[]>("targets");
         Option<string> inputs = new("--inputs"), seconds = new("--seconds"), seed = new("--seed");
-        var parsed = new Command("Raft.Fuzz") { targets, inputs, seconds, seed }.Parse(args);
+        var parsed = new System.CommandLine.Command("Raft.Fuzz") { targets, inputs, seconds, seed }.Parse(args);
         if (parsed.Errors is [var error, ..])
         {
             throw new FormatException(error.Message);

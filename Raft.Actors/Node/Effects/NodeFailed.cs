@@ -1,4 +1,4 @@
-using Raft.Actors.Applying;
+using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Node.Effects;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using Akka.Event;
-using Raft.Actors.Logging;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Node.State;
-using Raft.Actors.Quiescence;
+using Raft.Actors.Replication.Quiescence;
 
 namespace Raft.Actors.Node.Effects;
 
@@ -67,7 +67,7 @@ internal abstract class Outbox(NodeState state)
                 token, Resolve(peer).Path.Address, state.HeaderTo(peer.Id), state.Settings.HeartbeatInterval, timeout));
 
     /// <summary>Unregisters all of the node's quiescent peer links from the coalesced heartbeat actor.</summary>
-    public void EndQuiescence() => Tell(HeartbeatCoalescer!, Quiescence.UnregisterQuiescence.Instance);
+    public void EndQuiescence() => Tell(HeartbeatCoalescer!, UnregisterQuiescence.Instance);
 
     /// <summary>Responds to the sender of the current message.</summary>
     public void Reply(object response) => Tell(Sender, response);

@@ -1,4 +1,4 @@
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Effects;

@@ -1,8 +1,8 @@
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
-using Raft.Actors.Quiescence;
+using Raft.Actors.Replication.Quiescence;
 
 namespace Raft.Actors.Node.Follower;
 

@@ -1,6 +1,6 @@
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Follower;

@@ -1,8 +1,8 @@
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.State;
-using Raft.Actors.Settings;
+using Raft.Settings;
 
 namespace Raft.Actors.Node.Follower;
 

@@ -1,8 +1,8 @@
 using Akka.Event;
-using Raft.Actors.Elections;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.State;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.Node.Identity;
 

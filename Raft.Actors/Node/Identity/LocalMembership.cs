@@ -1,6 +1,6 @@
 using Akka.Event;
-using Raft.Actors.Membership;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Membership;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Identity;

@@ -1,9 +1,8 @@
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
-using Raft.Actors.Serialization;
-using Raft.Actors.Sessions;
-using Raft.Actors.Telemetry;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Sessions;
 
 namespace Raft.Actors.Node.Leader;
 

@@ -1,7 +1,7 @@
-using Raft.Actors.Membership;
+using Raft.Actors.Node.Applying;
+using Raft.Actors.Node.Membership;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.Node.Leader;
 

@@ -1,7 +1,7 @@
 using Akka.Event;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
 
 namespace Raft.Actors.Node.Leader;
 

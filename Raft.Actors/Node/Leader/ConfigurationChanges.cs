@@ -1,11 +1,11 @@
 using Akka.Event;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Membership;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Membership;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication;
-using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Node.Leader;
 

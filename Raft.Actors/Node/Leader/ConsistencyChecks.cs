@@ -1,10 +1,10 @@
-using Raft.Actors.Integrity;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication;
-using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine.Integrity;
 
 namespace Raft.Actors.Node.Leader;
 

@@ -1,9 +1,9 @@
+using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Observation;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
-using Raft.Actors.Observation;
 using Raft.Actors.Replication;
-using Raft.Actors.Telemetry;
 
 namespace Raft.Actors.Node.Leader;
 

@@ -1,13 +1,13 @@
 using Akka.Event;
-using Raft.Actors.Applying;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
-using Raft.Actors.Quiescence;
 using Raft.Actors.Replication;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Replication.Quiescence;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Leader;
 

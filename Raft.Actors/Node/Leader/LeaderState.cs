@@ -1,7 +1,7 @@
-using Raft.Actors.Log;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
+using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node.Leader;
 

@@ -1,8 +1,8 @@
 using Akka.Event;
-using Raft.Actors.Elections;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leader;

@@ -1,6 +1,6 @@
-using Raft.Actors.Applying;
-using Raft.Actors.Settings;
-using Raft.Actors.Telemetry;
+using Raft.Actors.Common.Telemetry;
+using Raft.Actors.StateMachine;
+using Raft.Settings;
 
 namespace Raft.Actors.Node.Leader;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Serialization;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.Node.Leader;
 

@@ -1,10 +1,10 @@
-using Raft.Actors.Applying;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
-using Raft.Actors.Serialization;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Leader;
 
@@ -72,7 +72,7 @@ internal sealed class RestoreRequests(
                 outbox.Tell(sender, new Unavailable("the leader has not committed an entry of its term yet"));
                 break;
             case CompleteRestore when _awaitingCheck.Count >= settings.Admission.MaxReadsWaiting:
-                outbox.Tell(sender, new Overloaded(_awaitingCheck.Count, Replication.PendingRead.RetryAfter));
+                outbox.Tell(sender, new Overloaded(_awaitingCheck.Count, PendingRead.RetryAfter));
                 break;
             case CompleteRestore complete:
                 // Completing a restore with unreadable content would stop every state machine, so validate it first.

@@ -1,8 +1,8 @@
 using Akka.Event;
-using Raft.Actors.Log;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node.Leader;
 

@@ -1,11 +1,11 @@
 using Akka.Event;
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
 using Raft.Actors.Replication;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Leader;
 

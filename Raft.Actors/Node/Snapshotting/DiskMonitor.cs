@@ -1,8 +1,8 @@
 using Akka.Event;
-using Raft.Actors.Applying;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
+using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Node.Snapshotting;
 

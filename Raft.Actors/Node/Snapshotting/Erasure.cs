@@ -1,8 +1,8 @@
-using Raft.Actors.Applying;
-using Raft.Actors.Integrity;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
+using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.Storage.Segments;
 
 namespace Raft.Actors.Node.Snapshotting;

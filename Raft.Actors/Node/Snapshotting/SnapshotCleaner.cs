@@ -1,7 +1,7 @@
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;
 

@@ -1,9 +1,9 @@
 using Akka.Event;
-using Raft.Actors.Durable;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
-using Raft.Actors.Snapshots;
+using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;
 

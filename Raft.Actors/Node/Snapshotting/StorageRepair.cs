@@ -1,8 +1,9 @@
 using Akka.Event;
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
+using Raft.Actors.StateMachine.Durable;
 using Raft.Actors.Storage.Scrubbing;
 
 namespace Raft.Actors.Node.Snapshotting;
@@ -108,7 +109,7 @@ internal sealed class StorageRepair(
     {
         var (settings, store, keys) = (state.Settings, retained.Store, retained.Keys);
         var props = Props.Create(() => new StorageScrubber(settings, store, keys));
-        return outbox.Spawn(props.On(Durable.DiskWorkers.Dispatcher), "scrubber");
+        return outbox.Spawn(props.On(DiskWorkers.Dispatcher), "scrubber");
     }
 
     private void OnSnapshotUnreadable(SnapshotUnreadable unreadable)

@@ -1,4 +1,4 @@
-using Raft.Actors.Telemetry;
+using Raft.Actors.Common.Telemetry;
 
 namespace Raft.Actors.Node.State;
 

@@ -1,5 +1,3 @@
-using Raft.Actors.Elections;
-
 namespace Raft.Actors.Node.State;
 
 /// <summary>The current term and vote. Together with the log, this is the persistent state of figure 3.1.</summary>

@@ -1,5 +1,5 @@
 using System.Text;
-using Raft.Actors.Log;
+using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node.State;
 

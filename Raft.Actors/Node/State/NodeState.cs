@@ -1,7 +1,7 @@
-using Raft.Actors.Log;
-using Raft.Actors.Membership;
-using Raft.Actors.Settings;
-using Raft.Actors.Telemetry;
+using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Node.Membership;
+using Raft.Actors.Storage.Log;
+using Raft.Settings;
 
 namespace Raft.Actors.Node.State;
 

@@ -1,7 +1,7 @@
 using Akka.Event;
-using Raft.Actors.Applying;
-using Raft.Actors.Durable;
-using Raft.Actors.Snapshots;
+using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Supervision;
 

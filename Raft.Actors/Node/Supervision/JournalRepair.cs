@@ -1,5 +1,5 @@
-using Raft.Actors.Membership;
-using Raft.Actors.Settings;
+using Raft.Actors.Node.Membership;
+using Raft.Settings;
 
 namespace Raft.Actors.Node.Supervision;
 

@@ -1,7 +1,7 @@
-using Raft.Actors.Applying;
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Settings;
 
 namespace Raft.Actors.Node.Supervision;
 

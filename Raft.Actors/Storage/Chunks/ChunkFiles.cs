@@ -1,6 +1,6 @@
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
 using Raft.Actors.Storage.Files;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
 
 namespace Raft.Actors.Storage.Chunks;
 

@@ -1,5 +1,3 @@
-using Raft.Actors.Settings;
-
 namespace Raft.Actors.Storage.Files;
 
 /// <summary>

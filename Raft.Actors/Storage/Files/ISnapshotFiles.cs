@@ -1,5 +1,3 @@
-using Raft.Actors.Settings;
-
 namespace Raft.Actors.Storage.Files;
 
 /// <summary>The snapshots in a server's directory, in files or in a database.</summary>

@@ -1,9 +1,9 @@
 using Akka.Event;
 using Akka.Persistence;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Segments;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
 
 namespace Raft.Actors.Storage.Scrubbing;
 

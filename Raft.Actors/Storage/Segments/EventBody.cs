@@ -1,4 +1,4 @@
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.Storage.Segments;
 

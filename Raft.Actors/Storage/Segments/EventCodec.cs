@@ -1,5 +1,5 @@
 using Akka.Persistence;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Segments;

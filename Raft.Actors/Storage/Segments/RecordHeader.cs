@@ -1,10 +1,10 @@
 using System.Buffers.Binary;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.Storage.Segments;
 
 /// <summary>The kind of a segment record. The numeric values are part of the file format.</summary>
-internal enum RecordKind : byte
+internal enum SegmentRecordKind : byte
 {
     /// <summary>A persisted event.</summary>
     Event = 1,
@@ -21,7 +21,7 @@ internal enum RecordKind : byte
 /// <param name="Length">The body's length in bytes.</param>
 /// <param name="PositionInBatch">The number of records that precede this one in the same write.</param>
 /// <param name="SequenceNr">The Akka.Persistence sequence number.</param>
-internal readonly record struct RecordHeader(RecordKind Kind, int Length, int PositionInBatch, long SequenceNr)
+internal readonly record struct RecordHeader(SegmentRecordKind Kind, int Length, int PositionInBatch, long SequenceNr)
 {
     public const int Size = 24;
 
@@ -53,11 +53,11 @@ internal readonly record struct RecordHeader(RecordKind Kind, int Length, int Po
         }
 
         header = new RecordHeader(
-            (RecordKind)bytes[8],
+            (SegmentRecordKind)bytes[8],
             BinaryPrimitives.ReadInt32LittleEndian(bytes),
             BinaryPrimitives.ReadInt32LittleEndian(bytes[12..]),
             BinaryPrimitives.ReadInt64LittleEndian(bytes[16..]));
-        return header is { Kind: RecordKind.Event or RecordKind.Deletion, Length: >= 0, PositionInBatch: >= 0, SequenceNr: >= 0 };
+        return header is { Kind: SegmentRecordKind.Event or SegmentRecordKind.Deletion, Length: >= 0, PositionInBatch: >= 0, SequenceNr: >= 0 };
     }
 
     /// <summary>Returns whether a record's checksum is valid.</summary>

@@ -231,7 +231,7 @@ internal sealed class Segment : IDisposable
         {
             var (header, body) = ReadRecord(position);
             position += header.TotalLength;
-            if (header.Kind == RecordKind.Event)
+            if (header.Kind == SegmentRecordKind.Event)
             {
                 sequenceNr = header.SequenceNr;
                 if (sequenceNr >= from)

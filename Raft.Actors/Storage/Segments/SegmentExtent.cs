@@ -53,7 +53,7 @@ internal sealed record SegmentExtent(string Path, SegmentHeader Header, long End
         Span<byte> fixedPart = stackalloc byte[RecordHeader.Size];
         file.ReadExactly(fixedPart);
         if (RecordHeader.TryRead(fixedPart, out var header) && header.Length <= End - file.Position
-            && (header.Kind == RecordKind.Deletion || header.SequenceNr == sequenceNr))
+            && (header.Kind == SegmentRecordKind.Deletion || header.SequenceNr == sequenceNr))
         {
             using var buffer = MemoryPool<byte>.Shared.Rent(header.TotalLength);
             var record = buffer.Memory.Span[..header.TotalLength];
@@ -61,7 +61,7 @@ internal sealed record SegmentExtent(string Path, SegmentHeader Header, long End
             file.ReadExactly(record[RecordHeader.Size..]);
             if (RecordHeader.IsIntact(record))
             {
-                return header.Kind == RecordKind.Event ? sequenceNr + 1 : sequenceNr;
+                return header.Kind == SegmentRecordKind.Event ? sequenceNr + 1 : sequenceNr;
             }
         }
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.Storage.Segments;
 

@@ -22,9 +22,9 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
         var (last, deletedTo, position) = (header.FirstSequenceNr - 1, header.DeletedTo, from);
         var index = new List<SegmentIndexEntry>();
         while (TryReadIntact(bytes[position..], out var record)
-            && (record.Kind == RecordKind.Deletion || record.SequenceNr == last + 1))
+            && (record.Kind == SegmentRecordKind.Deletion || record.SequenceNr == last + 1))
         {
-            if (record.Kind == RecordKind.Deletion)
+            if (record.Kind == SegmentRecordKind.Deletion)
             {
                 deletedTo = Math.Max(deletedTo, record.SequenceNr);
             }
@@ -49,7 +49,7 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
         for (var position = from; position + RecordHeader.Size <= bytes.Length; position++)
         {
             // Test the kind and its padding first, because a checksum at every offset would take quadratic time.
-            if (bytes.Slice(position + 8, 4) is [(byte)RecordKind.Event, 0, 0, 0]
+            if (bytes.Slice(position + 8, 4) is [(byte)SegmentRecordKind.Event, 0, 0, 0]
                 && TryReadIntact(bytes[position..], out var record))
             {
                 return new SegmentIndexEntry(record.SequenceNr, position);
@@ -69,7 +69,7 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
         var maxSequenceNr = last + 1 + (bytes.Length / RecordHeader.Size);
         for (var position = 1; position + RecordHeader.Size <= bytes.Length; position++)
         {
-            if (bytes[position + 8] == (byte)RecordKind.Event
+            if (bytes[position + 8] == (byte)SegmentRecordKind.Event
                 && RecordHeader.TryRead(bytes[position..], out var record)
                 && record.SequenceNr - record.PositionInBatch > last + 1
                 && record.SequenceNr <= maxSequenceNr

@@ -128,7 +128,7 @@ internal sealed class SegmentedLog : IDisposable
         for (var i = 0; i < bodies.Count; i++)
         {
             _offsets.Add(new SegmentIndexEntry(firstSequenceNr + i, _buffer.WrittenCount));
-            Buffer(new RecordHeader(RecordKind.Event, bodies[i].Length, i, firstSequenceNr + i), bodies[i]);
+            Buffer(new RecordHeader(SegmentRecordKind.Event, bodies[i].Length, i, firstSequenceNr + i), bodies[i]);
         }
 
         Write(LastSequenceNr + bodies.Count, DeletedTo);
@@ -148,7 +148,7 @@ internal sealed class SegmentedLog : IDisposable
 
         _buffer.ResetWrittenCount();
         _offsets.Clear();
-        Buffer(new RecordHeader(RecordKind.Deletion, 0, 0, sequenceNr), default);
+        Buffer(new RecordHeader(SegmentRecordKind.Deletion, 0, 0, sequenceNr), default);
         Write(LastSequenceNr, sequenceNr);
 
         var hasDeletedFile = _ignoredFiles.Count > 0;

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.Storage.Segments;
 
@@ -34,7 +34,7 @@ internal static class TornWrite
         }
 
         return RecordHeader.TryRead(tail, out var header)
-            && (header.Kind == RecordKind.Event ? header.SequenceNr == last + 1 : header.SequenceNr <= last)
+            && (header.Kind == SegmentRecordKind.Event ? header.SequenceNr == last + 1 : header.SequenceNr <= last)
             && !IsIntactExceptForLength(tail[..Math.Min(used + SectorBytes, tail.Length)])
             && HasMissingSector(file, end, header.TotalLength);
     }

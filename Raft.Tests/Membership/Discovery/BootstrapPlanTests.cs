@@ -1,4 +1,5 @@
-using Raft.Actors.Membership.Discovery;
+using Raft.Actors.Servers.Discovery;
+using Raft.Actors.Transport.Peers;
 
 namespace Raft.Tests.Membership.Discovery;
 

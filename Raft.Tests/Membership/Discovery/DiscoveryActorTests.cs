@@ -1,7 +1,7 @@
 using Akka.TestKit;
-using Raft.Actors.Membership.Discovery;
-using Raft.Actors.Node;
-using Raft.Actors.Settings;
+using Raft.Actors.Servers.Discovery;
+using Raft.Actors.Transport.Peers;
+using Raft.Settings;
 
 namespace Raft.Tests.Membership.Discovery;
 

@@ -1,5 +1,5 @@
-using Raft.Actors.Membership.Discovery;
-using Raft.Actors.Settings;
+using Raft.Actors.Servers.Discovery;
+using Raft.Settings;
 
 namespace Raft.Tests.Membership.Discovery;
 

@@ -1,8 +1,5 @@
 using Akka.Configuration;
-using Raft.Actors;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Storage;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Membership.Discovery;

@@ -1,4 +1,4 @@
-using Raft.Actors.Membership.Discovery;
+using Raft.Actors.Servers.Discovery;
 
 namespace Raft.Tests.Membership.Discovery;
 

@@ -1,6 +1,6 @@
-using Raft.Actors.Applying;
 using Raft.Actors.Node.Follower;
 using Raft.Actors.Node.State;
+using Raft.Actors.StateMachine;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node.Parts;

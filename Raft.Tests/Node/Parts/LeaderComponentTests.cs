@@ -1,11 +1,11 @@
-using Raft.Actors.Applying;
-using Raft.Actors.Membership;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Membership;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node.Parts;

@@ -1,14 +1,14 @@
-using Raft.Actors.Applying;
-using Raft.Actors.Integrity;
+using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Node.StateMachine;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
-using Raft.Actors.Telemetry;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node.Parts;

@@ -1,10 +1,10 @@
-using Raft.Actors.Applying;
-using Raft.Actors.Log;
 using Raft.Actors.Node;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.State;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Storage.Log;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node.Parts;

@@ -1,8 +1,8 @@
 using Akka.Persistence;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
-using Raft.Actors.Snapshots;
 using Raft.Actors.Storage.Scrubbing;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Tests.Node.Parts;
 

@@ -1,9 +1,8 @@
 using Akka.Event;
-using Raft.Actors.Applying;
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Supervision;
-using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
+using Raft.Actors.Storage.Snapshots;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Node.Supervision;

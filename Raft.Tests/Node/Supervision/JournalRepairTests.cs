@@ -1,5 +1,5 @@
 using Raft.Actors.Node.Supervision;
-using Raft.Actors.Settings;
+using Raft.Settings;
 
 namespace Raft.Tests.Node.Supervision;
 

@@ -1,7 +1,7 @@
-using Raft.Actors.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Supervision;
-using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Settings;
 
 namespace Raft.Tests.Node.Supervision;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.Integrity;
+using Raft.Actors.StateMachine.Integrity;
 using Raft.Backups;
 using Raft.Persistence.Messages;
 using Raft.Simulation.Entities;

@@ -1,8 +1,7 @@
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Akka.Streams.Dsl;
-using Raft.Persistence.Client;
-using Raft.Persistence.Migration;
+using Raft.Persistence;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Plugin;
 

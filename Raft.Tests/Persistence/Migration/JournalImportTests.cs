@@ -5,11 +5,10 @@ using Akka.Persistence.Query;
 using Akka.Persistence.Sql;
 using Akka.Persistence.Sql.Query;
 using Microsoft.Data.Sqlite;
-using Raft.Actors.Settings;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
-using Raft.Persistence.Migration;
+using Raft.Settings;
 using Raft.Tests.Persistence.Plugin;
 using Raft.Tests.Persistence.Store;
 

@@ -1,5 +1,5 @@
-using Raft.Actors.Settings;
 using Raft.Persistence.Messages;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Plugin;
 using Raft.Tests.Processes;

@@ -3,8 +3,8 @@ using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Sql;
 using Microsoft.Data.Sqlite;
-using Raft.Actors.Settings;
-using Raft.Persistence.Migration;
+using Raft.Persistence;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Plugin;
 

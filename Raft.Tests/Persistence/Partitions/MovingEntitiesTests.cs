@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Persistence;
 using Akka.Persistence.Query;
-using Raft.Partitions.Model;
+using Raft.Partitions;
 using Raft.Persistence;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Partitions;

@@ -10,7 +10,6 @@ using Akka.Persistence.Query;
 using Akka.Serialization;
 using Akka.Streams.Dsl;
 using Raft.Persistence;
-using Raft.Persistence.Query;
 
 namespace Raft.Tests.Persistence.Plugin;
 

@@ -1,5 +1,5 @@
 using Akka.Persistence;
-using Raft.Persistence.Client;
+using Raft.Persistence;
 
 namespace Raft.Tests.Persistence.Plugin;
 

@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Raft.Actors.Client;
 using Raft.Backups;
 using Raft.Hosting;
 using Raft.Partitions;

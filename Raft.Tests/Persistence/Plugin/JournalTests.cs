@@ -1,6 +1,6 @@
 using Akka.Persistence;
 using Akka.Persistence.Fsm;
-using Raft.Persistence.Client;
+using Raft.Persistence;
 
 namespace Raft.Tests.Persistence.Plugin;
 

@@ -3,9 +3,9 @@ using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Akka.Streams;
 using Akka.Streams.Dsl;
+using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
-using Raft.Persistence.Query;
 using Raft.Persistence.Store;
 
 namespace Raft.Tests.Persistence.Plugin;

@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting;
-using Raft.Persistence;
 using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Processes.Applications;

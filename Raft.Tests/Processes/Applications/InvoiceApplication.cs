@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Raft.Coordination.Client;
 using Raft.Hosting;
+using Raft.Locks;
 
 namespace Raft.Tests.Processes.Applications;
 

@@ -3,7 +3,6 @@ using Akka.Cluster.Hosting;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.Hosting;
-using Raft.Cluster.Leases;
 using Raft.Hosting;
 
 namespace Raft.Tests.Processes.Applications;

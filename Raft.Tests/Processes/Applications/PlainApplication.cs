@@ -1,8 +1,5 @@
 using Akka.Configuration;
-using Raft.Actors;
-using Raft.Actors.Remoting;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
+using Raft.Settings;
 using Raft.Tests.Documentation;
 
 namespace Raft.Tests.Processes.Applications;

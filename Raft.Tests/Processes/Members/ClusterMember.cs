@@ -3,9 +3,8 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Raft.Actors.Client;
-using Raft.Cluster.Leases;
 using Raft.Hosting;
+using Raft.Locks;
 
 namespace Raft.Tests.Processes.Members;
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Akka.Cluster.Sharding;
 using Akka.Cluster.Tools.Singleton;
 using Akka.Coordination;
-using Raft.Cluster.Leases;
+using Raft.Locks;
 
 namespace Raft.Tests.Processes.Members;
 

@@ -1,7 +1,4 @@
 using System.Text.Json;
-using Raft.Actors.Json;
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
 
 namespace Raft.Tests.Processes.Shop;
 

@@ -1,6 +1,4 @@
 using Akka.Configuration;
-using Raft.Actors.Client;
-using Raft.Actors.Remoting;
 
 namespace Raft.Tests.Processes.Shop;
 
@@ -93,7 +91,7 @@ internal sealed class ShopLoad : IAsyncDisposable
         _end.Dispose();
     }
 
-    private static int Added(Actors.Protocol.Applied applied) => applied.Result switch
+    private static int Added(Applied applied) => applied.Result switch
     {
         Release1.Reserved or Release2.Reserved or Release3.Reserved => 1,
         Release4.Reserved reserved => reserved.Added,

@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Microsoft.Extensions.Hosting;
-using Raft.Actors.StateMachine;
 using Raft.Hosting;
 
 namespace Raft.Tests.Processes.Shop;

@@ -1,5 +1,5 @@
 using System.Text;
-using Raft.Actors.Remoting.Filtering;
+using Raft.Actors.Transport.Filtering;
 
 namespace Raft.Tests.Remoting.Filtering;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.Remoting.Filtering;
+using Raft.Actors.Transport.Filtering;
 using static Raft.Fuzz.Inputs.AkkaFrame;
 
 namespace Raft.Tests.Remoting.Filtering;

@@ -1,8 +1,8 @@
 using System.Collections.Frozen;
 using Akka.Configuration;
-using Raft.Actors.Remoting.Filtering;
-using Raft.Actors.Remoting.Identity;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Transport.Filtering;
+using Raft.Actors.Transport.Identity;
 using Raft.Tests.Processes;
 using Raft.Tests.Serialization;
 using static Raft.Fuzz.Inputs.AkkaFrame;

@@ -1,9 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Configuration;
 using Akka.Event;
-using Raft.Actors;
-using Raft.Actors.Remoting;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

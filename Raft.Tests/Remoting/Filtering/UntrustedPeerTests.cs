@@ -1,4 +1,4 @@
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Remoting.Filtering;

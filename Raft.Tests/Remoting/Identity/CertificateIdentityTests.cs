@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Raft.Actors.Remoting.Identity;
+using Raft.Actors.Transport.Identity;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Remoting.Identity;

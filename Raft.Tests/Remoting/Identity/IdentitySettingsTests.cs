@@ -1,6 +1,5 @@
 using Akka.Configuration;
-using Raft.Actors.Remoting.Identity;
-using Raft.Actors.Settings;
+using Raft.Actors.Transport.Identity;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Remoting.Identity;

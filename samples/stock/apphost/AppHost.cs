@@ -1,4 +1,4 @@
-using Raft.Aspire;
+using Raft.Hosting;
 
 var builder = DistributedApplication.CreateBuilder(args);
 builder.AddRaftGroup<Projects.Stock>("stock", servers: 3, firstPort: 4151);

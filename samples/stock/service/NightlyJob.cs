@@ -1,5 +1,5 @@
-using Raft.Actors.Client;
-using Raft.Coordination.Client;
+using Raft;
+using Raft.Locks;
 
 namespace Samples.Stock;
 

@@ -1,7 +1,5 @@
 using OpenTelemetry;
-using Raft.Actors.Client;
-using Raft.Actors.Protocol;
-using Raft.AspNetCore;
+using Raft;
 using Raft.Hosting;
 using Samples.Stock;
 

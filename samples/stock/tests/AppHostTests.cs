@@ -4,7 +4,7 @@ using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Aspire.Hosting.Testing;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Raft.Aspire;
+using Raft.Hosting;
 using Xunit;
 
 namespace Samples.Stock.Tests;

@@ -1,5 +1,4 @@
-using Raft.Actors.Client;
-using Raft.Actors.Protocol;
+using Raft;
 using Raft.Hosting;
 using Samples.Upgrade;
 

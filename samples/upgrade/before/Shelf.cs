@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Raft.Actors.StateMachine;
+using Raft;
 
 namespace Samples.Upgrade;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Dashboard;
 

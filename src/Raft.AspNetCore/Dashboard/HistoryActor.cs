@@ -1,6 +1,5 @@
 using Akka.Actor;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Dashboard;
 

@@ -1,10 +1,9 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http.Features;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Snapshots;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 

@@ -1,8 +1,8 @@
 using Akka.Actor;
-using Raft.Actors.Health;
-using Raft.Actors.Model;
+using Raft.Actors.Servers.Health;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 

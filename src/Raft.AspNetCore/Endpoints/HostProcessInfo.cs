@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Raft.Actors.Model;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 

@@ -1,11 +1,11 @@
 using System.Globalization;
-using Raft.Actors.Protocol;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
-using Raft.Coordination.Client;
-using Raft.Coordination.Messages;
+using Raft.Locks;
+using Raft.Locks.Client;
+using Raft.Locks.Messages;
 using Raft.Partitions;
-using Done = Raft.Coordination.Messages.Done;
+using Done = Raft.Locks.Messages.Done;
 
 namespace Raft.AspNetCore.Endpoints;
 

@@ -1,10 +1,9 @@
 using System.Net;
-using Raft.Actors.Client;
-using Raft.Actors.Protocol;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
-using Raft.Coordination.Client;
-using Raft.Coordination.Messages;
+using Raft.Locks;
+using Raft.Locks.Client;
+using Raft.Locks.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 

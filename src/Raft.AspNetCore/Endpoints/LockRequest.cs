@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Numerics;
 using Raft.AspNetCore.Requests;
-using Raft.Coordination;
-using Raft.Coordination.Messages;
+using Raft.Locks;
+using Raft.Locks.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 

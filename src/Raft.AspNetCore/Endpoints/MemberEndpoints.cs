@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 

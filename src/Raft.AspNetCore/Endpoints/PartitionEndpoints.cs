@@ -1,9 +1,7 @@
 using System.Globalization;
-using Raft.Actors.Client;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Partitions;
-using Raft.Partitions.Model;
 
 namespace Raft.AspNetCore.Endpoints;
 

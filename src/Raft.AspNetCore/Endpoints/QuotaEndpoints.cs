@@ -1,11 +1,9 @@
 using System.Globalization;
-using Raft.Actors.Client;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 using Raft.Hosting;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration.Hocon;
-using Raft.Actors.Model;
 using Raft.AspNetCore.Requests;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 

@@ -1,9 +1,8 @@
-using Raft.Actors.Health;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-using Raft.Actors.Remoting.Sockets.Tls;
+using Raft.Actors.Servers.Health;
+using Raft.Actors.Transport.Tls;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 
@@ -31,7 +30,7 @@ internal sealed class StatusEndpoints(
 
     private static double? Milliseconds(TimeSpan? span) => span is { } value ? Math.Round(value.TotalMilliseconds, 1) : null;
 
-    private static string? Id(Actors.Model.ServerId id) => id.IsNone ? null : id.Value;
+    private static string? Id(ServerId id) => id.IsNone ? null : id.Value;
 
     private static string Name<T>(T value)
         where T : struct, Enum

@@ -1,9 +1,7 @@
 using System.Text.Json;
-using Raft.Actors.Client;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using Akka.Actor;
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
 
 namespace Raft.AspNetCore.Gateway;
 

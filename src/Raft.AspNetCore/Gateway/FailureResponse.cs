@@ -1,6 +1,7 @@
 using System.Globalization;
 using Raft.Actors.Protocol;
 using Raft.AspNetCore.Requests;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Gateway;
 

@@ -1,5 +1,3 @@
-using Raft.Actors.Protocol;
-
 namespace Raft.AspNetCore.Gateway;
 
 /// <summary>The outcome of a request to Raft.</summary>

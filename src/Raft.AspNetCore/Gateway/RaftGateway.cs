@@ -1,11 +1,9 @@
 using System.Net;
 using Akka.Actor;
-using Raft.Actors.Client;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Model;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol;
-using Raft.Actors.Telemetry;
 using Raft.AspNetCore.Requests;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Gateway;
 

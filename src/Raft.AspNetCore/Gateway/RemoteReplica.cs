@@ -1,13 +1,10 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Raft.Actors.Client;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Model;
-using Raft.Actors.Node;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol;
 using Raft.AspNetCore.Requests;
+using Raft.Messages;
 using Raft.Partitions;
-using Raft.Partitions.Model;
 
 namespace Raft.AspNetCore.Gateway;
 

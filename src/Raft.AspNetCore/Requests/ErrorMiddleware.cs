@@ -1,5 +1,3 @@
-using Raft.Actors.Protocol;
-
 namespace Raft.AspNetCore.Requests;
 
 /// <summary>Middleware that converts exceptions to error responses, which state whether the request was applied.</summary>

@@ -1,4 +1,4 @@
-using Raft.Actors.Model;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Requests;
 

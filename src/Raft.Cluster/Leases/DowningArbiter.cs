@@ -2,8 +2,7 @@ using Akka.Actor;
 using Akka.Cluster.SBR;
 using Akka.Coordination;
 using Akka.Event;
-using Raft.Actors.Client;
-using Raft.Coordination.Client;
+using Raft.Locks;
 
 namespace Raft.Cluster.Leases;
 

@@ -1,5 +1,5 @@
 using Akka.Coordination;
-using Raft.Coordination.Client;
+using Raft.Locks;
 
 namespace Raft.Cluster.Leases;
 

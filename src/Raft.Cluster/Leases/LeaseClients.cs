@@ -3,9 +3,8 @@ using System.Globalization;
 using Akka;
 using Akka.Actor;
 using Akka.Coordination;
-using Raft.Actors.Client;
-using Raft.Coordination.Client;
 using Raft.Hosting;
+using Raft.Locks;
 
 namespace Raft.Cluster.Leases;
 
@@ -30,7 +29,7 @@ internal sealed class LeaseClients : IExtension
     public static LeaseClients Get(ActorSystem system) => system.WithExtension<LeaseClients, Provider>();
 
     /// <summary>Validates a lease's settings, and returns a function that gets or starts its client.</summary>
-    /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is invalid.</exception>
+    /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     public Func<CoordinationClient> ClientOf(LeaseSettings settings)
     {
         var group = LeaseGroup.Read(settings, _system.Settings.Config, RaftRuntime.SettingsOf(_system));

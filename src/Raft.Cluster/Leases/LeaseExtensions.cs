@@ -1,6 +1,7 @@
-using Raft.Hosting;
+using Raft.Cluster.Leases;
+using Raft.Locks;
 
-namespace Raft.Cluster.Leases;
+namespace Raft.Hosting;
 
 /// <summary>Extension methods that add Akka leases to a <see cref="RaftBuilder"/> (docs/guide/locks.md).</summary>
 public static class LeaseExtensions

@@ -3,8 +3,9 @@ using Akka.Configuration;
 using Akka.Coordination;
 using Akka.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Raft.Actors.Settings;
 using Raft.Hosting;
+using Raft.Locks;
+using Raft.Settings;
 
 namespace Raft.Cluster.Leases;
 

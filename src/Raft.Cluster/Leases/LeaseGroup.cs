@@ -3,9 +3,9 @@ using System.Security.Cryptography;
 using System.Text;
 using Akka.Configuration;
 using Akka.Coordination;
-using Raft.Actors.Settings;
-using Raft.Coordination.Client;
 using Raft.Hosting;
+using Raft.Locks;
+using Raft.Settings;
 
 namespace Raft.Cluster.Leases;
 

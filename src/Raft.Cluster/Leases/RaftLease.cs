@@ -1,11 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Coordination;
-using Raft.Actors.Client;
-using Raft.Coordination;
-using Raft.Coordination.Client;
+using Raft.Cluster.Leases;
 
-namespace Raft.Cluster.Leases;
+namespace Raft.Locks;
 
 /// <summary>
 /// An Akka lease for the split brain resolver, Cluster Singleton and Cluster Sharding, stored in a Raft group whose state
@@ -37,7 +35,7 @@ public sealed class RaftLease : Lease
     /// </summary>
     /// <param name="settings">The lease's name and configuration section.</param>
     /// <param name="system">The actor system that uses the lease.</param>
-    /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is invalid.</exception>
+    /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     public RaftLease(LeaseSettings settings, ExtendedActorSystem system)
         : this(settings, LeaseClients.Get(system).ClientOf(settings), TimeProvider.System) =>
         _arbiter = DowningArbiter.CreateFor(settings, system, _client);

@@ -3,8 +3,9 @@ using System.Text;
 using Akka.Actor.Setup;
 using Akka.Hosting;
 using Akka.Hosting.Coordination;
+using Raft.Hosting;
 
-namespace Raft.Cluster.Leases;
+namespace Raft.Locks;
 
 /// <summary>
 /// The options of an Akka lease that is stored in a Raft group. Use it as the <c>LeaseImplementation</c> of

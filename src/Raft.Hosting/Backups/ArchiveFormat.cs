@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Raft.Actors.Snapshots;
-using Raft.Partitions.Model;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Partitions;
 
 namespace Raft.Backups;
 

@@ -1,8 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
-using Raft.Actors.Serialization;
-using Raft.Actors.Snapshots;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Backups;
 

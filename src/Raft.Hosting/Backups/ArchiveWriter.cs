@@ -1,5 +1,5 @@
-using Raft.Actors.Snapshots;
 using Raft.Actors.Storage.Files;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Backups;
 

@@ -1,6 +1,5 @@
-using Raft.Actors.Client;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Backups;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
-using Raft.Actors.Integrity;
-using Raft.Actors.Snapshots;
+using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Backups;
 

@@ -1,8 +1,6 @@
-using Raft.Actors.Client;
-using Raft.Actors.Integrity;
-using Raft.Actors.Snapshots;
+using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.Storage.Snapshots;
 using Raft.Partitions;
-using Raft.Partitions.Model;
 
 namespace Raft.Backups;
 

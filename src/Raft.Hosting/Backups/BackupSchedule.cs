@@ -1,8 +1,6 @@
 using System.Diagnostics.Metrics;
 using Akka.Event;
-using Raft.Actors.Client;
-using Raft.Actors.Health;
-using Raft.Actors.Telemetry;
+using Raft.Actors.Servers.Health;
 
 namespace Raft.Backups;
 

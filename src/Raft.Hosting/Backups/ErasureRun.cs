@@ -1,7 +1,5 @@
-using Raft.Actors.Client;
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
 using Raft.Partitions;
-using Raft.Partitions.Model;
 
 namespace Raft.Backups;
 

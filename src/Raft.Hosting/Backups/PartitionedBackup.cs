@@ -1,7 +1,5 @@
-using Raft.Actors.Client;
 using Raft.Partitions;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
 
 namespace Raft.Backups;
 

@@ -1,7 +1,6 @@
 using Raft.Actors.Client;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Snapshots;
 using Raft.Partitions;
-using Raft.Partitions.Model;
 
 namespace Raft.Backups;
 

@@ -1,10 +1,8 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors;
-using Raft.Actors.Client;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Integrity;
-using Raft.Actors.Serialization;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Backups;
 

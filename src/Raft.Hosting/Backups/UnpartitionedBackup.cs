@@ -1,5 +1,4 @@
-using Raft.Actors;
-using Raft.Actors.Client;
+using Raft.Actors.Servers;
 
 namespace Raft.Backups;
 

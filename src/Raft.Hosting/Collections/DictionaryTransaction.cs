@@ -1,5 +1,5 @@
 using Raft.Collections.Client;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 
 namespace Raft.Collections;
 

@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Raft.Actors.Client;
 
 namespace Raft.Collections;
 
@@ -125,7 +124,7 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <returns>An endless sequence of changes.</returns>
     /// <exception cref="RaftRequestException">
-    /// The client has stopped; or, for the duration of <see cref="Raft.Actors.Client.RaftClientSettings.WatchTimeout"/>, no
+    /// The client has stopped; or, for the duration of <see cref="Raft.RaftClientSettings.WatchTimeout"/>, no
     /// server with a leader responded or the dictionary changed faster than it could be read.
     /// </exception>
     /// <remarks>
@@ -146,7 +145,7 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <returns>An endless sequence of changes.</returns>
     /// <exception cref="RaftRequestException">
     /// The next changes are no longer retained by any server (<see cref="ChangesCompacted"/>); no server with a leader
-    /// responded within <see cref="Raft.Actors.Client.RaftClientSettings.WatchTimeout"/> (<see cref="DeadlineExceeded"/>); or
+    /// responded within <see cref="Raft.RaftClientSettings.WatchTimeout"/> (<see cref="DeadlineExceeded"/>); or
     /// the client has stopped.
     /// </exception>
     IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAfterAsync(long version, CancellationToken cancellationToken = default);

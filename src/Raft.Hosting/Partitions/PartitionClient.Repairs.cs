@@ -1,7 +1,5 @@
-using Raft.Actors.Client;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
 using Raft.Partitions.Planning;
 
 namespace Raft.Partitions;

@@ -1,12 +1,9 @@
-using Raft.Actors;
-using Raft.Actors.Client;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
 using Raft.Partitions.Planning;
+using Raft.Settings;
 
 namespace Raft.Partitions;
 
@@ -85,7 +82,7 @@ public sealed partial class PartitionClient
     /// Compares the state of one partition's replicas, as <see cref="RaftClient.VerifyReplicasAsync"/> does.
     /// </summary>
     /// <param name="partition">The partition's ID in the map.</param>
-    /// <param name="source">See <see cref="Actors.Protocol.VerifyReplicas.Source"/>; none by default.</param>
+    /// <param name="source">See <see cref="VerifyReplicas.Source"/>; none by default.</param>
     /// <param name="cancellationToken">Cancels the wait, but not the comparison.</param>
     /// <exception cref="RaftRequestException">
     /// The partition does not exist, or there was no result within 10 minutes.

@@ -1,5 +1,4 @@
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store;
 using Raft.Persistence.Transfer;
@@ -16,7 +15,7 @@ internal sealed class BackupItems(EventView view) : ICanonicalSnapshot
 
     private const int HeadsPerSearch = 4096;
 
-    private readonly OutgoingState _state = new(view, default);
+    private readonly OutgoingEvents _state = new(view, default);
 
     public string Format => _state.Format;
 

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Raft.Actors.Client;
 using Raft.Actors.Protocol;
 using Raft.Backups;
 using Raft.Partitions;

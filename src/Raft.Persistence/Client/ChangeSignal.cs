@@ -1,6 +1,7 @@
 using Akka.Actor;
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol;
+using Raft.Messages;
 using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Client;

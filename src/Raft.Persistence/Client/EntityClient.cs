@@ -1,10 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Event;
-using Raft.Actors.Client;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Protocol;
-using Raft.Actors.Serialization;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Messages;
 using Raft.Partitions.Model;
 using Raft.Persistence.Messages;
 
@@ -115,7 +114,7 @@ internal sealed class EntityClient
         where T : EntityResult
     {
         var read = await ReadAsync(new ReadVersioned(query), null, cancellationToken).ConfigureAwait(false);
-        var versioned = DecodeResult<Versioned>(read.Result);
+        var versioned = DecodeResult<VersionedResult>(read.Result);
         var version = versioned.Version with { Group = read.GroupIdentity };
         return (Expect<T>(versioned.Result), new ReadPoint(read.Revision, version));
     }

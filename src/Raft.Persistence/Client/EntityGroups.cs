@@ -1,8 +1,6 @@
 using Akka.Actor;
 using Akka.Persistence;
-using Raft.Actors.Client;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Node;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol;
 using Raft.Partitions;
 using Raft.Partitions.Model;

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Raft.Actors.Telemetry;
 
 namespace Raft.Persistence.Client;
 

@@ -1,6 +1,4 @@
-using Raft.Actors.Protocol;
-
-namespace Raft.Persistence.Client;
+namespace Raft.Persistence;
 
 /// <summary>
 /// The failure of a write, deletion, recovery or query. Akka passes it to the persistent actor as the cause.

@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol;
 using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Client;

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
-using Raft.Persistence.Client;
 
 namespace Raft.Persistence.Journal;
 

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Persistence;
-using Raft.Actors.Protocol;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 

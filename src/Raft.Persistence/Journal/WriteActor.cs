@@ -1,6 +1,6 @@
 using Akka.Actor;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Protocol;
+using Raft.Actors.Common.Dispatch;
+using Raft.Messages;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 

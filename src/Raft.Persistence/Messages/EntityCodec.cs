@@ -1,4 +1,4 @@
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Persistence.Messages;
 
@@ -276,7 +276,7 @@ internal static class EntityCodec
                 writer.Index(progress.Items);
                 writer.Bool(progress.IsComplete);
                 break;
-            case Versioned versioned:
+            case VersionedResult versioned:
                 writer.Byte(78);
                 writer.Index(versioned.Version.Epoch);
                 writer.Index(versioned.Version.LastPosition);
@@ -290,7 +290,7 @@ internal static class EntityCodec
 
     private static EntityResult ReadResultBody(ref WireReader reader) => reader.Byte() switch
     {
-        78 => new Versioned(new(reader.Index(), reader.Index(), reader.Index()), ReadPlainResult(reader.Byte(), ref reader)),
+        78 => new VersionedResult(new(reader.Index(), reader.Index(), reader.Index()), ReadPlainResult(reader.Byte(), ref reader)),
         var kind => ReadPlainResult(kind, ref reader),
     };
 

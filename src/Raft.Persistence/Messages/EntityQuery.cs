@@ -50,6 +50,6 @@ internal sealed record ReadEntities(long After, int MaxBytes) : EntityQuery;
 internal sealed record ReadStatistics : EntityQuery;
 
 /// <summary>
-/// Wraps another query, to also return the version of the state that it read. The result is <see cref="Versioned"/>.
+/// Wraps another query, to also return the version of the state that it read. The result is <see cref="VersionedResult"/>.
 /// </summary>
 internal sealed record ReadVersioned(EntityQuery Query) : EntityQuery;

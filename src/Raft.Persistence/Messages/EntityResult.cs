@@ -100,7 +100,7 @@ internal sealed record EntityPage(ImmutableArray<string> Entities, long Total) :
 internal sealed record EntityStatistics(long Entities, long LastPosition, long Bytes, long Changes) : EntityResult;
 
 /// <summary>The result of a query, and the version of the state that it has read.</summary>
-internal sealed record Versioned(StateVersion Version, EntityResult Result) : EntityResult;
+internal sealed record VersionedResult(StateVersion Version, EntityResult Result) : EntityResult;
 
 /// <summary>
 /// The version of a group's entity state. It lets a query detect that the group was restored or replaced between two reads.

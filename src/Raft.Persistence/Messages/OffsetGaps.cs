@@ -1,5 +1,4 @@
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Persistence.Messages;
 

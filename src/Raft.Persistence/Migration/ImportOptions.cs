@@ -1,7 +1,6 @@
 using Akka.Persistence.Query;
-using Raft.Persistence.Query;
 
-namespace Raft.Persistence.Migration;
+namespace Raft.Persistence;
 
 /// <summary>The options of a <see cref="JournalImport"/>.</summary>
 public sealed record ImportOptions

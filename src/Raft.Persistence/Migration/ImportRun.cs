@@ -1,9 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence.Query;
-using Raft.Actors.Protocol;
 using Raft.Persistence.Client;
-using Raft.Persistence.Query;
 
 namespace Raft.Persistence.Migration;
 

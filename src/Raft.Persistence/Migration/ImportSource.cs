@@ -1,7 +1,8 @@
 using Akka.Actor;
 using Akka.Persistence.Query;
+using Raft.Persistence.Migration;
 
-namespace Raft.Persistence.Migration;
+namespace Raft.Persistence;
 
 /// <summary>A journal and its snapshot store, as a source of a <see cref="JournalImport"/>. Immutable.</summary>
 public sealed class ImportSource

@@ -1,7 +1,7 @@
 using Akka.Actor;
-using Raft.Persistence.Client;
+using Raft.Persistence.Migration;
 
-namespace Raft.Persistence.Migration;
+namespace Raft.Persistence;
 
 /// <summary>Imports the events and snapshots of other journals into the Raft journal. See docs/guide/entities.md.</summary>
 public static class JournalImport

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence.Query;
-using Raft.Actors.Settings;
+using Raft.Settings;
 
 namespace Raft.Persistence.Migration;
 

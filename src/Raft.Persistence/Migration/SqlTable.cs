@@ -2,7 +2,6 @@ using System.Linq.Expressions;
 using System.Reflection;
 using Akka.Actor;
 using Akka.Configuration;
-using Raft.Persistence.Client;
 
 namespace Raft.Persistence.Migration;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Akka.Persistence.Query;
 
-namespace Raft.Persistence.Query;
+namespace Raft.Persistence;
 
 /// <summary>
 /// The offset of a query that spans several partitions. Partitions have no common event order, so the offset holds one

@@ -8,8 +8,9 @@ using Akka.Streams;
 using Akka.Streams.Dsl;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
+using Raft.Persistence.Query;
 
-namespace Raft.Persistence.Query;
+namespace Raft.Persistence;
 
 /// <summary>
 /// The Akka.Persistence.Query read journal for entities stored in Raft. A query returns every event that was acknowledged

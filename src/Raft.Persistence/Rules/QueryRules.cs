@@ -28,7 +28,7 @@ internal static class QueryRules
     {
         _ when rows.Totals.IsRestoring => RestoreRules.Unfinished,
         ReadVersioned read =>
-            new Versioned(new(rows.Totals.Gaps.End, rows.Totals.LastPosition, rows.Totals.Changes), Execute(rows, read.Query)),
+            new VersionedResult(new(rows.Totals.Gaps.End, rows.Totals.LastPosition, rows.Totals.Changes), Execute(rows, read.Query)),
         ReadEntity read => rows.HeadOf(read.Entity).ToState(),
         ReadHistory read => rows.HeadOf(read.Entity) is { } head ? History(rows, head, read) : new HistoryPage(0, 0, [], false),
         FindSnapshot { Range: var range } find =>

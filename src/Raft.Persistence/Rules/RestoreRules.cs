@@ -1,4 +1,3 @@
-using Raft.Actors.StateMachine;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store;
 

@@ -73,7 +73,7 @@ internal sealed class EventView(IEventRows rows, Action end) : IDisposable
 
 /// <summary>
 /// The storage layer for entities: tables with no validation rules, modified within one open transaction. Open, commit, sync
-/// and dispose have the same contract as in <see cref="Actors.StateMachine.IDurableStateMachine"/>. A store copies any bytes
+/// and dispose have the same contract as in <see cref="IDurableStateMachine"/>. A store copies any bytes
 /// that it retains.
 /// </summary>
 internal interface IEventStore : IDisposable
@@ -92,10 +92,10 @@ internal interface IEventStore : IDisposable
 
     void Sync();
 
-    /// <inheritdoc cref="Actors.StateMachine.IDurableStateMachine.Scrub" />
+    /// <inheritdoc cref="IDurableStateMachine.Scrub" />
     IEnumerable<long> Scrub();
 
-    /// <inheritdoc cref="Actors.StateMachine.IDurableStateMachine.ReleaseSpace" />
+    /// <inheritdoc cref="IDurableStateMachine.ReleaseSpace" />
     bool ReleaseSpace();
 
     /// <summary>Takes a step in erasing deleted rows from the files, and returns whether none is left.</summary>

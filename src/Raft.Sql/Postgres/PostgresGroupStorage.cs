@@ -4,10 +4,9 @@ using System.Net.Sockets;
 using System.Text;
 using LinqToDB;
 using Npgsql;
-using Raft.Actors.Model;
-using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
+using Raft.Settings;
 using Raft.Sql.Tables;
 
 namespace Raft.Sql.Postgres;
@@ -288,7 +287,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
             string.Create(CultureInfo.InvariantCulture, $"SELECT pg_advisory_xact_lock({LockKey("raft/schema")})"));
         if (!HasTables(connection))
         {
-            Execute(connection, Schema.Postgres);
+            Execute(connection, TableSchema.Postgres);
         }
 
         transaction.Commit();

@@ -1,7 +1,6 @@
 using LinqToDB;
 using LinqToDB.Data;
 using Microsoft.Data.Sqlite;
-using Raft.Actors.Settings;
 
 namespace Raft.Sql.Sqlite;
 

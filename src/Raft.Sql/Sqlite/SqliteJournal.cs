@@ -1,6 +1,6 @@
 using LinqToDB;
 using Microsoft.Data.Sqlite;
-using Raft.Actors.Model;
+using Raft.Actors.Protocol;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
 using Raft.Sql.Tables;
@@ -66,7 +66,7 @@ internal sealed class SqliteJournal : IJournalFiles
     /// <inheritdoc />
     public void PrepareForWriting()
     {
-        _database.Prepare(Schema.SqliteJournal);
+        _database.Prepare(TableSchema.SqliteJournal);
         _markUpdater = SqliteMarkUpdater.Start(Location, _directory, _persistenceId);
     }
 
@@ -97,7 +97,7 @@ internal sealed class SqliteJournal : IJournalFiles
             new SqliteConnectionStringBuilder { DataSource = _database.File, Pooling = false }.ToString());
         connection.Open();
         Execute("PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF;");
-        Execute(Schema.SqliteJournal);
+        Execute(TableSchema.SqliteJournal);
         using (var transaction = connection.BeginTransaction())
         {
             using var insert = connection.CreateCommand();

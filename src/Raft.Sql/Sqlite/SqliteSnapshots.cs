@@ -10,7 +10,7 @@ namespace Raft.Sql.Sqlite;
 /// </summary>
 internal sealed class SqliteSnapshots(string file, bool isReadOnly, SqlPlugins plugins) : ISnapshotFiles
 {
-    private readonly SqliteDatabase _database = new(file, Schema.SqliteSnapshots);
+    private readonly SqliteDatabase _database = new(file, TableSchema.SqliteSnapshots);
 
     /// <inheritdoc />
     public string SetUp(string pluginId, bool sharesThreads) =>
@@ -20,7 +20,7 @@ internal sealed class SqliteSnapshots(string file, bool isReadOnly, SqlPlugins p
     public void Check() => _database.CheckReadable(isReadOnly);
 
     /// <inheritdoc />
-    public void PrepareForWriting() => _database.Prepare(Schema.SqliteSnapshots);
+    public void PrepareForWriting() => _database.Prepare(TableSchema.SqliteSnapshots);
 
     public void Dispose()
     {

@@ -2,7 +2,6 @@ using System.Data.Common;
 using System.Globalization;
 using LinqToDB.Interceptors;
 using Microsoft.Data.Sqlite;
-using Raft.Actors.Settings;
 
 namespace Raft.Sql.Sqlite;
 

@@ -1,6 +1,6 @@
-using Raft.Actors.Client;
-using Raft.Actors.Protocol;
+using Raft;
 using Raft.Hosting;
+using Raft.Messages;
 using RaftApp;
 
 // appsettings.json lists the servers. Select this process's server with: --Raft:ServerId 1 --urls http://127.0.0.1:5001

@@ -126,9 +126,9 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
             : null;
     }
 
-    private SortedDictionary<int, StateHash?> HashesOf(IReadOnlyList<object> commands, bool restores)
+    private SortedDictionary<int, CanonicalHash?> HashesOf(IReadOnlyList<object> commands, bool restores)
     {
-        var (random, instance, hashes) = (new Random(commands.Count), subject.Start(), new SortedDictionary<int, StateHash?>());
+        var (random, instance, hashes) = (new Random(commands.Count), subject.Start(), new SortedDictionary<int, CanonicalHash?>());
         for (var index = 1; index <= commands.Count; index++)
         {
             instance.Apply(index, commands[index - 1]);

@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Globalization;
 using System.Text.Json;
-using Raft.Actors.Json;
+using Raft.Actors.Api.Json;
 
 namespace Raft.TestKit.Checking;
 

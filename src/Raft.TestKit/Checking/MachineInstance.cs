@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Raft.Actors.StateMachine;
 
 namespace Raft.TestKit.Checking;
 
@@ -92,7 +91,7 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     /// </summary>
     /// <param name="index">The index of the last applied command.</param>
     /// <param name="beforeReading">Runs between taking the snapshot and reading it.</param>
-    public StateHash? Hash(int index, Action? beforeReading = null)
+    public CanonicalHash? Hash(int index, Action? beforeReading = null)
     {
         try
         {
@@ -109,7 +108,7 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
                 hash.AppendData(block.Span);
             }
 
-            return new StateHash(canonical.Format, Convert.ToHexStringLower(hash.GetHashAndReset(), 0, 8));
+            return new CanonicalHash(canonical.Format, Convert.ToHexStringLower(hash.GetHashAndReset(), 0, 8));
         }
         catch (Exception exception) when (exception is not ThrownByMachineException)
         {
@@ -186,7 +185,7 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
 }
 
 /// <summary>The hash of a canonical snapshot. Hashes are comparable only if their formats are equal.</summary>
-internal sealed record StateHash(string Format, string Hash);
+internal sealed record CanonicalHash(string Format, string Hash);
 
 /// <summary>Wraps an exception that the state machine threw where it must not.</summary>
 /// <param name="operation">The operation that threw.</param>

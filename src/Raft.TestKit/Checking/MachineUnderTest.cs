@@ -1,5 +1,3 @@
-using Raft.Actors.StateMachine;
-
 namespace Raft.TestKit.Checking;
 
 /// <summary>Describes the state machine under test and how to observe its state.</summary>

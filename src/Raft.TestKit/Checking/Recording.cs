@@ -3,8 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.TestKit.Checking;
 
@@ -156,5 +155,5 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
 
     private sealed record Header(string Build, string Runtime, int Version);
 
-    private sealed record Step(PayloadFormat Payload, string Command, string Result, StateHash? State);
+    private sealed record Step(PayloadFormat Payload, string Command, string Result, CanonicalHash? State);
 }

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;

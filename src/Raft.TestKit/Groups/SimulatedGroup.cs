@@ -1,9 +1,7 @@
-using Raft.Actors.Integrity;
 using Raft.Actors.Node;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Integrity;
+using Raft.Settings;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;

@@ -1,5 +1,3 @@
-using Raft.Actors.Client;
-
 namespace Raft.TestKit.Groups;
 
 /// <summary>A typed client that runs each request synchronously and returns a completed task.</summary>

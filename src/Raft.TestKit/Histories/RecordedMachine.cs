@@ -1,5 +1,3 @@
-using Raft.Actors.StateMachine;
-
 namespace Raft.TestKit.Histories;
 
 /// <summary>

@@ -1,7 +1,7 @@
 using Akka.Persistence;
 using Akka.Serialization;
-using Raft.Actors.Maintenance;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Servers.Maintenance;
 using Raft.Actors.Storage.Files;
 using Raft.TestKit.World;
 

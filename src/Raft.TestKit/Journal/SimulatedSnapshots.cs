@@ -1,6 +1,6 @@
 using Akka.Persistence;
 using Akka.Serialization;
-using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Snapshots;
 using Raft.TestKit.World;
 
 namespace Raft.TestKit.Journal;

@@ -1,6 +1,6 @@
 using Akka.Serialization;
-using Raft.Actors.Node;
-using Raft.Actors.Quiescence;
+using Raft.Actors.Replication.Quiescence;
+using Raft.Actors.Transport.Peers;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 

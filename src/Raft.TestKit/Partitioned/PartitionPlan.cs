@@ -1,6 +1,6 @@
 using Raft.Actors.Node;
-using Raft.Actors.Settings;
 using Raft.Partitions.Model;
+using Raft.Settings;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;

@@ -1,9 +1,7 @@
-using Raft.Actors.Client;
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Partitions;
 using Raft.Partitions.Client;
-using Raft.Partitions.Model;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;

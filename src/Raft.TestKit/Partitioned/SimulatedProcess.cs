@@ -1,11 +1,10 @@
 using Raft.Actors.Node;
-using Raft.Actors.Quiescence;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
-using Raft.Partitions.Model;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Replication.Quiescence;
+using Raft.Partitions;
 using Raft.Partitions.Serving;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
+using Raft.Settings;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;

@@ -1,5 +1,4 @@
 using Raft.Actors.Node;
-using Raft.Actors.StateMachine;
 using Raft.TestKit.Journal;
 using Raft.TestKit.World;
 

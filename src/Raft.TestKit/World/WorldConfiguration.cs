@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Akka.Persistence;
-using Raft.Actors.Settings;
+using Raft.Settings;
 
 namespace Raft.TestKit.World;
 

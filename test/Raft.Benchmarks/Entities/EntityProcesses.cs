@@ -1,5 +1,5 @@
-using Raft.Actors.Settings;
 using Raft.Benchmarks.Processes;
+using Raft.Settings;
 
 namespace Raft.Benchmarks.Entities;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Akka.Actor;
-using Raft.Actors.Protocol;
+using Raft.Messages;
 
 namespace Raft.Benchmarks.Flood;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Akka.Actor;
-using Raft.Actors.Protocol;
 
 namespace Raft.Benchmarks.Load;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Raft.Actors.Protocol;
 using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Load;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using BenchmarkDotNet.Attributes;
-using Raft.Actors.Log;
-using Raft.Actors.Model;
-using Raft.Actors.Settings;
+using Raft.Actors.Protocol;
+using Raft.Actors.Storage.Log;
+using Raft.Settings;
 
 namespace Raft.Benchmarks.Micro;
 

@@ -1,7 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using BenchmarkDotNet.Attributes;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
 using Raft.Benchmarks.Entities;
 using Raft.Persistence;
 using Raft.Persistence.Messages;

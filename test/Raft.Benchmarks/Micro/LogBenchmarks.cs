@@ -1,6 +1,6 @@
 using BenchmarkDotNet.Attributes;
-using Raft.Actors.Log;
-using Raft.Actors.Model;
+using Raft.Actors.Storage.Log;
+using Raft.Messages;
 
 namespace Raft.Benchmarks.Micro;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using BenchmarkDotNet.Attributes;
-using Raft.Actors.Model;
 using Raft.Actors.Replication;
 
 namespace Raft.Benchmarks.Micro;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Raft.Actors.Log;
-using Raft.Actors.Model;
 using Raft.Actors.Protocol;
+using Raft.Actors.Storage.Log;
+using Raft.Messages;
 
 namespace Raft.Benchmarks.Micro;
 

@@ -1,10 +1,9 @@
 using Akka.Actor;
 using Akka.Configuration;
 using BenchmarkDotNet.Attributes;
-using Raft.Actors.Model;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Benchmarks.Micro;
 

@@ -3,10 +3,8 @@ using System.Diagnostics;
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Raft.Actors.StateMachine;
 using Raft.Hosting;
 using Raft.Partitions;
-using Raft.Partitions.Model;
 
 namespace Raft.Benchmarks.Partitioned;
 

@@ -1,14 +1,12 @@
 using Akka.Actor;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Raft.Actors.Client;
-using Raft.Actors.Node;
 using Raft.Actors.Protocol;
 using Raft.Benchmarks.Load;
 using Raft.Benchmarks.Processes;
 using Raft.Hosting;
+using Raft.Messages;
 using Raft.Partitions;
-using Raft.Partitions.Model;
 
 namespace Raft.Benchmarks.Partitioned;
 

@@ -1,6 +1,7 @@
 using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
 using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
+using IDotNextStateMachine = DotNext.Net.Cluster.Consensus.Raft.StateMachine.IStateMachine;
 
 namespace Raft.Benchmarks.Peers;
 
@@ -8,7 +9,7 @@ namespace Raft.Benchmarks.Peers;
 /// DotNext's write-ahead log, changed to flush before a follower acknowledges entries, as Raft requires. By default, it
 /// acknowledges first and flushes when the entries are committed.
 /// </summary>
-internal sealed class DotNextLog(string directory, IStateMachine stateMachine)
+internal sealed class DotNextLog(string directory, IDotNextStateMachine stateMachine)
     : WriteAheadLog(Settings(directory), stateMachine), IAuditTrail<IRaftLogEntry>
 {
     private const int ChunkBytes = 1024 * 1024;
@@ -41,7 +42,7 @@ internal sealed class DotNextLog(string directory, IStateMachine stateMachine)
 }
 
 /// <summary>A minimal state machine that counts commands.</summary>
-internal sealed class DotNextCounter : IStateMachine
+internal sealed class DotNextCounter : IDotNextStateMachine
 {
     private long _count;
 
@@ -51,7 +52,7 @@ internal sealed class DotNextCounter : IStateMachine
 
     ValueTask ISnapshotManager.ReclaimGarbageAsync(long watermark, CancellationToken token) => ValueTask.CompletedTask;
 
-    ValueTask<long> IStateMachine.ApplyAsync(LogEntry entry, CancellationToken token)
+    ValueTask<long> IDotNextStateMachine.ApplyAsync(LogEntry entry, CancellationToken token)
     {
         Volatile.Write(ref _count, _count + 1);
         return ValueTask.FromResult(entry.Index);

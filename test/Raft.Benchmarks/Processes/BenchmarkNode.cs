@@ -2,18 +2,16 @@ using System.Diagnostics;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
-using Raft.Actors;
-using Raft.Actors.Client;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
-using Raft.Actors.Settings;
-using Raft.Actors.Storage;
 using Raft.Benchmarks.Failover;
 using Raft.Benchmarks.Flood;
 using Raft.Benchmarks.Load;
-using Raft.Collections.KeyValue;
+using Raft.Collections;
+using Raft.Collections.StateMachine;
 using Raft.Host.Hosting;
 using Raft.Host.Telemetry;
+using Raft.Messages;
+using Raft.Settings;
 
 namespace Raft.Benchmarks.Processes;
 

@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Raft.Actors.Protocol;
-using Raft.Actors.StateMachine;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 
 namespace Raft.Benchmarks.Processes;
 

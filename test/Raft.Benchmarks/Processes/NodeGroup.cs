@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Raft.Actors.Settings;
+using Raft.Settings;
 
 namespace Raft.Benchmarks.Processes;
 

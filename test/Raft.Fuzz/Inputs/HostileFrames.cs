@@ -1,5 +1,5 @@
 using System.Text;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Fuzz.Inputs;
 

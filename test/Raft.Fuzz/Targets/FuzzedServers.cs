@@ -4,8 +4,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
-using Raft.Actors.Settings;
 using Raft.Fuzz.Running;
+using Raft.Settings;
 
 namespace Raft.Fuzz.Targets;
 

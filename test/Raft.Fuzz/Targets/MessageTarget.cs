@@ -1,7 +1,8 @@
 using Raft.Actors.Protocol;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Fuzz.Inputs;
 using Raft.Fuzz.Running;
+using Raft.Messages;
 
 namespace Raft.Fuzz.Targets;
 

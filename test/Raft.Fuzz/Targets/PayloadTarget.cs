@@ -2,10 +2,10 @@ using System.Buffers.Binary;
 using System.Collections;
 using System.Reflection;
 using System.Text;
-using Raft.Actors.Model;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Fuzz.Inputs;
 using Raft.Fuzz.Running;
+using Raft.Messages;
 
 namespace Raft.Fuzz.Targets;
 

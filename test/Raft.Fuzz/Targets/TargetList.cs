@@ -1,5 +1,5 @@
-using Raft.Actors.Model;
 using Raft.Fuzz.Running;
+using Raft.Messages;
 
 namespace Raft.Fuzz.Targets;
 

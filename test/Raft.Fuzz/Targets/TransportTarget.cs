@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Configuration;
-using Raft.Actors.Remoting.Sockets;
+using Raft.Actors.Transport.Sockets;
 using Raft.Fuzz.Inputs;
 using Raft.Fuzz.Running;
 

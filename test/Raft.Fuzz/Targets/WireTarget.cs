@@ -1,11 +1,11 @@
 using System.Buffers.Binary;
 using System.Net.Sockets;
 using System.Text;
-using Raft.Actors.Model;
 using Raft.Actors.Protocol;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Fuzz.Inputs;
 using Raft.Fuzz.Running;
+using Raft.Messages;
 
 namespace Raft.Fuzz.Targets;
 

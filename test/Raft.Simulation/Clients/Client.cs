@@ -143,7 +143,7 @@ internal sealed class Client : ISimulatedClient
         var arrival = default(Arrival);
         if (_world.Trace.KeepsText)
         {
-            var text = request is Raft.Actors.Protocol.VerifyLeader or Read ? MessageText.Of(request) : string.Empty;
+            var text = request is Raft.Messages.VerifyLeader or Read ? MessageText.Of(request) : string.Empty;
             _world.Trace.Line(_world.Now, Name, $"asks {server.Id} {_history.Describe(id)}{text}");
         }
 

@@ -1,5 +1,4 @@
-using Raft.Actors.Client;
-using Raft.Coordination.Client;
+using Raft.Locks;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Registers;
 using Raft.TestKit.World;

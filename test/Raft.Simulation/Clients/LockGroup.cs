@@ -1,6 +1,6 @@
-using Raft.Actors.Client;
-using Raft.Coordination.Client;
-using Raft.Coordination.Messages;
+using Raft.Locks;
+using Raft.Locks.Client;
+using Raft.Locks.Messages;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Registers;
 using Raft.TestKit.World;

@@ -1,4 +1,4 @@
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 using Raft.Simulation.Registers;
 using Raft.TestKit.Network;
 

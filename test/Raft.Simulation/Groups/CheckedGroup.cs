@@ -1,6 +1,5 @@
 using Raft.Actors.Node;
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Simulation.Entities;
 using Raft.Simulation.Invariants;
 using Raft.Simulation.Registers;

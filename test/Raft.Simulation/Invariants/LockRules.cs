@@ -1,5 +1,5 @@
-using Raft.Actors.StateMachine;
-using Raft.Coordination.Messages;
+using Raft.Locks;
+using Raft.Locks.Messages;
 using Raft.Simulation.Registers;
 
 namespace Raft.Simulation.Invariants;

@@ -1,4 +1,3 @@
-using Raft.Actors.StateMachine;
 using Raft.Simulation.Registers;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Servers;

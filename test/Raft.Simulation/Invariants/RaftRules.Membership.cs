@@ -1,6 +1,6 @@
-using Raft.Actors.Log;
 using Raft.Actors.Node;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Log;
 using Raft.TestKit.Journal;
 
 namespace Raft.Simulation.Invariants;

@@ -1,5 +1,5 @@
-using Raft.Actors.Durable;
-using Raft.Actors.Snapshots;
+using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.Storage.Snapshots;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 

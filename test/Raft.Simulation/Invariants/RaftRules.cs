@@ -1,6 +1,6 @@
-using Raft.Actors.Log;
 using Raft.Actors.Node;
-using Raft.Actors.Settings;
+using Raft.Actors.Storage.Log;
+using Raft.Settings;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;

@@ -1,4 +1,4 @@
-using Raft.Actors.Settings;
+using Raft.Settings;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;
 

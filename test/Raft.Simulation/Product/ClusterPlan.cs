@@ -1,5 +1,5 @@
-using Raft.Actors.Settings;
 using Raft.Partitions.Model;
+using Raft.Settings;
 using Raft.Simulation.Groups;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Journal;

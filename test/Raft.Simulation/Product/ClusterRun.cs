@@ -1,5 +1,4 @@
-using Raft.Actors.Client;
-using Raft.Partitions.Model;
+using Raft.Partitions;
 using Raft.Simulation.Faults;
 using Raft.TestKit.World;
 

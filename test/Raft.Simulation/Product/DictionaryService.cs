@@ -1,10 +1,7 @@
 using System.Text.Json;
-using Raft.Actors.Client;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
 using Raft.Collections;
 using Raft.Collections.Client;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 
 namespace Raft.Simulation.Product;
 

@@ -1,15 +1,13 @@
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Persistence.Query;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
 using Raft.Backups;
 using Raft.Persistence;
 using Raft.Persistence.Backups;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Query;
+using Raft.Settings;
 using Raft.Simulation.Entities;
 
 namespace Raft.Simulation.Product;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using Raft.Actors.StateMachine;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;

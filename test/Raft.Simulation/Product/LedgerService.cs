@@ -1,9 +1,6 @@
 using System.Text.Json;
-using Raft.Actors.Client;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
 using Raft.Backups;
-using Raft.Partitions.Model;
+using Raft.Partitions;
 
 namespace Raft.Simulation.Product;
 

@@ -1,7 +1,5 @@
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
-using Raft.Coordination;
-using Raft.Coordination.Client;
+using Raft.Locks;
+using Raft.Locks.Client;
 
 namespace Raft.Simulation.Product;
 

@@ -1,5 +1,5 @@
-using Raft.Partitions.Model;
-using Raft.Partitions.State;
+using Raft.Partitions;
+using Raft.Partitions.StateMachine;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;

@@ -1,7 +1,6 @@
-using Raft.Actors.Elections;
-using Raft.Actors.Maintenance;
+using Raft.Actors.Servers.Maintenance;
 using Raft.Backups;
-using Raft.Partitions.Model;
+using Raft.Partitions;
 
 namespace Raft.Simulation.Product;
 

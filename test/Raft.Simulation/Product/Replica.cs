@@ -1,6 +1,5 @@
-using Raft.Actors.Integrity;
 using Raft.Actors.Node;
-using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Integrity;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;

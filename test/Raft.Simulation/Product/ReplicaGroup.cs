@@ -1,7 +1,6 @@
-using Raft.Actors.Elections;
 using Raft.Actors.Node;
-using Raft.Actors.Serialization;
-using Raft.Partitions.Model;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Partitions;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.Servers;

@@ -1,5 +1,5 @@
 using Raft.Backups;
-using Raft.Partitions.Model;
+using Raft.Partitions;
 
 namespace Raft.Simulation.Product;
 

@@ -1,4 +1,4 @@
-using Raft.Partitions.Model;
+using Raft.Partitions;
 
 namespace Raft.Simulation.Product;
 

@@ -1,14 +1,10 @@
-using Raft.Actors.Client;
 using Raft.Actors.Node;
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Watching;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Backups;
 using Raft.Partitions;
 using Raft.Partitions.Hosting;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;

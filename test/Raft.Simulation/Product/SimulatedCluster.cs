@@ -1,12 +1,10 @@
 using System.Globalization;
 using Akka.Event;
-using Raft.Actors.Client;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Node;
+using Raft.Actors.Common.Dispatch;
 using Raft.Backups;
-using Raft.Coordination.Client;
-using Raft.Partitions.Model;
-using Raft.Persistence.Client;
+using Raft.Locks;
+using Raft.Partitions;
+using Raft.Persistence;
 using Raft.Simulation.Clients;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Partitioned;

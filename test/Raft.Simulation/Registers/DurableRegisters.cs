@@ -1,4 +1,3 @@
-using Raft.Actors.StateMachine;
 using Raft.Persistence;
 using Raft.Simulation.Entities;
 using Raft.TestKit.Journal;

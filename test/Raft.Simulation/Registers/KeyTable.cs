@@ -1,5 +1,5 @@
-using Raft.Actors.StateMachine;
-using Raft.Collections.KeyValue;
+using Raft.Collections;
+using Raft.Collections.StateMachine;
 
 namespace Raft.Simulation.Registers;
 

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
-using Raft.Actors.Snapshots;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Storage.Snapshots;
 using Raft.TestKit.Journal;
 using Raft.TestKit.World;
 

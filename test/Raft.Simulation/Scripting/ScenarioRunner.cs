@@ -64,7 +64,7 @@ internal static class ScenarioRunner
             before = command.IsSetup ? before : StateText.Of(world);
             command.Run(world, tokens);
         }
-        catch (Raft.Actors.Settings.RaftConfigurationException exception)
+        catch (Raft.RaftConfigurationException exception)
         {
             throw line.Error(exception.Message);
         }

@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Akka.Event;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Settings;
 using Raft.Simulation.Clients;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Invariants;

@@ -3,8 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Raft.Actors.Client;
-using Raft.Actors.Json;
+using Raft.Actors.Api.Json;
 
 namespace Raft.Collections.Client;
 

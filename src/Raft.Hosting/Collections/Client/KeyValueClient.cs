@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors.Client;
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 using Raft.Partitions;
 
 namespace Raft.Collections.Client;

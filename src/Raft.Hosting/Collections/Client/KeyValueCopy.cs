@@ -1,4 +1,4 @@
-using Raft.Collections.KeyValue;
+using Raft.Collections.StateMachine;
 
 namespace Raft.Collections.Client;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using System.Text;
-using Raft.Actors.Client;
 
 namespace Raft.Collections.Client;
 

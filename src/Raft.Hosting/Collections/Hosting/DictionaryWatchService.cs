@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Raft.Actors.Client;
 using Raft.Collections.Client;
 
 namespace Raft.Collections.Hosting;

@@ -1,5 +1,5 @@
 using Akka.Configuration;
-using Raft.Actors.Settings;
+using Raft.Settings;
 
 namespace Raft.Collections.Hosting;
 

@@ -1,5 +1,4 @@
-using Raft.Actors;
-using Raft.Partitions.Model;
+using Raft.Partitions;
 
 namespace Raft.Collections.Hosting;
 

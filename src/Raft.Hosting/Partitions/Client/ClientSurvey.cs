@@ -1,5 +1,4 @@
-using Raft.Actors.Dispatch;
-using Raft.Partitions.Model;
+using Raft.Actors.Common.Dispatch;
 using Raft.Partitions.Planning;
 
 namespace Raft.Partitions.Client;

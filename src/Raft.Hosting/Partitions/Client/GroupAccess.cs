@@ -1,5 +1,3 @@
-using Raft.Actors.Client;
-
 namespace Raft.Partitions.Client;
 
 /// <summary>

@@ -1,8 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Client;
-using Raft.Actors.Dispatch;
+using Raft.Actors.Common.Dispatch;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Client;
 

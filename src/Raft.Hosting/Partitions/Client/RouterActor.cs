@@ -1,7 +1,5 @@
-using Raft.Actors.Client;
-using Raft.Actors.Serialization;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Client;
 

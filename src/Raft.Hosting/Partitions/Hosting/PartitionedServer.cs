@@ -1,15 +1,10 @@
 using Akka.Configuration;
-using Raft.Actors;
-using Raft.Actors.Client;
-using Raft.Actors.Health;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
-using Raft.Actors.StateMachine;
-using Raft.Actors.Storage;
-using Raft.Actors.Watching;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Servers.Health;
 using Raft.Partitions.Model;
 using Raft.Partitions.Serving;
-using Raft.Partitions.State;
+using Raft.Partitions.StateMachine;
+using Raft.Settings;
 
 namespace Raft.Partitions.Hosting;
 

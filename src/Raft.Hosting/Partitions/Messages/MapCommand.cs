@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Messages;
 

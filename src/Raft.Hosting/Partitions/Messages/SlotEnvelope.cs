@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
-using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Partitions.Messages;
 

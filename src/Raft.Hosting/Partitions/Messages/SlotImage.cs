@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Collections;
-using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Messages;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
 
-namespace Raft.Partitions.Model;
+namespace Raft.Partitions;
 
 /// <summary>
 /// The assignment of hash slots to partitions, and of partitions to servers. A dedicated Raft group replicates it. Immutable.

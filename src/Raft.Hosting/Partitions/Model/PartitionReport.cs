@@ -1,4 +1,4 @@
-namespace Raft.Partitions.Model;
+namespace Raft.Partitions;
 
 /// <summary>
 /// The status of a partitioned group, as reported by its replicas. It is meant for operators, and may already be stale.

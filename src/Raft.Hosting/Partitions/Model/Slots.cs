@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Raft.Partitions.Model;
+namespace Raft.Partitions;
 
 /// <summary>
 /// The fixed hash slots of the key space. A key always maps to the same slot; slots move between partitions.

@@ -1,5 +1,3 @@
-using Raft.Partitions.Model;
-
 namespace Raft.Partitions.Planning;
 
 /// <summary>

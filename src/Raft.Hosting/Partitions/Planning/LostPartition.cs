@@ -1,5 +1,3 @@
-using Raft.Partitions.Model;
-
 namespace Raft.Partitions.Planning;
 
 /// <summary>A partition that has lost its majority, and what is left of it.</summary>

@@ -1,12 +1,11 @@
-using Raft.Actors;
 using Raft.Actors.Node;
-using Raft.Actors.Serialization;
-using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
-using Raft.Actors.StateMachine;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Servers;
 using Raft.Actors.Storage;
-using Raft.Actors.Watching;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.Transport.Peers;
 using Raft.Partitions.Model;
+using Raft.Settings;
 
 namespace Raft.Partitions.Serving;
 

@@ -1,12 +1,10 @@
 using System.Buffers.Text;
 using Akka.Event;
-using Raft.Actors.Client;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Integrity;
-using Raft.Actors.Logging;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Common.Logging;
+using Raft.Actors.StateMachine.Integrity;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Serving;
 

@@ -1,9 +1,8 @@
-using Raft.Actors.Integrity;
-using Raft.Actors.Maintenance;
-using Raft.Actors.Settings;
+using Raft.Actors.Servers.Maintenance;
+using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
-using Raft.Partitions.Model;
+using Raft.Settings;
 
 namespace Raft.Partitions.Serving;
 

@@ -1,8 +1,6 @@
-using Raft.Actors.Node;
-using Raft.Actors.Settings;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
 using Raft.Partitions.Planning;
+using Raft.Settings;
 
 namespace Raft.Partitions.Serving;
 

@@ -1,8 +1,7 @@
 using Akka.Event;
-using Raft.Actors.Logging;
+using Raft.Actors.Common.Logging;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
-using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Serving;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.Maintenance;
+using Raft.Actors.Servers.Maintenance;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;

@@ -1,4 +1,3 @@
-using Raft.Actors.StateMachine;
 using Raft.Persistence.Store.Sqlite.Checksums;
 
 namespace Raft.Persistence.Store.Sqlite;

@@ -1,5 +1,4 @@
 using Microsoft.Win32.SafeHandles;
-using Raft.Actors.StateMachine;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Persistence.Store.Sqlite;

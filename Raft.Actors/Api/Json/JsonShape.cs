@@ -1,0 +1,223 @@
+using System.Collections;
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Reflection;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Raft.Actors.Api.Json;
+
+/// <summary>
+/// The kind of a JSON value, which determines how <see cref="JsonDigest"/> hashes it. The members' names are hashed into
+/// <see cref="JsonShape.Fingerprint"/>.
+/// </summary>
+internal enum JsonShapeKind
+{
+    /// <summary>A value written by an unknown converter. Any array in it may be a set.</summary>
+    Opaque,
+    Text,
+    Boolean,
+
+    /// <summary>An integer, an enumeration or a decimal.</summary>
+    Number,
+    Float32,
+    Float64,
+    Instant,
+    Record,
+    Dictionary,
+    List,
+
+    /// <summary>Any collection whose declared type does not promise an order.</summary>
+    Set,
+}
+
+/// <summary>The structure of a type's JSON, without the names of CLR types. Shapes of recursive types form cycles.</summary>
+internal sealed class JsonShape
+{
+    // Matches the maximum nesting depth of JsonContract.
+    private const int FingerprintDepth = 64;
+
+    private static readonly HashSet<Type> OrderedTypes =
+    [
+        typeof(IList), typeof(IList<>), typeof(IReadOnlyList<>), typeof(LinkedList<>), typeof(Queue<>), typeof(ConcurrentQueue<>),
+        typeof(IImmutableQueue<>), typeof(Memory<>), typeof(ReadOnlyMemory<>),
+    ];
+
+    private static readonly HashSet<Type> SetTypes = [typeof(ISet<>), typeof(IReadOnlySet<>), typeof(IImmutableSet<>)];
+
+    private static readonly HashSet<Type> StringTypes =
+    [
+        typeof(string), typeof(char), typeof(Guid), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan), typeof(Uri),
+        typeof(Version), typeof(byte[]), typeof(Memory<byte>), typeof(ReadOnlyMemory<byte>),
+    ];
+
+    // The properties that may be omitted at their default value. Omitting one yields different JSON for the same state, so
+    // this set is part of the fingerprint.
+    private readonly HashSet<string> _omittable = [];
+
+    private JsonShape(JsonShapeKind kind) => (Kind, Key, Element) = (kind, Opaque ?? this, Opaque ?? this);
+
+    public static JsonShape Opaque { get; } = new(JsonShapeKind.Opaque);
+
+    public JsonShapeKind Kind { get; }
+
+    /// <summary>The type that this release reads the JSON as. It is not part of the fingerprint.</summary>
+    public Type Type { get; private init; } = typeof(object);
+
+    /// <summary>The members of an application's enum; null for other types, and for an enum that is a bare number.</summary>
+    public EnumShape? Enum { get; private init; }
+
+    /// <summary>The names that a record declares with <see cref="RemovedPropertyAttribute"/>.</summary>
+    public HashSet<string> RemovedProperties { get; private init; } = [];
+
+    /// <summary>Whether a record keeps the properties that it does not know, with <c>JsonExtensionData</c>.</summary>
+    public bool KeepsUnknownProperties { get; private init; }
+
+    /// <summary>The properties and enum members of this type that this release accepts.</summary>
+    public IEnumerable<JsonMember> Members =>
+        Enum?.Members ?? Properties.Keys.Concat(RemovedProperties).Select(name => new JsonMember(Type, name));
+
+    /// <summary>The shape of a dictionary's keys; otherwise <see cref="Opaque"/>.</summary>
+    public JsonShape Key { get; private set; }
+
+    /// <summary>The shape of a collection's elements or a dictionary's values; otherwise <see cref="Opaque"/>.</summary>
+    public JsonShape Element { get; private set; }
+
+    /// <summary>The properties of a record, by their names in JSON.</summary>
+    public Dictionary<string, JsonShape> Properties { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The derived types, by their discriminators.</summary>
+    public Dictionary<string, JsonShape> Derived { get; } = new(StringComparer.Ordinal);
+
+    private IEnumerable<(string Label, JsonShape Shape)> Children => Properties
+        .Select(property => ($"{(_omittable.Contains(property.Key) ? '?' : '.')}{property.Key}", property.Value))
+        .Concat(Derived.Select(static derived => ($"${derived.Key}", derived.Value)))
+        .Concat([("key", Key), ("element", Element)])
+        .OrderBy(static child => child.Item1, StringComparer.Ordinal);
+
+    /// <summary>Returns the structure of the JSON that <see cref="JsonContract"/> writes for a type.</summary>
+    /// <exception cref="NotSupportedException">The contract refuses the type.</exception>
+    public static JsonShape Of<T>() => OfType<T>.Shape.Value;
+
+    /// <summary>
+    /// Returns 16 hexadecimal digits that are equal for types with the same property names and kinds at every depth, in any
+    /// build and on any runtime.
+    /// </summary>
+    public static string Fingerprint<T>() => OfType<T>.Fingerprint.Value;
+
+    /// <summary>Returns the shape of a type, and adds it and the shapes that it contains to those already built.</summary>
+    public static JsonShape Build(JsonTypeInfo info, Dictionary<Type, JsonShape> shapes)
+    {
+        if (Nullable.GetUnderlyingType(info.Type) is { } underlying)
+        {
+            return ShapeOf(underlying);
+        }
+
+        if (shapes.TryGetValue(info.Type, out var shape))
+        {
+            return shape;
+        }
+
+        var hasMembers = info.Type.IsEnum && !JsonContract.IsFrameworkType(info.Type) && info.Type.GetEnumNames().Length > 0;
+        shape = shapes[info.Type] = new JsonShape(KindOf(info))
+        {
+            Type = info.Type,
+            Enum = hasMembers ? new EnumShape(info.Type) : null,
+            RemovedProperties = [.. info.Type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static one => one.Name)],
+            KeepsUnknownProperties = info.Properties.Any(static property => property.IsExtensionData),
+        };
+        shape.Key = info.KeyType is { } key ? ShapeOf(key) : Opaque;
+        shape.Element = info.ElementType is { } element ? ShapeOf(element) : Opaque;
+
+        // Extension data is left out: a replica has it only if it restored a snapshot of another release.
+        foreach (var property in JsonDefaults.DeclaredProperties(info).Where(static property => !property.IsExtensionData))
+        {
+            shape.Properties[property.Name] = property.CustomConverter is null ? ShapeOf(property.PropertyType) : Opaque;
+            if (property.AttributeProvider?.IsDefined(typeof(JsonIgnoreAttribute), inherit: true) == true)
+            {
+                shape._omittable.Add(property.Name);
+            }
+        }
+
+        foreach (var derived in info.PolymorphismOptions?.DerivedTypes ?? [])
+        {
+            var discriminator = Convert.ToString(derived.TypeDiscriminator, CultureInfo.InvariantCulture)!;
+            shape.Derived[discriminator] = ShapeOf(derived.DerivedType);
+        }
+
+        return shape;
+
+        JsonShape ShapeOf(Type type) => Build(info.Options.GetTypeInfo(type), shapes);
+    }
+
+    private static JsonShapeKind KindOf(JsonTypeInfo info) => info.Kind switch
+    {
+        JsonTypeInfoKind.Object => JsonShapeKind.Record,
+        JsonTypeInfoKind.Dictionary => JsonShapeKind.Dictionary,
+        JsonTypeInfoKind.Enumerable => IsOrdered(info) ? JsonShapeKind.List : JsonShapeKind.Set,
+        _ when StringTypes.Contains(info.Type) => JsonShapeKind.Text,
+        _ when info.Type == typeof(DateTimeOffset) => JsonShapeKind.Instant,
+        _ => Type.GetTypeCode(info.Type) switch
+        {
+            TypeCode.Boolean => JsonShapeKind.Boolean,
+            TypeCode.Single => JsonShapeKind.Float32,
+            TypeCode.Double => JsonShapeKind.Float64,
+            TypeCode.DateTime => JsonShapeKind.Instant,
+            TypeCode.Decimal or (>= TypeCode.SByte and <= TypeCode.UInt64) => JsonShapeKind.Number,
+            _ => JsonShapeKind.Opaque,
+        },
+    };
+
+    /// <summary>
+    /// Returns whether the order of a collection's elements is significant. It is not for ImmutableSortedSet, which
+    /// implements IList but sorts strings by the server's culture. Nor is it for a list of KeyValuePair, which is how a
+    /// dictionary with composite keys is stored, in arbitrary order.
+    /// </summary>
+    private static bool IsOrdered(JsonTypeInfo info)
+    {
+        Type[] types = [.. info.Type.GetInterfaces().Append(info.Type).Select(DefinitionOf)];
+        return OrderedTypes.Overlaps(types) && !SetTypes.Overlaps(types)
+            && DefinitionOf(info.ElementType!) != typeof(KeyValuePair<,>);
+
+        static Type DefinitionOf(Type type) => type.IsGenericType ? type.GetGenericTypeDefinition() : type;
+    }
+
+    /// <summary>
+    /// Computes the fingerprint in rounds, each of which hashes every shape with its children's hashes from the previous
+    /// round. This unrolls cycles, and makes the result independent of whether two properties share a CLR type.
+    /// </summary>
+    private string ComputeFingerprint()
+    {
+        var children = new Dictionary<JsonShape, (string Label, JsonShape Shape)[]>();
+        for (var pending = new Stack<JsonShape>([this]); pending.TryPop(out var shape);)
+        {
+            if (children.TryAdd(shape, [.. shape.Children]))
+            {
+                Array.ForEach(children[shape], child => pending.Push(child.Shape));
+            }
+        }
+
+        var hashes = children.Keys.ToDictionary(static shape => shape, static _ => string.Empty);
+        for (var round = 0; round < FingerprintDepth; round++)
+        {
+            var previousHashes = hashes;
+            hashes = children.ToDictionary(
+                static shape => shape.Key,
+                shape => Hash(
+                    $"{shape.Key.Kind}"
+                    + $"{string.Concat(shape.Value.Select(child => $"\n{child.Label}={previousHashes[child.Shape]}"))}"));
+        }
+
+        return hashes[this];
+
+        static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 8);
+    }
+
+    private static class OfType<T>
+    {
+        public static readonly Lazy<JsonShape> Shape = new(static () => Build(JsonContract.GetTypeInfo<T>(), []));
+        public static readonly Lazy<string> Fingerprint = new(static () => Shape.Value.ComputeFingerprint());
+    }
+}

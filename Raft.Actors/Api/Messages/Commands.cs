@@ -1,0 +1,187 @@
+namespace Raft;
+
+/// <summary>
+/// Marks a request that can be sent to a group's node. The node responds to every request with an <see cref="IRaftReply"/>.
+/// </summary>
+public interface IRaftRequest;
+
+/// <summary>Marks a response to an <see cref="IRaftRequest"/>.</summary>
+public interface IRaftReply;
+
+/// <summary>
+/// Replicates a command and applies it to the state machine (dissertation 3.5). The response is <see cref="Applied"/> once
+/// the command is committed and applied, or a <see cref="RaftFailure"/> whose <see cref="RaftFailure.Outcome"/> says whether
+/// it may still be applied.
+/// </summary>
+/// <param name="Command">
+/// The command: bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>), which are copied, or an object of a type listed in
+/// <c>raft.types</c>. Like any message, an object must not change after it is sent to an actor. The methods of
+/// <see cref="RaftClient"/> copy it.
+/// </param>
+public sealed record Apply(object Command) : IRaftRequest
+{
+    private readonly object _command = OwnedBytes.TryCopy(Command) ?? Command;
+
+    /// <summary>The command. Bytes are a copy of those that were given.</summary>
+    public object Command
+    {
+        get => _command;
+        init => _command = OwnedBytes.TryCopy(value) ?? value;
+    }
+
+    /// <summary>
+    /// Opaque bytes that are stored with the command in its log entry and passed to the state machine. They are copied. Empty
+    /// by default.
+    /// </summary>
+    public ReadOnlyMemory<byte> Extensions
+    {
+        get;
+        init => field = value.IsEmpty ? ReadOnlyMemory<byte>.Empty : value.ToArray();
+    }
+
+    /// <summary>
+    /// How long the command may wait to be <b>accepted</b> into the log while the leader is at its in-flight limit, measured
+    /// from its arrival at the leader (the enqueue timeout of hashicorp/raft). It does not limit the time to commit. Null
+    /// uses <c>raft.admission.enqueue-timeout</c>; zero means that the command does not wait.
+    /// </summary>
+    public TimeSpan? EnqueueTimeout { get; init; }
+
+    /// <summary>
+    /// The client session of the command (dissertation 6.3). With a session, the command is applied only once, however often
+    /// it is sent, and every duplicate gets the original result. If the session has ended, the response is
+    /// <see cref="SessionExpired"/>. If null, every duplicate is applied.
+    /// </summary>
+    public CommandSession? Session { get; init; }
+
+    /// <summary>
+    /// The lowest command version of the group (<see cref="IVersionedStateMachine"/>) at which the command may
+    /// be applied; 0, the default, allows any version. While the group's version is lower, the leader responds with
+    /// <see cref="Unavailable"/>: the command was not applied, and can be retried once all servers are upgraded.
+    /// </summary>
+    public int MinimumVersion { get; init; }
+
+    /// <summary>
+    /// The parent span of the command, as a W3C <c>traceparent</c> (<c>Activity.Current.Id</c>). The stages of replication
+    /// are recorded as its child spans. <see cref="RaftClient"/> sets it automatically. If null, the command is not
+    /// traced.
+    /// </summary>
+    public string? TraceParent { get; init; }
+
+    /// <summary>The command as an object, if it is small and came from another process.</summary>
+    internal DecodedCommand? Decoded { get; init; }
+
+    /// <summary>Whether the sender lacks <see cref="Role.Operate"/>, which some built-in commands require.</summary>
+    internal bool IsRestricted { get; init; }
+
+    /// <summary>Sets the command without copying it, for bytes that nobody will change.</summary>
+    internal object OwnedCommand
+    {
+        init => _command = value;
+    }
+
+    /// <summary>
+    /// Returns a description with the command's type but not its content, because dead letter logs print messages.
+    /// </summary>
+    public override string ToString() =>
+        $"{nameof(Apply)} of {PayloadName.Of(Command)}{(Session is null ? string.Empty : $" in {Session}")}";
+}
+
+/// <summary>The consistency level of a <see cref="Read"/>.</summary>
+public enum ReadConsistency : byte
+{
+    /// <summary>
+    /// The read reflects every write acknowledged before it started. The leader serves it, using a read index (dissertation
+    /// 6.4).
+    /// </summary>
+    Linearizable = 0,
+
+    /// <summary>
+    /// The read reflects whatever the receiving node has applied, which may be arbitrarily old. Any node serves it
+    /// immediately, even during a network partition.
+    /// </summary>
+    Stale = 1,
+
+    /// <summary>
+    /// As consistent as <see cref="Linearizable"/>, but served by the receiving server. That server requests one read index
+    /// from the leader for all waiting reads, and responds once it has applied that index (dissertation 6.4).
+    /// </summary>
+    Follower = 2,
+
+    /// <summary>
+    /// As consistent as <see cref="Linearizable"/>, provided that clock drift stays within <c>raft.reads.max-clock-drift</c>.
+    /// The leader serves it immediately while it holds a leader lease (dissertation 6.4.1). Without a valid lease, or with
+    /// <c>raft.reads.lease = off</c>, it is served as <see cref="Linearizable"/>.
+    /// </summary>
+    Lease = 3,
+
+    /// <summary>
+    /// The read reflects every write committed at least <see cref="Read.MaxStaleness"/> before the response. Any node serves
+    /// it, without contacting the leader if it knows that it is fresh enough. Otherwise it requests a read index first, and
+    /// responds with <see cref="TooStale"/> if it still cannot meet the bound.
+    /// </summary>
+    Bounded = 4,
+}
+
+/// <summary>
+/// Runs a query against the state machine without writing a log entry (dissertation 6.4). The response is
+/// <see cref="ReadResult"/> or a <see cref="RaftFailure"/>.
+/// </summary>
+/// <param name="Query">
+/// The query: bytes, or an object of a type listed in <c>raft.types</c>, as for <see cref="Apply"/>.
+/// </param>
+/// <param name="Consistency">The consistency level. The default is <see cref="ReadConsistency.Linearizable"/>.</param>
+public sealed record Read(object Query, ReadConsistency Consistency = ReadConsistency.Linearizable) : IRaftRequest
+{
+    /// <summary>The query. Bytes are a copy of those that were given.</summary>
+    public object Query { get; init => field = OwnedBytes.TryCopy(value) ?? value; } = OwnedBytes.TryCopy(Query) ?? Query;
+
+    /// <summary>
+    /// The maximum staleness of a <see cref="ReadConsistency.Bounded"/> read, measured on the serving node's clock. Null uses
+    /// <c>raft.reads.max-staleness</c>. Must not be negative.
+    /// </summary>
+    public TimeSpan? MaxStaleness { get; init; }
+
+    /// <summary>
+    /// How long the read may wait for confirmation, measured from its arrival at the node, before it fails with
+    /// <see cref="ReadTimedOut"/>. Null uses <c>raft.reads.timeout</c>, which is also the maximum: a longer value is capped.
+    /// </summary>
+    public TimeSpan? Timeout { get; init; }
+
+    /// <summary>Returns a description with the query's type but not its content.</summary>
+    public override string ToString() => $"{nameof(Read)} ({Consistency}) of {PayloadName.Of(Query)}";
+}
+
+/// <summary>The successful response to a command or barrier: its entry is committed and applied.</summary>
+/// <param name="Index">The log index of the entry.</param>
+/// <param name="Term">The term in which the entry was appended.</param>
+/// <param name="Result">The state machine's result; null for a barrier.</param>
+public sealed record Applied(long Index, long Term, object? Result) : IRaftReply
+{
+    /// <summary>Returns a description with the result's type but not its content.</summary>
+    public override string ToString() => $"{nameof(Applied)} at {Index} of term {Term}: {PayloadName.Of(Result)}";
+}
+
+/// <summary>The successful response to a <see cref="Read"/>.</summary>
+/// <param name="Index">A log index that the queried state had applied; it may have applied more.</param>
+/// <param name="Result">The query's result.</param>
+public sealed record ReadResult(long Index, object? Result) : IRaftReply
+{
+    /// <summary>Returns a description with the result's type but not its content.</summary>
+    public override string ToString() => $"{nameof(ReadResult)} at {Index}: {PayloadName.Of(Result)}";
+
+    /// <summary>
+    /// The state's <see cref="Command.Revision"/>. To watch the changes after this read, start at the next one.
+    /// </summary>
+    public long Revision => Index + RevisionOffset;
+
+    internal long RevisionOffset { get; init; }
+
+    /// <inheritdoc cref="ChangesRead.GroupIdentity"/>
+    internal string? GroupIdentity { get; init; }
+
+    /// <summary>
+    /// For a <see cref="ReadConsistency.Bounded"/> read, the actual staleness bound: the result reflects every write
+    /// committed at least this long before the response, on the node's clock. Null for other reads.
+    /// </summary>
+    public TimeSpan? Staleness { get; init; }
+}

@@ -1,0 +1,291 @@
+namespace Raft.Messages;
+
+/// <summary>The node is not the leader. The request was not applied.</summary>
+/// <param name="LeaderId">The leader's id; none if no leader is known.</param>
+/// <param name="LeaderAddress">
+/// The address that the leader's messages come from, which may be newer than the one in the configuration; null if unknown.
+/// </param>
+public sealed record NotLeader(ServerId LeaderId, string? LeaderAddress) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override string Message => LeaderId.IsNone
+        ? "this node is not the leader, and no leader is known; try again after an election"
+        : string.IsNullOrEmpty(LeaderAddress)
+            ? $"this node is not the leader; the leader is {LeaderId}, but its address is not known yet: try again in a moment"
+            : $"this node is not the leader; send the request to {LeaderId} at {LeaderAddress}";
+}
+
+/// <summary>
+/// The command's enqueue timeout expired while the leader was at its in-flight limit. The command was not applied.
+/// </summary>
+/// <param name="Waited">How long the command waited.</param>
+public sealed record EnqueueTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override string Message =>
+        $"the command was not accepted within {Waited.TotalMilliseconds:0} ms because the leader stayed at its in-flight "
+        + "limit; send fewer commands at once or raise the enqueue timeout";
+}
+
+/// <summary>Admission control rejected the request because too many are in flight. The request was not applied.</summary>
+/// <param name="InFlight">The number of commands in flight or, for a read, the number of waiting reads.</param>
+/// <param name="RetryAfter">The suggested delay before a retry.</param>
+public sealed record Overloaded(int InFlight, TimeSpan RetryAfter) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override string Message =>
+        $"the server is overloaded ({InFlight} requests in flight); try again in {RetryAfter.TotalMilliseconds:0} ms";
+}
+
+/// <summary>The command is too large to be replicated. It was not applied.</summary>
+/// <param name="Size">The encoded size of the command and its extensions, in bytes.</param>
+/// <param name="Limit">
+/// The limit in bytes: <c>raft.admission.max-command-bytes</c>, or the frame size if the client could not send the command.
+/// </param>
+public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override bool IsPermanent => true;
+
+    /// <inheritdoc />
+    public override string Message =>
+        $"the command has {Size} bytes, but the limit is {Limit} (raft.admission.max-command-bytes, or the frame size); split "
+        + "it, or raise the limit and Akka.Remote's maximum-frame-size on every node";
+}
+
+/// <summary>
+/// A write to a replicated dictionary or to the keys of Raft.Host would have increased the usage beyond the quota. Nothing was
+/// changed. The client produces this failure from the state machine's result.
+/// </summary>
+/// <param name="UsedBytes">The usage before the write, in bytes.</param>
+/// <param name="AddedBytes">The bytes by which the write would have increased the usage.</param>
+/// <param name="QuotaBytes">The quota, in bytes.</param>
+public sealed record QuotaExceeded(long UsedBytes, long AddedBytes, long QuotaBytes) : RaftFailure(Outcome.NotDone)
+{
+    /// <summary>Always true: the write fails until data is removed or the quota is raised.</summary>
+    public override bool IsPermanent => true;
+
+    /// <inheritdoc />
+    public override string Message =>
+        $"the write needs {AddedBytes} more bytes, but {UsedBytes} bytes of the quota of {QuotaBytes} are in use; remove keys, "
+        + "or raise the quota ('raftctl quota --set' or SetQuotaAsync) if every server has the memory";
+}
+
+/// <summary>
+/// The leader refused a command, because fewer than a majority of the voters respond and have disk space beyond their reserve.
+/// The command was not applied. Reads, and commands that remove data, still work.
+/// </summary>
+/// <param name="Server">One of the servers whose disk is down to its reserve.</param>
+/// <param name="FreeBytes">That server's free disk space, in bytes.</param>
+/// <param name="ReserveBytes">
+/// The space that it keeps free, in bytes: <c>raft.admission.disk-reserve</c> plus the room for its next snapshot.
+/// </param>
+public sealed record DiskFull(ServerId Server, long FreeBytes, long ReserveBytes) : RaftFailure(Outcome.NotDone)
+{
+    /// <summary>Always true: the command fails until data is deleted or the disks are enlarged.</summary>
+    public override bool IsPermanent => true;
+
+    /// <inheritdoc />
+    public override string Message =>
+        $"the disk of server {Server} is nearly full: {FreeBytes} bytes are free, and {ReserveBytes} are reserved for deletions "
+        + "and snapshots (raft.admission.disk-reserve); delete data or enlarge the disk, and writing resumes by itself";
+}
+
+/// <summary>
+/// The request is invalid, for example because its payload is null, malformed or of an unlisted type. It was not applied.
+/// </summary>
+/// <param name="Reason">A description of the problem.</param>
+public sealed record InvalidRequest(string Reason) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override bool IsPermanent => true;
+
+    /// <inheritdoc />
+    public override string Message => Reason;
+}
+
+/// <summary>
+/// The node lost leadership before the command was committed or the read was confirmed. A command's outcome is unknown,
+/// because the next leader may still commit it.
+/// </summary>
+/// <param name="Index">The command's log index; 0 for a read, which is safe to retry.</param>
+/// <param name="Term">The term in which leadership was lost.</param>
+public sealed record LeadershipLost(long Index, long Term) : RaftFailure(Index == 0 ? Outcome.NotDone : Outcome.Unknown)
+{
+    /// <inheritdoc />
+    public override string Message => Index == 0
+        ? $"leadership of term {Term} was lost before the read was confirmed; retry on the new leader"
+        : $"leadership of term {Term} was lost before entry {Index} was committed; the next leader may still commit it";
+}
+
+/// <summary>
+/// A server forwarded the request to the leader, but lost that leader before it responded. The outcome is unknown.
+/// </summary>
+/// <param name="Leader">The leader to which the request was forwarded.</param>
+/// <param name="Term">That leader's term.</param>
+public sealed record LeaderGone(ServerId Leader, long Term) : RaftFailure(Outcome.Unknown)
+{
+    /// <inheritdoc />
+    public override string Message =>
+        $"the request was forwarded to leader {Leader} of term {Term}, which was lost before it responded; the request may "
+            + "have been applied";
+}
+
+/// <summary>
+/// The leader accepts no new work while it transfers leadership (dissertation 3.10). The request was not applied.
+/// </summary>
+public sealed record LeadershipTransferInProgress() : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override string Message => "leadership is being transferred; try again in a moment";
+}
+
+/// <summary>
+/// The configuration change was refused, because it would violate a membership rule or the server did not catch up. The
+/// change has not taken effect and never will.
+/// </summary>
+/// <param name="Reason">The violated rule or unmet condition.</param>
+public sealed record ConfigurationRefused(string Reason) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override string Message => $"the configuration was not changed: {Reason}";
+}
+
+/// <summary>The node's journal failed, rejected a write or stalled.</summary>
+/// <param name="Reason">The journal's error.</param>
+/// <param name="Outcome">Unknown for a command that was already in the log; otherwise not done.</param>
+public sealed record StorageFailed(string Reason, Outcome Outcome) : RaftFailure(Outcome)
+{
+    /// <inheritdoc />
+    public override string Message => $"the node's journal failed: {Reason}";
+}
+
+/// <summary>The state machine threw an exception while handling a committed command or a query.</summary>
+/// <param name="Index">The command's log index; 0 for a query.</param>
+/// <param name="Reason">The error message.</param>
+/// <param name="Outcome">Unknown for a command; not done for a query.</param>
+public sealed record StateMachineFailed(long Index, string Reason, Outcome Outcome) : RaftFailure(Outcome)
+{
+    /// <summary>True for a query: the state machine rejected that query and keeps running.</summary>
+    public override bool IsPermanent => Index == 0;
+
+    /// <inheritdoc />
+    public override string Message => Index == 0
+        ? $"the state machine refused the query: {Reason}"
+        : $"the state machine failed before it returned a result for entry {Index}: {Reason}";
+}
+
+/// <summary>The node is shutting down or has stopped.</summary>
+/// <param name="Outcome">Unknown for a command that was already in the log; otherwise not done.</param>
+public sealed record ShuttingDown(Outcome Outcome) : RaftFailure(Outcome)
+{
+    /// <inheritdoc />
+    public override string Message => "the node is shutting down; send the request to another node";
+}
+
+/// <summary>
+/// The node cannot serve the request at the moment, for example because it is restarting after a failure or replaying its
+/// journal. The request was not applied.
+/// </summary>
+/// <param name="Reason">A description of the cause.</param>
+public sealed record Unavailable(string Reason) : RaftFailure(Outcome.NotDone)
+{
+    /// <summary>
+    /// Whether the node will stay down until its process is restarted. This property is not sent over the network.
+    /// </summary>
+    public bool OnlyRestartHelps { get; init; }
+
+    /// <inheritdoc />
+    public override string Message => $"the node is unavailable ({Reason}); try again or send the request to another node";
+}
+
+/// <summary>
+/// The client's deadline passed before the group responded. This failure is produced by the client, never by a node.
+/// </summary>
+/// <param name="Outcome">Not done if every attempt was rejected or none was sent; otherwise unknown.</param>
+/// <param name="Attempts">The number of times the request was sent.</param>
+/// <param name="Reason">A description of the last response received.</param>
+public sealed record DeadlineExceeded(Outcome Outcome, int Attempts, string Reason) : RaftFailure(Outcome)
+{
+    /// <inheritdoc />
+    public override string Message => $"the deadline was exceeded after {Attempts} attempts: {Reason}";
+}
+
+/// <summary>
+/// The client has stopped, for example with its actor system, and sends no more requests. This failure is produced by the
+/// client, never by a node.
+/// </summary>
+/// <param name="Outcome">Unknown for a command that the client had already accepted.</param>
+public sealed record ClientStopped(Outcome Outcome) : RaftFailure(Outcome)
+{
+    /// <inheritdoc />
+    public override bool IsPermanent => true;
+
+    /// <inheritdoc />
+    public override string Message => "the client or its actor system has stopped; use a running client";
+}
+
+/// <summary>
+/// The result does not have the type that the caller of a typed client expected. This failure is produced by the client,
+/// never by a node.
+/// </summary>
+/// <param name="Expected">The name of the expected type.</param>
+/// <param name="Actual">The name of the result's type; null if the result was null.</param>
+/// <param name="Outcome">Done for a command, which was applied; not done for a query.</param>
+public sealed record WrongResultType(string Expected, string? Actual, Outcome Outcome) : RaftFailure(Outcome)
+{
+    /// <inheritdoc />
+    public override bool IsPermanent => true;
+
+    /// <inheritdoc />
+    public override string Message =>
+        $"the result is {(Actual is null ? "null" : $"a {Actual}")}, but the caller expects a {Expected}"
+        + (Outcome == Outcome.Done ? "; the command was applied" : string.Empty);
+}
+
+/// <summary>
+/// The failure returned when a read was not confirmed within its timeout (dissertation 6.4). The node may be partitioned from
+/// the group, or the entries that the read depends on are not yet committed or applied. It is safe to retry.
+/// </summary>
+/// <param name="Waited">How long the read waited.</param>
+public sealed record ReadTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override string Message =>
+        $"the read was not confirmed within {Waited.TotalMilliseconds:0} ms: the node may be partitioned from the group; "
+            + "retry, or use another server";
+}
+
+/// <summary>The failure returned when a node cannot serve a read within the requested staleness bound.</summary>
+/// <param name="Staleness">
+/// The maximum age of the node's state; <see langword="null"/> if the node has never been able to determine it.
+/// </param>
+/// <param name="MaxStaleness">The requested bound.</param>
+public sealed record TooStale(TimeSpan? Staleness, TimeSpan MaxStaleness) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override string Message => Staleness is { } staleness
+        ? $"the node may be {staleness.TotalMilliseconds:0} ms behind, but the maximum staleness is "
+            + $"{MaxStaleness.TotalMilliseconds:0} ms; use another server, or allow more staleness"
+        : $"the node's staleness is unknown, and the maximum staleness is {MaxStaleness.TotalMilliseconds:0} ms; use another "
+            + "server";
+}
+
+/// <summary>
+/// The failure returned when the requested changes are no longer available, because they were compacted into a snapshot or
+/// exceed the server's change history. Another server may still have them.
+/// </summary>
+/// <param name="CompactedIndex">
+/// The highest index whose changes this server no longer has. Read the current state, then resume watching after the revision
+/// that the read returns.
+/// </param>
+public sealed record ChangesCompacted(long CompactedIndex) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override bool IsPermanent => true;
+
+    /// <inheritdoc />
+    public override string Message =>
+        $"changes up to index {CompactedIndex} have been compacted; read the current state, "
+            + "then watch from the revision after that read";
+}

@@ -1,0 +1,144 @@
+namespace Raft.Messages;
+
+/// <summary>Requests a node's status. Any node responds immediately with <see cref="RaftStatus"/>.</summary>
+public sealed record GetStatus : IRaftRequest;
+
+/// <summary>A server's role (dissertation, figure 3.3, with the pre-vote of 9.6).</summary>
+public enum RaftRole : byte
+{
+    /// <summary>The server is replaying its journal, and does not participate in the group yet.</summary>
+    Recovering = 0,
+
+    /// <summary>The server follows a leader, or is waiting for one.</summary>
+    Follower = 1,
+
+    /// <summary>The server is running a pre-vote to learn whether it could win an election.</summary>
+    PreCandidate = 2,
+
+    /// <summary>The server is requesting votes in an election.</summary>
+    Candidate = 3,
+
+    /// <summary>The server is the leader.</summary>
+    Leader = 4,
+}
+
+/// <summary>The response to <see cref="GetStatus"/>: a node's state, for monitoring and tests.</summary>
+/// <param name="Group">The group's name.</param>
+/// <param name="ServerId">The server's id.</param>
+/// <param name="Role">The server's role.</param>
+/// <param name="Term">The current term.</param>
+/// <param name="VotedFor">
+/// The candidate that received this server's vote in the current term; none if it has not voted.
+/// </param>
+/// <param name="LeaderId">The leader's id; none if no leader is known.</param>
+/// <param name="LeaderAddress">
+/// The address that the leader's messages come from, which may be newer than the one in the configuration; null if unknown.
+/// </param>
+/// <param name="CommitIndex">The index of the last entry known to be committed.</param>
+/// <param name="LastApplied">The index of the last entry that the state machine has applied.</param>
+/// <param name="FirstLogIndex">The index of the first entry in the log.</param>
+/// <param name="LastLogIndex">The index of the last entry in the log.</param>
+/// <param name="LastLogTerm">The term of the last entry in the log.</param>
+/// <param name="DurableIndex">The index of the last entry that is durable in the journal.</param>
+/// <param name="Configuration">The current configuration.</param>
+/// <param name="InFlight">On a leader, the number of commands accepted but not yet applied.</param>
+/// <param name="LastLeaderContact">On a follower, the time since the last leader contact; null if there was none.</param>
+/// <param name="Followers">On a leader, the replication status of each follower; otherwise empty.</param>
+public sealed record RaftStatus(
+    string Group,
+    ServerId ServerId,
+    RaftRole Role,
+    long Term,
+    ServerId VotedFor,
+    ServerId LeaderId,
+    string? LeaderAddress,
+    long CommitIndex,
+    long LastApplied,
+    long FirstLogIndex,
+    long LastLogIndex,
+    long LastLogTerm,
+    long DurableIndex,
+    Configuration Configuration,
+    int InFlight,
+    TimeSpan? LastLeaderContact,
+    ImmutableArray<FollowerStatus> Followers) : IRaftReply
+{
+    /// <summary>The latest complete snapshot.</summary>
+    public SnapshotStatus Snapshot { get; init; } = SnapshotStatus.None;
+
+    /// <summary>The manual snapshot restore in progress; null if there is none.</summary>
+    public RestoreStatus? Restore { get; init; }
+
+    /// <summary>The group's identity; none until the server has learned it.</summary>
+    public GroupIdentity Identity { get; init; }
+
+    /// <summary>The identity of the server's journal.</summary>
+    public JournalIdentity Journal { get; init; }
+
+    /// <summary>The reason why the node is not serving clients; null if it is serving.</summary>
+    public string? NotServing { get; init; }
+
+    /// <summary>The library version that the node runs; null if it does not report one.</summary>
+    public string? Software { get; init; }
+
+    /// <summary>
+    /// The entry at which the state machine keeps throwing, which leaves the node running without a state; null if there is
+    /// none.
+    /// </summary>
+    public StateMachineFailure? Failure { get; init; }
+
+    /// <summary>On a leader, the latency of recent commands; null if there were none.</summary>
+    public CommandTimes? CommandTimes { get; init; }
+
+    /// <summary>
+    /// Whether the group is quiescent and sends no heartbeats of its own (<c>raft.quiesce-after</c>). The time since the last
+    /// contact is then reported as zero for each server covered by coalesced heartbeats.
+    /// </summary>
+    public bool IsQuiescent { get; init; }
+
+    /// <summary>The server's state machine, build and runtime; null if it does not report them.</summary>
+    public ServerBuild? Build { get; init; }
+
+    /// <summary>The result of the last replica consistency check, and any known damage or divergence of the state.</summary>
+    public IntegrityStatus Integrity { get; init; } = IntegrityStatus.Unchecked;
+}
+
+/// <summary>
+/// The latency of the last 100 commands, from being appended to the leader's log until being applied to its state machine.
+/// </summary>
+/// <param name="Median">The median latency.</param>
+/// <param name="Slowest">The maximum latency.</param>
+public sealed record CommandTimes(TimeSpan Median, TimeSpan Slowest);
+
+/// <summary>
+/// The entry at which a state machine threw, and threw again after the node restarted. As a last resort, skip it with
+/// <see cref="SkipEntry"/>.
+/// </summary>
+/// <param name="Index">The index of the entry.</param>
+/// <param name="Term">The term of the entry.</param>
+/// <param name="Reason">The message of the exception.</param>
+public sealed record StateMachineFailure(long Index, long Term, string Reason);
+
+/// <summary>The leader's view of a follower's replication progress.</summary>
+/// <param name="ServerId">The follower's id.</param>
+/// <param name="State">The replication mode used for the follower.</param>
+/// <param name="MatchIndex">The highest index up to which the follower's log is known to match the leader's.</param>
+/// <param name="NextIndex">The index of the next entry to send.</param>
+/// <param name="LastContact">The time since the follower last responded; null if it has not responded in this term.</param>
+public sealed record FollowerStatus(
+    ServerId ServerId, ProgressState State, long MatchIndex, long NextIndex, TimeSpan? LastContact)
+{
+    /// <summary>The snapshot transfer to the follower that is in progress; null if there is none.</summary>
+    public SnapshotTransfer? Transfer { get; init; }
+
+    /// <summary>The library version that the follower has announced; null if it has announced none in this term.</summary>
+    public string? Software { get; init; }
+
+    /// <summary>
+    /// The number of types that the leader supports but the follower does not, according to its announcement.
+    /// </summary>
+    public int UnsupportedTypeCount { get; init; }
+
+    /// <summary>The follower's state machine, build and runtime; null if it has not announced them in this term.</summary>
+    public ServerBuild? Build { get; init; }
+}

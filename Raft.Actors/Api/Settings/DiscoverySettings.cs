@@ -1,0 +1,94 @@
+namespace Raft.Settings;
+
+/// <summary>Specifies how the leader adds a newly discovered server that has no Raft state yet.</summary>
+public enum JoinPolicy : byte
+{
+    /// <summary>Add the server as a nonvoter, and promote it to voter once it has caught up.</summary>
+    Voter = 0,
+
+    /// <summary>Add the server as a permanent nonvoter.</summary>
+    Nonvoter = 1,
+
+    /// <summary>Do not add the server automatically. An operator must add it.</summary>
+    None = 2,
+}
+
+/// <summary>
+/// Discovery settings (<c>raft.discovery</c>): servers find each other through Akka.Cluster, then bootstrap or join the
+/// group.
+/// </summary>
+/// <remarks>
+/// Cluster membership is only a hint. The configuration in the Raft log alone determines the group's members. Instances are
+/// immutable.
+/// </remarks>
+public sealed record DiscoverySettings
+{
+    /// <summary>
+    /// Whether discovery is enabled (<c>enabled</c>). Requires <c>akka.actor.provider = cluster</c>. The default is
+    /// <see langword="false"/>.
+    /// </summary>
+    public bool Enabled { get; init; }
+
+    /// <summary>
+    /// The Akka.Cluster role that a member needs to become a server of the group (<c>role</c>). The default, an empty string,
+    /// admits all members.
+    /// </summary>
+    public string Role { get; init; } = string.Empty;
+
+    /// <summary>
+    /// The number of servers that bootstrap the group (<c>bootstrap-expect</c>). Must not be negative, and must be the same
+    /// on each of these servers. With the default, zero, this server never bootstraps a group and waits to be added.
+    /// </summary>
+    /// <remarks>
+    /// The group is bootstrapped when exactly this many empty servers have discovered each other and cast their bootstrap
+    /// votes. Until then, start fewer than twice this number: otherwise each side of a network partition could bootstrap its
+    /// own group.
+    /// </remarks>
+    public int BootstrapExpect { get; init; }
+
+    /// <summary>
+    /// How the leader adds a discovered server that has no Raft state yet (<c>join-as</c>). The default is
+    /// <see cref="JoinPolicy.Voter"/>.
+    /// </summary>
+    public JoinPolicy JoinAs { get; init; }
+
+    /// <summary>
+    /// The interval at which servers probe each other for their identity (<c>interval</c>). Must be between 50 ms and 1 hour.
+    /// The default is 1 second.
+    /// </summary>
+    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// How long a server must be continuously visible before it is added or its address is updated, and how long the set of
+    /// servers must be unchanged before bootstrap (<c>stable-for</c>). Must not be negative. The default is 5 seconds.
+    /// </summary>
+    /// <remarks>If the value is too low, flapping servers cause repeated configuration changes.</remarks>
+    public TimeSpan StableFor { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// How long a server must be both unresponsive and absent from the cluster before the leader removes it
+    /// (<c>remove-after</c>). Must not be negative. The default, zero, disables automatic removal.
+    /// </summary>
+    /// <remarks>
+    /// The leader removes one server at a time, and only while the healthy voters form a quorum. If the value is too low, a
+    /// server is removed while it restarts.
+    /// </remarks>
+    public TimeSpan RemoveAfter { get; init; } = TimeSpan.Zero;
+
+    /// <summary>
+    /// The minimum number of voters that automatic removal leaves in the group (<c>min-voters</c>). Must be positive. The
+    /// default is 3.
+    /// </summary>
+    public int MinVoters { get; init; } = 3;
+
+    internal void Validate()
+    {
+        RaftSettings.Check(BootstrapExpect >= 0, "raft.discovery.bootstrap-expect", BootstrapExpect, "must not be negative");
+        RaftSettings.Check(
+            Interval >= TimeSpan.FromMilliseconds(50), "raft.discovery.interval", Interval, "must be at least 50 ms");
+        RaftSettings.Check(Interval <= TimeSpan.FromHours(1), "raft.discovery.interval", Interval, "must be at most one hour");
+        RaftSettings.Check(StableFor >= TimeSpan.Zero, "raft.discovery.stable-for", StableFor, "must not be negative");
+        RaftSettings.Check(RemoveAfter >= TimeSpan.Zero, "raft.discovery.remove-after", RemoveAfter, "must not be negative");
+        RaftSettings.CheckPositive(MinVoters, "raft.discovery.min-voters");
+    }
+}

@@ -1,0 +1,71 @@
+namespace Raft.Settings;
+
+/// <summary>
+/// Settings for consistency checks, scrubbing and repair (<c>raft.integrity</c>). See docs/operations/troubleshooting.md.
+/// </summary>
+/// <remarks>Instances are immutable.</remarks>
+public sealed record IntegritySettings
+{
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromDays(7);
+
+    /// <summary>
+    /// The interval between consistency checks, which compare the replicas, while commands are being applied
+    /// (<c>check-interval</c>). Must be at most 7 days; zero disables checks on this server. The default is 1 minute.
+    /// </summary>
+    /// <remarks>A shorter interval detects divergence sooner, but uses more CPU time.</remarks>
+    public TimeSpan CheckInterval { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// The delay between an event that triggers a replica consistency check, such as a server restart, and that check
+    /// (<c>check-delay</c>). The delay keeps checks from coinciding with elections. Must be positive and at most 7 days. The
+    /// default is 2 seconds.
+    /// </summary>
+    public TimeSpan CheckDelay { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// The rate at which a consistency check hashes the state, in bytes per second (<c>hash-bytes-per-second</c>). Must be
+    /// positive. The default is 64 MiB.
+    /// </summary>
+    public long HashBytesPerSecond { get; init; } = 64L * 1024 * 1024;
+
+    /// <summary>
+    /// The interval between scrub passes, which verify all stored data (<c>scrub-interval</c>). Must be at most 7 days; zero
+    /// disables scrubbing. The default is 6 hours.
+    /// </summary>
+    public TimeSpan ScrubInterval { get; init; } = TimeSpan.FromHours(6);
+
+    /// <summary>
+    /// The rate at which a scrub pass reads stored data to verify it, in bytes per second (<c>scrub-bytes-per-second</c>).
+    /// Must be positive. The default is 8 MiB.
+    /// </summary>
+    public long ScrubBytesPerSecond { get; init; } = 8L * 1024 * 1024;
+
+    /// <summary>
+    /// The maximum number of times per hour that a server repairs its state (<c>max-repairs</c>). After a further fault, the
+    /// server stays out of service until its process restarts. Must be positive. The default is 3.
+    /// </summary>
+    public int MaxRepairs { get; init; } = 3;
+
+    internal bool IsScrubbingEnabled => ScrubInterval > TimeSpan.Zero;
+
+    /// <summary>
+    /// Returns the delay before the first scrub pass after startup. It is short because a restart often follows a disk
+    /// problem, and randomized because a process may start a thousand groups.
+    /// </summary>
+    internal TimeSpan FirstScrubDelay(Random random) =>
+        TimeSpan.FromTicks(Math.Min(ScrubInterval.Ticks, 10 * TimeSpan.TicksPerMinute)) * (0.1 + (0.9 * random.NextDouble()));
+
+    internal void Validate()
+    {
+        const string Range = "must be between zero and 7 days";
+        RaftSettings.Check(IsInRange(CheckInterval), "raft.integrity.check-interval", CheckInterval, Range);
+        RaftSettings.CheckPositive(CheckDelay, "raft.integrity.check-delay");
+        RaftSettings.Check(IsInRange(CheckDelay), "raft.integrity.check-delay", CheckDelay, Range);
+        RaftSettings.CheckPositive(HashBytesPerSecond, "raft.integrity.hash-bytes-per-second");
+        RaftSettings.Check(IsInRange(ScrubInterval), "raft.integrity.scrub-interval", ScrubInterval, Range);
+        RaftSettings.CheckPositive(ScrubBytesPerSecond, "raft.integrity.scrub-bytes-per-second");
+        RaftSettings.CheckPositive(MaxRepairs, "raft.integrity.max-repairs");
+    }
+
+    private static bool IsInRange(TimeSpan interval) => interval >= TimeSpan.Zero && interval <= MaxInterval;
+}

@@ -1,0 +1,23 @@
+namespace Raft;
+
+/// <summary>
+/// The exception that is thrown when a setting is missing, malformed or inconsistent with other settings. The message names
+/// the setting, its value and the remedy.
+/// </summary>
+public sealed class RaftConfigurationException : Exception
+{
+    /// <summary>Initializes a new instance with an error message.</summary>
+    /// <param name="message">The message that describes the error.</param>
+    public RaftConfigurationException(string message)
+        : base(message)
+    {
+    }
+
+    /// <summary>Initializes a new instance with an error message and an inner exception.</summary>
+    /// <param name="message">The message that describes the error.</param>
+    /// <param name="cause">The exception that caused this error.</param>
+    public RaftConfigurationException(string message, Exception cause)
+        : base(message, cause)
+    {
+    }
+}

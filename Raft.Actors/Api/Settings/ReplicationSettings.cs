@@ -1,0 +1,69 @@
+namespace Raft.Settings;
+
+/// <summary>
+/// Settings for replicating log entries from the leader to its followers (<c>raft.replication</c>; dissertation 3.5).
+/// </summary>
+/// <remarks>Instances are immutable.</remarks>
+public sealed record ReplicationSettings
+{
+    /// <summary>
+    /// The maximum number of entries in one AppendEntries request (<c>max-entries-per-message</c>). Must be positive. The
+    /// default is 512.
+    /// </summary>
+    /// <remarks>Lower values reduce throughput. With higher values, a large message delays the messages behind it.</remarks>
+    public int MaxEntriesPerMessage { get; init; } = 512;
+
+    /// <summary>
+    /// The maximum size of the entries in one AppendEntries request, and of the data in one InstallSnapshot request, in bytes
+    /// (<c>max-bytes-per-message</c>). A larger entry is sent in a message of its own. Must be positive. The default is 64
+    /// KiB.
+    /// </summary>
+    /// <remarks>Akka.Remote's <c>maximum-frame-size</c> must be at least 4 KiB larger.</remarks>
+    public int MaxBytesPerMessage { get; init; } = 64 * 1024;
+
+    /// <summary>
+    /// The maximum number of unacknowledged AppendEntries requests per follower (<c>max-messages-in-flight</c>). Must be
+    /// positive. The default is 32.
+    /// </summary>
+    /// <remarks>Lower values reduce throughput on high-latency links. Higher values use more memory.</remarks>
+    public int MaxMessagesInFlight { get; init; } = 32;
+
+    /// <summary>
+    /// How long the leader waits for a follower's response before it treats the messages in flight as lost and probes the
+    /// follower again (<c>response-timeout</c>). Must be positive. The default is 1 second.
+    /// </summary>
+    /// <remarks>
+    /// If the value is shorter than a round trip plus a disk write, entries are retransmitted repeatedly. With a higher
+    /// value, message loss is detected later.
+    /// <para>The leader also resends the commit index to an idle follower at this interval, and a follower abandons a stalled
+    /// snapshot transfer after ten times this value.</para>
+    /// </remarks>
+    public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// The initial delay between probes of an unresponsive follower (<c>min-backoff</c>). The delay grows with each probe.
+    /// Must be positive. The default is 50 ms.
+    /// </summary>
+    public TimeSpan MinBackoff { get; init; } = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>
+    /// The maximum delay between probes of an unresponsive follower (<c>max-backoff</c>). A higher value reduces traffic to
+    /// servers that are down. Must be at least <see cref="MinBackoff"/>. The default is 1 second.
+    /// </summary>
+    public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a follower waits for the next chunk of a snapshot before it discards the partial snapshot.</summary>
+    internal TimeSpan SnapshotIdleTimeout => 10 * ResponseTimeout;
+
+    internal void Validate()
+    {
+        RaftSettings.CheckPositive(MaxEntriesPerMessage, "raft.replication.max-entries-per-message");
+        RaftSettings.CheckPositive(MaxBytesPerMessage, "raft.replication.max-bytes-per-message");
+        RaftSettings.CheckPositive(MaxMessagesInFlight, "raft.replication.max-messages-in-flight");
+        RaftSettings.CheckPositive(ResponseTimeout, "raft.replication.response-timeout");
+        RaftSettings.CheckPositive(MinBackoff, "raft.replication.min-backoff");
+        RaftSettings.Check(
+            MaxBackoff >= MinBackoff, "raft.replication.max-backoff", MaxBackoff,
+            "must not be below raft.replication.min-backoff");
+    }
+}

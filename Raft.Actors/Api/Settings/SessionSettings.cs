@@ -1,0 +1,54 @@
+namespace Raft.Settings;
+
+/// <summary>Limits for client sessions (<c>raft.sessions</c>; dissertation 6.3).</summary>
+/// <remarks>
+/// The leader writes its limits into the log entry that registers a session, so all replicas enforce the same values.
+/// Instances are immutable.
+/// </remarks>
+public sealed record SessionSettings
+{
+    /// <summary>
+    /// How long a session may be idle before it expires, measured by the timestamps of log entries (<c>timeout</c>). Must be
+    /// at least 1 second. The default is 10 minutes.
+    /// </summary>
+    /// <remarks>
+    /// If the value is too low, a paused client loses its session and cannot find out whether its last command was applied.
+    /// </remarks>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>
+    /// The maximum number of open sessions (<c>max-sessions</c>). Further registrations are rejected with
+    /// <see cref="SessionLimitReached"/> until sessions close or expire. Must be positive. The default is 10,000.
+    /// </summary>
+    public int MaxSessions { get; init; } = 10_000;
+
+    /// <summary>
+    /// The maximum number of results retained per session, which also limits the session's commands in flight
+    /// (<c>max-results</c>). Must be positive. The default is 1024.
+    /// </summary>
+    public int MaxResults { get; init; } = 1024;
+
+    /// <summary>
+    /// The maximum size of a retained result, in bytes (<c>max-result-bytes</c>). A larger result is returned once, and
+    /// retries learn only that the command was applied. Must be positive. The default is 64 KiB.
+    /// </summary>
+    public int MaxResultBytes { get; init; } = 64 * 1024;
+
+    /// <summary>
+    /// The maximum total size of the retained results of all sessions, in bytes (<c>max-retained-bytes</c>). At the limit,
+    /// further session commands are refused. Must be at least <see cref="MaxResultBytes"/>. The default is 64 MiB.
+    /// </summary>
+    /// <remarks>Every server holds the retained results in memory, and every snapshot contains them.</remarks>
+    public long MaxRetainedBytes { get; init; } = 64L * 1024 * 1024;
+
+    internal void Validate()
+    {
+        RaftSettings.Check(Timeout >= TimeSpan.FromSeconds(1), "raft.sessions.timeout", Timeout, "must be at least 1 s");
+        RaftSettings.CheckPositive(MaxSessions, "raft.sessions.max-sessions");
+        RaftSettings.CheckPositive(MaxResults, "raft.sessions.max-results");
+        RaftSettings.CheckPositive(MaxResultBytes, "raft.sessions.max-result-bytes");
+        RaftSettings.Check(
+            MaxRetainedBytes >= MaxResultBytes, "raft.sessions.max-retained-bytes", MaxRetainedBytes,
+            $"must be at least raft.sessions.max-result-bytes ({MaxResultBytes})");
+    }
+}

@@ -1,0 +1,142 @@
+namespace Raft.Settings;
+
+/// <summary>Settings for snapshots and log compaction (<c>raft.snapshots</c>; dissertation 5).</summary>
+/// <remarks>Instances are immutable.</remarks>
+public sealed record SnapshotSettings
+{
+    /// <summary>The value of <see cref="Plugin"/> that disables snapshots.</summary>
+    public const string NoPlugin = "none";
+
+    /// <summary>
+    /// The configuration path of the Akka.Persistence snapshot store plugin (<c>plugin</c>). <see cref="NoPlugin"/> disables
+    /// snapshots, so that the log grows without bound.
+    /// </summary>
+    /// <remarks>
+    /// The default, an empty string, selects the plugin that <see cref="RaftStorage"/> set up for the group, or else
+    /// <c>akka.persistence.snapshot-store.plugin</c>. It never selects Akka's default store, which writes to the working
+    /// directory. If the value is still empty when it reaches the node, the node takes no snapshots.
+    /// </remarks>
+    public string Plugin { get; init; } = string.Empty;
+
+    /// <summary>
+    /// The number of entries applied since the last snapshot that triggers a new one (<c>threshold-entries</c>). Checked
+    /// every <see cref="Interval"/>. Must be positive. The default is 8192.
+    /// </summary>
+    /// <remarks>Lower values cause more snapshots. Higher values leave a longer log to replay at startup.</remarks>
+    public long ThresholdEntries { get; init; } = 8192;
+
+    /// <summary>
+    /// The interval at which <see cref="ThresholdEntries"/> is checked (<c>interval</c>). Must be positive and at most 30
+    /// days. The default is 120 seconds.
+    /// </summary>
+    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(120);
+
+    /// <summary>
+    /// The total size of the entries since the last snapshot that triggers a new one immediately, in bytes
+    /// (<c>threshold-bytes</c>). These entries occupy both memory and the journal. Must be positive. The default is 64 MiB.
+    /// </summary>
+    public long ThresholdBytes { get; init; } = 64L * 1024 * 1024;
+
+    /// <summary>
+    /// The age of the last snapshot that triggers a new one, provided that entries were applied since (<c>max-age</c>). Must
+    /// not be negative. The default, zero, disables this trigger.
+    /// </summary>
+    public TimeSpan MaxAge { get; init; } = TimeSpan.Zero;
+
+    /// <summary>
+    /// The number of snapshots to retain (<c>retain</c>). If the newest snapshot is unreadable, an older one is used,
+    /// provided that the log still has the entries after it. Must be positive. The default is 2.
+    /// </summary>
+    public int Retain { get; init; } = 2;
+
+    /// <summary>
+    /// The maximum number of entries that stay in the log although a snapshot covers them, so that slightly lagging followers
+    /// can catch up from the log (<c>trailing-entries</c>). Must not be negative. The default is 10240.
+    /// </summary>
+    /// <remarks>With lower values, followers need a full snapshot more often.</remarks>
+    public long TrailingEntries { get; init; } = 10240;
+
+    /// <summary>
+    /// The maximum total size, in bytes, of the entries that stay in the in-memory log although a snapshot covers them
+    /// (<c>trailing-bytes</c>). Must not be negative. The default is 64 MiB.
+    /// </summary>
+    public long TrailingBytes { get; init; } = 64L * 1024 * 1024;
+
+    /// <summary>
+    /// The size of a stored snapshot chunk, in bytes (<c>chunk-bytes</c>). Each chunk is one row in the snapshot store. Must
+    /// be positive. The default is 256 KiB.
+    /// </summary>
+    /// <remarks>Larger chunks use more memory. Smaller chunks produce more rows.</remarks>
+    public int ChunkBytes { get; init; } = 256 * 1024;
+
+    /// <summary>
+    /// The maximum number of unacknowledged InstallSnapshot requests per follower (<c>max-messages-in-flight</c>). Each
+    /// carries up to <see cref="ReplicationSettings.MaxBytesPerMessage"/> bytes. Must be positive. The default is 8.
+    /// </summary>
+    /// <remarks>Lower values slow down transfers on high-latency links.</remarks>
+    public int MaxMessagesInFlight { get; init; } = 8;
+
+    /// <summary>
+    /// The number of journal events that log compaction deletes per request (<c>max-events-per-delete</c>). If a sixteenth of
+    /// the deletable events is more than this, compaction deletes that many instead. Must be positive. The default is 64.
+    /// </summary>
+    /// <remarks>With higher values, each deletion blocks journal writes for longer.</remarks>
+    public int MaxEventsPerDelete { get; init; } = 64;
+
+    /// <summary>
+    /// The maximum size of the in-memory log while the snapshot store is failing or too slow, in bytes
+    /// (<c>max-log-bytes</c>). Must be positive. The default is 1 GiB.
+    /// </summary>
+    /// <remarks>
+    /// At the limit, a leader responds with <see cref="Overloaded"/> and a follower accepts no entries until a
+    /// snapshot is stored. The effective limit is at least twice the sum of <see cref="ThresholdBytes"/> and
+    /// <see cref="TrailingBytes"/>.
+    /// </remarks>
+    public long MaxLogBytes { get; init; } = 1024L * 1024 * 1024;
+
+    /// <summary>
+    /// The maximum size of a snapshot for a manual restore, in bytes (<c>max-restore-bytes</c>). During the upload, every
+    /// server needs three times its size on disk. Must be positive. The default is 4 GiB.
+    /// </summary>
+    public long MaxRestoreBytes { get; init; } = 4L * 1024 * 1024 * 1024;
+
+    /// <summary>
+    /// Whether the node restores the newest snapshot into the state machine at startup (<c>restore-on-start</c>). The default
+    /// is <see langword="true"/>.
+    /// </summary>
+    /// <remarks>
+    /// Disable this only for a state machine that persists its own state and is at least as recent as the newest snapshot;
+    /// otherwise the state misses the compacted entries. An <c>IDurableStateMachine</c> persists its state safely and ignores
+    /// this setting.
+    /// </remarks>
+    public bool RestoreOnStart { get; init; } = true;
+
+    /// <summary>Whether taking and installing snapshots is enabled.</summary>
+    internal bool IsEnabled => Plugin.Length > 0 && Plugin != NoPlugin;
+
+    /// <summary>
+    /// The effective size limit of the in-memory log while snapshots are enabled, in bytes. It always leaves room for normal
+    /// operation: the trailing entries, the entries retained for a snapshot transfer, and those appended until the next
+    /// snapshot is stored.
+    /// </summary>
+    internal long EffectiveMaxLogBytes => Math.Max(MaxLogBytes, ThresholdBytes > long.MaxValue / 4
+        ? long.MaxValue
+        : 2 * (ThresholdBytes + Math.Min(TrailingBytes, long.MaxValue / 4)));
+
+    internal void Validate()
+    {
+        RaftSettings.CheckPositive(ThresholdEntries, "raft.snapshots.threshold-entries");
+        RaftSettings.CheckPositive(Interval, "raft.snapshots.interval");
+        RaftSettings.Check(Interval <= TimeSpan.FromDays(30), "raft.snapshots.interval", Interval, "must be at most 30 days");
+        RaftSettings.CheckPositive(ThresholdBytes, "raft.snapshots.threshold-bytes");
+        RaftSettings.Check(MaxAge >= TimeSpan.Zero, "raft.snapshots.max-age", MaxAge, "must not be negative");
+        RaftSettings.CheckPositive(Retain, "raft.snapshots.retain");
+        RaftSettings.Check(TrailingEntries >= 0, "raft.snapshots.trailing-entries", TrailingEntries, "must not be negative");
+        RaftSettings.Check(TrailingBytes >= 0, "raft.snapshots.trailing-bytes", TrailingBytes, "must not be negative");
+        RaftSettings.CheckPositive(ChunkBytes, "raft.snapshots.chunk-bytes");
+        RaftSettings.CheckPositive(MaxMessagesInFlight, "raft.snapshots.max-messages-in-flight");
+        RaftSettings.CheckPositive(MaxEventsPerDelete, "raft.snapshots.max-events-per-delete");
+        RaftSettings.CheckPositive(MaxLogBytes, "raft.snapshots.max-log-bytes");
+        RaftSettings.CheckPositive(MaxRestoreBytes, "raft.snapshots.max-restore-bytes");
+    }
+}

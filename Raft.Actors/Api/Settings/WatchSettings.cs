@@ -1,0 +1,27 @@
+namespace Raft.Settings;
+
+/// <summary>
+/// Settings for watching key changes (<c>raft.watch</c>): the size of the change history and the number of waiting requests.
+/// </summary>
+/// <remarks>Instances are immutable.</remarks>
+public sealed record WatchSettings
+{
+    /// <summary>
+    /// The maximum size of a server's history of recent changes, which all watchers share, in bytes (<c>max-bytes</c>). A
+    /// watcher that requests older changes is notified that they were compacted. Must be positive. The default is 16 MiB.
+    /// </summary>
+    /// <remarks>Pass this value to the constructor of <see cref="ChangeFeed"/>.</remarks>
+    public long MaxBytes { get; init; } = 16L * 1024 * 1024;
+
+    /// <summary>
+    /// The maximum number of requests that wait for the next change on one server (<c>max-waiting</c>). Further requests are
+    /// rejected with <see cref="Overloaded"/>. Must be positive. The default is 1024.
+    /// </summary>
+    public int MaxWaiting { get; init; } = 1024;
+
+    internal void Validate()
+    {
+        RaftSettings.CheckPositive(MaxBytes, "raft.watch.max-bytes");
+        RaftSettings.CheckPositive(MaxWaiting, "raft.watch.max-waiting");
+    }
+}

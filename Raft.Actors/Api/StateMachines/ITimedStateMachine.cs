@@ -1,0 +1,25 @@
+namespace Raft;
+
+/// <summary>
+/// An optional interface for a state machine that needs a command at a certain time even if no client sends one, for example
+/// to expire a lease.
+/// </summary>
+public interface ITimedStateMachine
+{
+    /// <summary>
+    /// The next command to apply when its time is reached, or <see langword="null"/> if none is pending. Read after each
+    /// batch of commands.
+    /// </summary>
+    TimedCommand? Next { get; }
+}
+
+/// <summary>
+/// A command that the leader appends on the state machine's behalf once it is due. Like any command, it is applied at the
+/// same log index on every server.
+/// </summary>
+/// <param name="LogTime">The <see cref="Command.LogTime"/> at which the command is due, in milliseconds.</param>
+/// <param name="Bytes">The command's payload.</param>
+/// <remarks>
+/// The command may be applied more than once. It may also be late, for example while the group has no leader.
+/// </remarks>
+public sealed record TimedCommand(long LogTime, ReadOnlyMemory<byte> Bytes);

@@ -1,0 +1,141 @@
+using Akka.Event;
+
+namespace Raft.Actors.Common.Logging;
+
+/// <summary>
+/// Rate-limits Akka.Remote's warnings, which anyone who can reach the port can trigger with text of their choice. Each
+/// distinct message is logged once per 30 seconds, and only a few distinct messages per template.
+/// </summary>
+internal sealed class RemoteWarnings
+{
+    /// <summary>
+    /// The maximum number of distinct messages per template in 30 seconds. It allows one message for each peer if a server
+    /// loses its connections to all of them.
+    /// </summary>
+    public const int MaxMessagesPerTemplate = 10;
+
+    private const int MaxKinds = 200;
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
+
+    private readonly Dictionary<string, Kind> _kinds = new(StringComparer.Ordinal);
+
+    public static string GetText(LogEvent log)
+    {
+        // Akka.Remote includes the stack trace of a lost connection in its message. Keep only the first line, plus the second
+        // if the first ends with a colon, as it does for a rejected certificate.
+        var text = log.Message?.ToString() ?? string.Empty;
+        if (!IsFromRemoting(log))
+        {
+            return text;
+        }
+
+        var lines = text.Split('\n', 3, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        return lines.Length > 1 && lines[0].EndsWith(':') ? $"{lines[0]} {lines[1]}" : lines.FirstOrDefault(string.Empty);
+    }
+
+    /// <summary>
+    /// Returns the constant part of a warning. It drops the port and channel, which differ for each inbound connection, so
+    /// that a client that keeps reconnecting cannot flood the log.
+    /// </summary>
+    public static string StripConnectionDetails(string text)
+    {
+        var position = text.IndexOf(" channel [", StringComparison.Ordinal);
+        position = position >= 0 ? position : text.IndexOf(" connection from [", StringComparison.Ordinal);
+        position = position >= 0 ? position : text.IndexOf(" validation failed for [", StringComparison.Ordinal);
+        return position >= 0 ? text[..position] : text;
+    }
+
+    public static bool IsFromRemoting(LogEvent log) =>
+        log.LogClass?.Namespace?.StartsWith("Akka.Remote", StringComparison.Ordinal) == true
+        || log.LogSource.StartsWith("remoting", StringComparison.Ordinal)
+        || log.LogSource.Contains("/system/endpointManager", StringComparison.Ordinal);
+
+    public bool ShouldLog(LogEvent log, out long suppressed)
+    {
+        suppressed = 0;
+        if (!IsFromRemoting(log) && !log.LogSource.StartsWith(nameof(CoordinatedShutdown), StringComparison.Ordinal))
+        {
+            return true;
+        }
+
+        if (log.LogLevel() < LogLevel.WarningLevel)
+        {
+            return log.LogLevel() == LogLevel.DebugLevel;
+        }
+
+        // A disassociation is routine, and the accompanying warning already names the peer.
+        if (log.Cause?.GetType().Name == "EndpointDisassociatedException")
+        {
+            return false;
+        }
+
+        var text = StripConnectionDetails(GetText(log));
+        var template = (log.Message as LogMessage)?.Format ?? text;
+        return ShouldLog(template, text, log.Timestamp, out suppressed);
+    }
+
+    /// <summary>Returns whether to log a warning.</summary>
+    /// <param name="template">The message template that all warnings of this kind share.</param>
+    /// <param name="text">The full message.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="suppressed">
+    /// The number of warnings with this template that were suppressed since the last one that was logged.
+    /// </param>
+    public bool ShouldLog(string template, string text, DateTime now, out long suppressed)
+    {
+        if (!_kinds.TryGetValue(template, out var kind))
+        {
+            // Akka.Remote has few message templates, so this limit is reached only if messages arrive already formatted.
+            if (_kinds.Count >= MaxKinds)
+            {
+                _kinds.Clear();
+            }
+
+            _kinds[template] = kind = new Kind();
+        }
+
+        suppressed = kind.Suppressed;
+        if (!kind.TryAdd(text, now))
+        {
+            kind.Suppressed++;
+            return false;
+        }
+
+        kind.Suppressed = 0;
+        return true;
+    }
+
+    private sealed class Kind
+    {
+        private readonly Dictionary<string, DateTime> _texts = new(StringComparer.Ordinal);
+
+        public long Suppressed { get; set; }
+
+        public bool TryAdd(string text, DateTime now)
+        {
+            if (_texts.TryGetValue(text, out var last) && now - last < Interval)
+            {
+                return false;
+            }
+
+            if (_texts.Count >= MaxMessagesPerTemplate)
+            {
+                foreach (var (loggedText, loggedAt) in _texts.ToArray())
+                {
+                    if (now - loggedAt >= Interval)
+                    {
+                        _texts.Remove(loggedText);
+                    }
+                }
+            }
+
+            if (_texts.Count >= MaxMessagesPerTemplate)
+            {
+                return false;
+            }
+
+            _texts[text] = now;
+            return true;
+        }
+    }
+}

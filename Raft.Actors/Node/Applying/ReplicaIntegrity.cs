@@ -1,0 +1,253 @@
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.StateMachine.Integrity;
+
+namespace Raft.Actors.Node.Applying;
+
+/// <summary>
+/// Tracks whether this replica's state is damaged or has diverged, and the replica's participation in consistency checks
+/// (docs/operations/troubleshooting.md).
+/// </summary>
+internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, IntegrityHistory history)
+{
+    private static readonly TimeSpan RepairWindow = TimeSpan.FromHours(1);
+
+    // A random number that identifies this incarnation in integrity reports. It is generated when a leader first asks for a
+    // report.
+    private ulong? _incarnation;
+    private ulong _revisions;
+    private ReplicaReport? _report;
+    private bool _isChecked;
+    private long? _overruledDispute;
+    private bool _hasAttemptedRepair;
+    private string? _repairObstacle;
+
+    public IntegrityHistory History { get; private set; } = history;
+
+    /// <summary>
+    /// The reason why the state machine was isolated (stopped until its damaged or diverged state is replaced); null while it
+    /// applies the log.
+    /// </summary>
+    public StateIsolated? Isolation { get; private set; }
+
+    /// <summary>
+    /// A description of the state damage that a read has detected; null if there is none. The replica keeps serving until
+    /// another server is the leader.
+    /// </summary>
+    public string? Damage { get; private set; }
+
+    /// <summary>Damage in a snapshot or a journal segment, which the server repairs from its own state; null if none.</summary>
+    public string? StorageDamage { get; private set; }
+
+    /// <summary>
+    /// Whether the state machine provides a canonical snapshot, which consistency checks can hash; null until that is known.
+    /// </summary>
+    public bool? IsHashable { get; set; }
+
+    /// <summary>
+    /// This replica's hashing progress in the latest consistency check that it has started; null if there is none.
+    /// </summary>
+    public LocalCheck? Check { get; private set; }
+
+    public ConsistencyCheck? LastCheck { get; private set; }
+
+    /// <inheritdoc cref="ConsistencyCheck.ConfirmedBuild" />
+    public ulong ConfirmedBuild { get; private set; }
+
+    /// <summary>The last check if it found no majority; otherwise null. Only another check can resolve it.</summary>
+    public ConsistencyCheck? Dispute =>
+        state.Settings.AreChecksEnabled && LastCheck is { Outcome: CheckOutcome.NoMajority } ? LastCheck : null;
+
+    /// <summary>When the result of <see cref="LastCheck"/> was applied.</summary>
+    public TimeSpan? LastCheckAt { get; private set; }
+
+    /// <summary>
+    /// The current leader's term, if its latest heartbeat announced that its state can repair other replicas; otherwise 0.
+    /// </summary>
+    public long TrustedLeaderTerm { get; set; }
+
+    public bool IsIsolated => Isolation is not null || History.Suspension is not null;
+
+    /// <summary>
+    /// Whether this replica is fit to lead: no damage has been found in its state, and it has not been taken out of service
+    /// for repair.
+    /// </summary>
+    public bool IsTrusted => !IsIsolated && Damage is null;
+
+    /// <summary>
+    /// Whether to postpone fetching the leader's state. A replica that is suspended after too many repairs needs a state only
+    /// to compact its log, so it waits until the log reaches half its size limit.
+    /// </summary>
+    public bool DefersRepair =>
+        History.Suspension is not null && state.Log.Bytes < state.Settings.Snapshots.EffectiveMaxLogBytes / 2;
+
+    /// <summary>
+    /// The reason why the replica is out of service because of a damaged or diverged state; null if it is not.
+    /// </summary>
+    public string? IsolationReason =>
+        History.Suspension is { } suspension
+            ? $"it stays out of service after {state.Settings.Integrity.MaxRepairs} repairs within an hour: {suspension}. "
+                + "Fix the cause, then restart the server (docs/operations/troubleshooting.md, Damaged or diverged state)"
+        : Isolation is { } isolation ? $"it waits for the leader's state, because {isolation.Reason}{_repairObstacle}"
+        : null;
+
+    public IntegrityStatus Status => new()
+    {
+        LastCheck = LastCheck,
+        NotChecked = !state.Settings.AreChecksEnabled ? IntegrityStatus.Unchecked.NotChecked
+            : IsHashable is false ? "the state machine has no canonical snapshot (docs/guide/state-machines.md)"
+            : null,
+        Problem = IsolationReason
+            ?? (Damage is { } damage ? $"its state is damaged, and no other server has taken over: {damage}" : null)
+            ?? StorageDamage
+            ?? (LastCheck is { Outcome: CheckOutcome.Outvoted or CheckOutcome.NoMajority } failed ? failed.Summary : null),
+        IsIsolated = IsIsolated,
+        Repairs = History.Repairs,
+    };
+
+    public ReplicaReport Report => _report is { } report && report.Build == state.Identity.Build ? report : _report = NewReport();
+
+    public void OnHashStarted(HashStarted started) => (Check, _report) = (new(started.Index, started.Source, state.Now), null);
+
+    public void OnHashComputed(HashComputed computed)
+    {
+        if (Check is { } check && check.Index == computed.Index)
+        {
+            (Check, _report) = (check with { Hash = computed.Hash, EndedAt = state.Now }, null);
+            IsHashable = computed.IsHashable ?? IsHashable;
+        }
+    }
+
+    public void OnHashCancelled(HashCancelled cancelled)
+    {
+        if (Check?.Index == cancelled.Index)
+        {
+            (Check, _report) = (null, null);
+        }
+    }
+
+    public void OnConcluded(ConsistencyCheck result)
+    {
+        (LastCheck, LastCheckAt, _report) = (result, state.Now, null);
+        ConfirmedBuild = result.ConfirmedBuild;
+
+        // Accept the result only if it lists the hash that this incarnation computed. After a restart, the log also replays
+        // results that concern an earlier incarnation's state.
+        if (Check is { EndedAt: not null } localCheck && localCheck.Index == result.Index
+            && result.Find(state.Self, state.Identity.Journal) is { Outcome: not ReplicaOutcome.NoHash } listed
+            && listed.Hash == localCheck.Hash)
+        {
+            _isChecked = true;
+            History = History with { IsCopy = listed.IsCopy };
+        }
+    }
+
+    public void OnDisputeChanged(ConsistencyCheck? dispute, ulong confirmedBuild)
+    {
+        ConfirmedBuild = confirmedBuild;
+        if (state.Settings.AreChecksEnabled && (dispute is not null || Dispute is not null))
+        {
+            LastCheck = dispute;
+            LastCheckAt = null;
+        }
+    }
+
+    /// <summary>
+    /// Returns whether a follower's state may be the only correct one, so that this replica's state must not replace it.
+    /// </summary>
+    /// <remarks>
+    /// n3 diverges and leads, and n2 is rebuilt from it. Only n1 is right, and no state has a majority. If n1 then falls behind
+    /// the log, n3's snapshot would leave three equal, wrong states.
+    /// </remarks>
+    public bool IsDisputedBy(ServerId follower, JournalIdentity journal) =>
+        Dispute?.Find(follower, journal) is { Outcome: ReplicaOutcome.Differs } theirs
+        && Dispute.Index != _overruledDispute
+        && (theirs.Hash is null || theirs.Hash != Dispute.Find(state.Self, state.Identity.Journal)?.Hash);
+
+    /// <summary>Lets this replica's state replace those that dispute it, before the operator's choice is committed.</summary>
+    public void OnChosenAsSource() => _overruledDispute = Dispute?.Index;
+
+    public void OnDamaged(string reason) => (Damage, _report) = (Damage ?? reason, null);
+
+    public void OnStorageChanged(string? damage)
+    {
+        StorageDamage = damage;
+        if (damage is null)
+        {
+            CountRepair();
+        }
+    }
+
+    public void OnIsolated(StateIsolated isolation)
+    {
+        // A repair that fails on new damage also counts toward the repair limit; otherwise repairs would be written to a bad
+        // disk forever.
+        if (History.Suspension is null && (Isolation is null || _hasAttemptedRepair))
+        {
+            ImmutableArray<TimeSpan> recent = [.. History.RecentFaults.Where(at => state.Now - at < RepairWindow), state.Now];
+            var isSuspended = recent.Length > state.Settings.Integrity.MaxRepairs;
+            History = History with { RecentFaults = recent, Suspension = isSuspended ? isolation.Reason : null };
+        }
+
+        (Isolation, Check, _hasAttemptedRepair, _report) = (isolation, null, false, null);
+    }
+
+    /// <summary>
+    /// Marks the state as a copy of another replica's, because a leader's state is about to replace it or has replaced it.
+    /// </summary>
+    public void OnCopying()
+    {
+        History = History with { IsCopy = state.Settings.AreChecksEnabled };
+        (Check, _isChecked, _hasAttemptedRepair, _incarnation, _report) = (null, false, true, null, null);
+    }
+
+    /// <summary>Records that the state was marked as a copy of another replica's before this process started.</summary>
+    public void OnCopyMarked() => (History, _report) = (History with { IsCopy = true }, null);
+
+    public void OnRepairBlocked(string reason) => _repairObstacle = Isolation is null ? null : $" (an attempt failed: {reason})";
+
+    public void OnRepaired()
+    {
+        _repairObstacle = null;
+        CountRepair();
+        (Isolation, Damage, _report) = (null, null, null);
+    }
+
+    private void CountRepair()
+    {
+        History = History with { Repairs = History.Repairs + 1 };
+        state.Metrics.RecordRepair();
+    }
+
+    private ReplicaReport NewReport()
+    {
+        var incarnation = _incarnation ??= outbox.NewToken();
+        var check = IsIsolated ? null : Check;
+        return new ReplicaReport(Math.Max(1, unchecked(incarnation + ++_revisions)), incarnation)
+        {
+            Build = state.Identity.Build,
+            CheckIndex = check?.Index ?? 0,
+            IsHashing = check is { EndedAt: null },
+            Hash = check?.Hash,
+            NeedsCheck = !_isChecked && !IsIsolated && state.Settings.AreChecksEnabled,
+            IsCopy = History.IsCopy,
+            IsDamaged = Damage is not null,
+            IsolatedAt = IsIsolated ? Isolation?.Index ?? 0 : null,
+        };
+    }
+}
+
+/// <summary>A replica's local progress in a consistency check.</summary>
+/// <param name="Index">The index of the log entry that started the check.</param>
+/// <param name="Source">The replica that the operator chose as the repair source; none in an automatic check.</param>
+/// <param name="StartedAt">When hashing started.</param>
+internal sealed record LocalCheck(long Index, ServerId Source, TimeSpan StartedAt)
+{
+    /// <summary>When hashing ended; null while it runs.</summary>
+    public TimeSpan? EndedAt { get; init; }
+
+    /// <summary>The hash of the replica's state; null while it is being computed, or if the state cannot be hashed.</summary>
+    public StateHash? Hash { get; init; }
+
+    public TimeSpan Duration => EndedAt - StartedAt ?? TimeSpan.Zero;
+}

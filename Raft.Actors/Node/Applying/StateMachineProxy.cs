@@ -1,0 +1,378 @@
+using Akka.Event;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Actors.Node.Applying;
+
+/// <summary>
+/// The node's proxy for the state machine actor. It sends entries, queries and snapshots to the actor, and tracks what has
+/// been dispatched, applied and loaded. A server without a state keeps its log and its vote, but cannot serve clients.
+/// </summary>
+internal sealed class StateMachineProxy(
+    NodeState state, Outbox outbox, VersionSupport version, ReplicaIntegrity integrity, PayloadCodec codec)
+{
+    private IActorRef _actor = ActorRefs.Nobody;
+    private string? _loadFailure;
+    private bool _hasQueriedVersion;
+
+    // A snapshot that is not loaded yet, because the state machine does not support its version.
+    private (StoredSnapshot Snapshot, bool LibraryOnly)? _withheld;
+
+    /// <summary>The server's capabilities, and whether its state machine supports the group's command version.</summary>
+    public VersionSupport Version => version;
+
+    /// <summary>Tracks whether the replica's state is damaged or has diverged.</summary>
+    public ReplicaIntegrity Integrity => integrity;
+
+    /// <summary>Serializes commands and queries.</summary>
+    public PayloadCodec Codec => codec;
+
+    /// <summary>Whether the state machine has reported that it keeps its state on disk.</summary>
+    public bool IsDurable { get; private set; }
+
+    /// <summary>False while the state machine is waiting for its state from a snapshot.</summary>
+    public bool HasState { get; private set; } = true;
+
+    /// <summary>The snapshot that the state machine is loading; null if there is none.</summary>
+    public StoredSnapshot? Loading { get; private set; }
+
+    /// <summary>The index of the last entry that the state machine has applied.</summary>
+    public long LastApplied { get; private set; }
+
+    /// <summary>The manual restore in progress as of <see cref="LastApplied"/>; null if there is none.</summary>
+    public RestoreStatus? ManualRestore { get; private set; }
+
+    /// <summary>The index by which the last large upload was completed or discarded; 0 if there was none.</summary>
+    public long LargeUploadEndedAt { get; private set; }
+
+    /// <summary>
+    /// A function that returns the reason why a server must not be removed as of <see cref="LastApplied"/>, or null if it may
+    /// be. The property is null if the state machine does not restrict removals.
+    /// </summary>
+    public Func<ServerId, string?>? RemovalCheck { get; private set; }
+
+    /// <summary>Selects the commands that may use the disk reserve; null if the state machine has no such rule.</summary>
+    public IDiskReserveRule? DiskReserveRule { get; set; }
+
+    /// <summary>Decides which commands only an operator may send; null if there are none.</summary>
+    public IOperatorRule? OperatorRule { get; set; }
+
+    /// <summary>The index of the last entry sent to the state machine, which may not have applied it yet.</summary>
+    public long LastDispatched { get; private set; }
+
+    /// <summary>The fault at which the state machine threw in two consecutive incarnations; null if there is none.</summary>
+    public StateMachineFault? StoppedAt { get; private set; }
+
+    /// <summary>
+    /// The reason why the state machine has stopped, with the remedy. The text is the same in every incarnation.
+    /// </summary>
+    public string? FaultDescription => StoppedAt is { } fault
+        ? fault.Description + (fault.IsUnreadable
+            ? ". Start this server with the previous release, or with one that can read the entry "
+                + "(docs/guide/state-machines.md, Evolving commands and state)"
+            : ". Fix the state machine, or skip the entry (docs/operations/troubleshooting.md, Poison command)")
+        : null;
+
+    /// <summary>The reason why a leader must reject commands and reads; null if it can accept them.</summary>
+    public string? StoppedReason => FaultDescription ?? integrity.IsolationReason;
+
+    /// <summary>
+    /// The index up to which clients have received responses. A state machine that has stopped or awaits repair fails
+    /// committed commands instead of applying them, so this is then the commit index.
+    /// </summary>
+    public long LastResponded => StoppedAt is null && integrity.Isolation is null ? LastApplied : state.CommitIndex;
+
+    /// <summary>
+    /// Whether committed entries are withheld from the state machine because the log has a request to skip one of them that
+    /// is not committed yet.
+    /// </summary>
+    public bool IsBlockedBySkip => state.Log.Skips.GetApplyLimit(state.CommitIndex) < state.CommitIndex;
+
+    /// <summary>Whether the state can catch up with the log without a snapshot from the leader.</summary>
+    public bool CanCatchUpFromLog => HasState || Loading is not null || version.IsUnsupported;
+
+    /// <summary>The reason why the state is missing or stalled indefinitely; null if it follows the log.</summary>
+    public string? UnavailableReason =>
+        version.IsUnsupported ? version.UnsupportedReason
+        : StoppedReason is { } stopped ? stopped
+        : HasState ? null
+        : Loading is { } snapshot ? $"it is still loading its state from the snapshot at index {snapshot.Index}"
+        : IsDurable ? "its on-disk state does not match its log; it waits for the leader's state"
+        : $"it has no state, because its snapshot is unreadable or includes a skipped entry{_loadFailure}; it waits for a "
+            + "snapshot from the leader";
+
+    /// <summary>Attaches the state machine actor that the node has started.</summary>
+    public void Start(IActorRef actor) => _actor = actor;
+
+    /// <summary>Records that the state machine has opened its on-disk state.</summary>
+    public void OnOpened(StateOpened opened)
+    {
+        IsDurable = true;
+        outbox.Logger.Info("{Server} opened its on-disk state at index {Index}", state.Name, opened.Index);
+    }
+
+    /// <summary>Returns whether an actor is the state machine actor.</summary>
+    public bool Is(IActorRef actor) => actor.Equals(_actor);
+
+    /// <summary>Sends a message to the state machine actor.</summary>
+    public void Tell(object message) => outbox.Tell(_actor, message);
+
+    /// <summary>Runs a query after all dispatched entries have been applied.</summary>
+    public void Serve(object query, IActorRef client) => Tell(RunQueries.One(query, client));
+
+    /// <summary>
+    /// Runs a bounded-staleness read. Returns false, and does nothing, if this server's staleness is unknown or exceeds the
+    /// bound.
+    /// </summary>
+    public bool TryServeBounded(PendingRead read, TimeSpan? staleness)
+    {
+        if (staleness is not { } knownStaleness || knownStaleness > read.MaxStaleness)
+        {
+            return false;
+        }
+
+        Tell(RunQueries.One(read.Query!, read.Client, knownStaleness));
+        return true;
+    }
+
+    /// <summary>
+    /// Serves reads that the leader has confirmed and whose entries have been dispatched. Their queries are sent to the state
+    /// machine in one batch.
+    /// </summary>
+    /// <param name="confirmed">The confirmed reads.</param>
+    /// <param name="staleness">An upper bound on this server's staleness; null if unknown.</param>
+    public void Serve(IReadOnlyList<PendingRead> confirmed, TimeSpan? staleness)
+    {
+        var queries = ImmutableArray.CreateBuilder<ClientQuery>(confirmed.Count);
+        foreach (var read in confirmed)
+        {
+            switch (read)
+            {
+                case { ReadIndexRequest: { } request }:
+                    outbox.Tell(
+                        read.Client,
+                        new ReadIndexResponse(state.HeaderTo(request.Header.From), request.Sequence, state.CommitIndex));
+                    break;
+                case { IsWatchStart: true }:
+                    queries.Add(new ClientQuery(null, read.Client));
+                    break;
+                case { Query: null }:
+                    outbox.Tell(read.Client, new LeaderVerified(state.Term, state.CommitIndex));
+                    break;
+                case { MaxStaleness: null, Query: { } query }:
+                    queries.Add(new ClientQuery(query, read.Client));
+                    break;
+                case { MaxStaleness: { } bound }:
+                    if (!TryServeBounded(read, staleness))
+                    {
+                        outbox.Tell(read.Client, new TooStale(staleness, bound));
+                    }
+
+                    break;
+            }
+        }
+
+        if (queries.Count > 0)
+        {
+            Tell(new RunQueries(queries.DrainToImmutable()));
+        }
+    }
+
+    /// <summary>Records the state machine's progress.</summary>
+    public void OnApplied(AppliedUpTo applied)
+    {
+        if (applied.Restore is null && ManualRestore?.BytesReceived >= state.Settings.Snapshots.ThresholdBytes)
+        {
+            LargeUploadEndedAt = applied.Index;
+        }
+
+        (LastApplied, ManualRestore, RemovalCheck) = (applied.Index, applied.Restore, applied.RemovalCheck);
+        state.Metrics.LastApplied = applied.Index;
+        state.Configurations.CompactTo(applied.Index);
+    }
+
+    /// <summary>
+    /// Sends committed entries to the state machine. It stops before an entry that an uncommitted skip entry refers to, and
+    /// before an unsupported command version.
+    /// </summary>
+    /// <param name="replies">The waiting clients and their entries.</param>
+    public void DispatchCommitted(ImmutableArray<PendingReply> replies)
+    {
+        if (HasState || Loading is not null)
+        {
+            var skips = state.Log.Skips;
+            var limit = version.ApplyLimit(skips.GetApplyLimit(state.CommitIndex));
+            LastDispatched = Math.Max(LastDispatched, limit);
+            Tell(new ApplyCommitted(state.Log.View, limit, replies)
+            {
+                Skips = skips.Committed(state.CommitIndex),
+                Group = state.Identity.Group,
+                Journal = state.Identity.Journal,
+            });
+        }
+        else if (integrity.Isolation is { } isolation)
+        {
+            foreach (var pending in replies)
+            {
+                outbox.Tell(pending.Client, new StateMachineFailed(pending.Index, isolation.Reason, Outcome.Unknown));
+            }
+        }
+    }
+
+    /// <summary>Restores the state machine from a snapshot.</summary>
+    /// <param name="snapshot">The snapshot to load.</param>
+    /// <param name="libraryOnly">
+    /// Whether to load only the library's own part of the snapshot, such as client sessions, because the state machine
+    /// persists its state itself.
+    /// </param>
+    public void Load(StoredSnapshot snapshot, bool libraryOnly)
+    {
+        HasState = false;
+        Loading = snapshot;
+        if (version.Supports(snapshot))
+        {
+            Tell(new RestoreState(snapshot, libraryOnly));
+        }
+        else
+        {
+            (Loading, _withheld) = (null, (snapshot, libraryOnly));
+        }
+    }
+
+    /// <summary>
+    /// Records that the state machine has loaded a snapshot. Only the most recently requested snapshot counts.
+    /// </summary>
+    public void OnLoaded(StoredSnapshot snapshot)
+    {
+        if (Loading != snapshot)
+        {
+            return;
+        }
+
+        outbox.Logger.Info("{Server} loaded the snapshot at index {Index}", state.Name, snapshot.Index);
+        if (integrity.Isolation is not null)
+        {
+            outbox.Logger.Warning("{Server} repaired its state from the leader's", state.Name);
+            integrity.OnRepaired();
+        }
+
+        (Loading, HasState, LastDispatched) = (null, true, Math.Max(LastDispatched, snapshot.Index));
+        OnApplied(new AppliedUpTo(Math.Max(LastApplied, snapshot.Index), ManualRestore));
+
+        // Dispatch the entries committed during the load, unless a snapshot from the leader is replacing the log and will
+        // cover them.
+        if (snapshot.Index >= state.Log.BaseIndex)
+        {
+            DispatchCommitted([]);
+        }
+    }
+
+    /// <summary>
+    /// Records that a snapshot failed to load. Returns false if it is not the most recently requested snapshot.
+    /// </summary>
+    public bool TryFailLoad(StoredSnapshot snapshot, string reason)
+    {
+        if (Loading != snapshot)
+        {
+            return false;
+        }
+
+        _loadFailure = $" ({reason})";
+        Loading = null;
+        return true;
+    }
+
+    /// <summary>Records that the state machine applies no more entries in this incarnation.</summary>
+    public void StopAt(StateMachineFault fault) => StoppedAt = fault;
+
+    /// <summary>
+    /// Marks the local state as a copy of the leader's, so that it cannot outvote other replicas in a consistency check. The
+    /// marker is stored before the leader's state is installed.
+    /// </summary>
+    public void MarkAsCopy()
+    {
+        var wasCopy = integrity.History.IsCopy;
+        integrity.OnCopying();
+        StoreCopyMark(wasCopy);
+    }
+
+    /// <summary>
+    /// Records the applied result of a consistency check. If the check confirmed a state that was copied from a leader, the
+    /// copy marker is cleared.
+    /// </summary>
+    public void OnCheckConcluded(ConsistencyCheck check)
+    {
+        var wasCopy = integrity.History.IsCopy;
+        integrity.OnConcluded(check);
+        StoreCopyMark(wasCopy);
+    }
+
+    /// <summary>
+    /// Records that the state machine has stopped using its state, which is damaged or has diverged, until the leader's state
+    /// replaces it.
+    /// </summary>
+    public void Isolate(StateIsolated isolation)
+    {
+        integrity.OnIsolated(isolation);
+        HasState = false;
+    }
+
+    /// <summary>Records that there is no state, and nothing local to rebuild it from.</summary>
+    public void MarkStateMissing() => HasState = false;
+
+    /// <summary>Queries the state machine's version once, if it is not known to support the group's version.</summary>
+    public void QueryVersionIfUnsupported()
+    {
+        if (version.IsUnsupported && !_hasQueriedVersion)
+        {
+            Tell(GetSupportedVersion.Instance);
+        }
+
+        _hasQueriedVersion = version.IsUnsupported;
+    }
+
+    /// <summary>
+    /// Records the version that the state machine supports, and resumes if it is sufficient. The report can arrive after
+    /// recovery, because the state machine is created asynchronously.
+    /// </summary>
+    public void OnVersionReported(int supported)
+    {
+        var wasUnsupported = version.IsUnsupported;
+        version.SetSupportedVersion(supported);
+        if (version.IsUnsupported)
+        {
+            outbox.Logger.Error(
+                "{Server} cannot apply entries or serve clients: {Reason}", state.Name, version.UnsupportedReason);
+            return;
+        }
+
+        if (!wasUnsupported)
+        {
+            return;
+        }
+
+        _hasQueriedVersion = false;
+        if (_withheld is var (snapshot, libraryOnly))
+        {
+            _withheld = null;
+            Load(snapshot, libraryOnly);
+        }
+        else
+        {
+            DispatchCommitted([]);
+        }
+    }
+
+    private void StoreCopyMark(bool wasCopy)
+    {
+        if (integrity.History.IsCopy != wasCopy)
+        {
+            Tell(new CopyMarked(integrity.History.IsCopy));
+        }
+    }
+}

@@ -1,0 +1,112 @@
+namespace Raft.Actors.Node.Membership;
+
+/// <summary>
+/// Computes the next configuration for a membership request (hashicorp/raft's <c>nextConfiguration</c>). Each step adds,
+/// removes, promotes or demotes at most one voter. That is safe because any majority of the old configuration overlaps any
+/// majority of the new one (dissertation 4.1).
+/// </summary>
+internal static class ConfigurationRules
+{
+    /// <summary>Computes the first step of a membership change.</summary>
+    /// <param name="current">The latest configuration.</param>
+    /// <param name="currentIndex">The log index of that configuration.</param>
+    /// <param name="request">The request.</param>
+    public static ConfigurationStep Step(Configuration current, long currentIndex, MembershipRequest request)
+    {
+        if (request.PreviousIndex > 0 && request.PreviousIndex != currentIndex)
+        {
+            return ConfigurationStep.Refuse(
+                $"the request is based on the configuration at entry {request.PreviousIndex}, but the current one is at entry "
+                + $"{currentIndex}");
+        }
+
+        if (request.Server.IsNone)
+        {
+            return ConfigurationStep.Refuse("no server id was given");
+        }
+
+        return request switch
+        {
+            AddVoter add => AddOrUpdate(current, add.Server, add.Address, asVoter: true),
+            AddNonvoter add => AddOrUpdate(current, add.Server, add.Address, asVoter: false),
+            DemoteVoter demote => Demote(current, demote.Server),
+            RemoveServer remove => Remove(current, remove.Server),
+            _ => ConfigurationStep.Refuse($"{request.GetType().Name} is not a supported membership request"),
+        };
+    }
+
+    /// <summary>
+    /// Returns the configuration in which a caught-up nonvoter is a voter, or null if the server is not a nonvoter.
+    /// </summary>
+    /// <param name="current">The latest configuration.</param>
+    /// <param name="id">The server to promote.</param>
+    /// <param name="journal">The journal with which the server caught up, to which its vote is bound.</param>
+    public static Configuration? Promote(Configuration current, ServerId id, JournalIdentity journal) =>
+        current.Find(id) is { Suffrage: Suffrage.Nonvoter } server
+            ? current.With(server with { Suffrage = Suffrage.Voter, Journal = journal, RegainsVote = false })
+            : null;
+
+    /// <summary>
+    /// Returns the configuration that demotes a voter that has lost its journal, or null if it is not a voter or is the last
+    /// one. The server may have lost votes and acknowledged entries, so it votes again only after it has caught up with its
+    /// new journal (<see cref="Promote"/>).
+    /// </summary>
+    public static Configuration? DemoteAfterJournalLoss(Configuration current, ServerId id) =>
+        current.Find(id) is { Suffrage: Suffrage.Voter } server && current.Voters.Length > 1
+            ? current.With(server with { Suffrage = Suffrage.Nonvoter, Journal = default, RegainsVote = true })
+            : null;
+
+    /// <summary>
+    /// Returns the prefix of the error message for an attempt to demote or remove a non-member. Tools match on this text.
+    /// </summary>
+    public static string NotAMemberMessage(string id) => $"server {id} is not a member";
+
+    private static ConfigurationStep AddOrUpdate(Configuration current, ServerId id, string address, bool asVoter)
+    {
+        if (!Address.TryParse(address, out var parsed) || parsed.Host is null || parsed.Port is null)
+        {
+            return ConfigurationStep.Refuse($"'{address}' is not an address such as akka.tcp://raft@10.0.0.1:4053");
+        }
+
+        foreach (var server in current.Servers)
+        {
+            if (server.Id != id && server.Address == address)
+            {
+                return ConfigurationStep.Refuse($"server {server.Id} already has the address {address}");
+            }
+        }
+
+        // A new voter starts as a nonvoter and is promoted after it has caught up.
+        var existing = current.Find(id);
+        var promotes = asVoter && existing is not { Suffrage: Suffrage.Voter };
+        return existing is null
+                ? new ConfigurationStep(current.With(new Server(id, address, Suffrage.Nonvoter)), promotes, null)
+            : existing.Address != address
+                ? new ConfigurationStep(current.With(existing with { Address = address }), promotes, null)
+            : new ConfigurationStep(null, promotes, null);
+    }
+
+    private static ConfigurationStep Demote(Configuration current, ServerId id) => current.Find(id) switch
+    {
+        null => ConfigurationStep.Refuse($"{NotAMemberMessage(id.Value)} ({current})"),
+        { RegainsVote: true } server => new ConfigurationStep(current.With(server with { RegainsVote = false }), false, null),
+        { Suffrage: Suffrage.Nonvoter } => new ConfigurationStep(null, false, null),
+        _ when current.Voters.Length == 1 => ConfigurationStep.Refuse($"{id} is the last voter"),
+        var server => new ConfigurationStep(
+            current.With(server with { Suffrage = Suffrage.Nonvoter, Journal = default }), false, null),
+    };
+
+    private static ConfigurationStep Remove(Configuration current, ServerId id) =>
+        !current.Contains(id) ? ConfigurationStep.Refuse($"{NotAMemberMessage(id.Value)} ({current})")
+        : current.IsVoter(id) && current.Voters.Length == 1 ? ConfigurationStep.Refuse($"{id} is the last voter")
+        : new ConfigurationStep(current.Without(id), false, null);
+}
+
+/// <summary>The result of a membership request: a new configuration, no change, or a refusal.</summary>
+/// <param name="Next">The configuration to append; null if no change is needed or the request is refused.</param>
+/// <param name="Promotes">Whether the server is promoted once it has caught up.</param>
+/// <param name="Refusal">The reason for the refusal; null if the request is accepted.</param>
+internal readonly record struct ConfigurationStep(Configuration? Next, bool Promotes, string? Refusal)
+{
+    internal static ConfigurationStep Refuse(string reason) => new(null, false, reason);
+}

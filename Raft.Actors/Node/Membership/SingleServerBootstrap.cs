@@ -1,0 +1,18 @@
+using Raft.Settings;
+
+namespace Raft.Actors.Node.Membership;
+
+/// <summary>
+/// Detects settings under which a server with an empty journal bootstraps a group alone. If such a server lost its disk, it
+/// would bootstrap a second group next to the existing one.
+/// </summary>
+internal static class SingleServerBootstrap
+{
+    /// <summary>
+    /// Returns a description of the setting that lets this server bootstrap a group alone, or null if there is none.
+    /// </summary>
+    public static string? FindCause(RaftSettings settings) =>
+        settings.InitialConfiguration.Voters is [var alone] && alone == settings.ServerId ? "raft.servers lists only this server"
+        : settings.Discovery.BootstrapExpect == 1 ? "raft.discovery.bootstrap-expect is 1"
+        : null;
+}

@@ -1,0 +1,87 @@
+using System.Runtime.InteropServices;
+
+namespace Raft.Actors.Protocol.Serialization;
+
+/// <summary>
+/// Encodes the data of a <see cref="EntryKind.Configuration"/> entry: a format version, then the servers. Trailing
+/// bytes are rejected, because a server that ignored part of a configuration would compute the wrong quorum.
+/// </summary>
+internal static class ConfigurationCodec
+{
+    private const byte Version = 4;
+    private const byte RegainsVote = 0x80;
+
+    // The smallest encoded server, in bytes: a one-character ID, an empty address, the suffrage and the journal.
+    private const int MinimumServerSize = 12;
+
+    /// <summary>Writes a configuration as the data of a log entry.</summary>
+    public static EncodedPayload Encode(Configuration configuration)
+    {
+        var writer = new WireWriter(64 * (configuration.Servers.Length + 1));
+        writer.Byte(Version);
+        Write(ref writer, configuration);
+        return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
+    }
+
+    /// <summary>Decodes the data of a configuration entry.</summary>
+    /// <exception cref="MalformedMessageException">The data is malformed or was written by a later version.</exception>
+    public static Configuration Decode(EncodedPayload data)
+    {
+        if (data.Format != PayloadFormat.Bytes)
+        {
+            throw new MalformedMessageException($"unexpected payload format {data.Format} for a configuration");
+        }
+
+        var reader = new WireReader(data.Bytes);
+        JournalFormat.CheckVersion(reader.Byte(), Version, "a configuration");
+        var configuration = Read(ref reader);
+        reader.End();
+        return configuration;
+    }
+
+    /// <summary>Writes a configuration without the format version, for embedding in another message.</summary>
+    public static void Write(ref WireWriter writer, Configuration configuration)
+    {
+        writer.Index(configuration.StateMachineVersion);
+        writer.Group(configuration.Identity);
+        writer.Index(configuration.Servers.Length);
+        foreach (var server in configuration.Servers)
+        {
+            writer.Server(server.Id);
+            writer.Text(server.Address);
+            writer.Byte((byte)((byte)server.Suffrage | (server.RegainsVote ? RegainsVote : 0)));
+            writer.Journal(server.Journal);
+        }
+    }
+
+    /// <summary>Reads a configuration written by <see cref="Write"/>.</summary>
+    public static Configuration Read(ref WireReader reader)
+    {
+        var stateMachineVersion = reader.Int();
+        var identity = reader.Group();
+        var servers = new Server[reader.Count(MinimumServerSize)];
+        for (var i = 0; i < servers.Length; i++)
+        {
+            servers[i] = ReadServer(ref reader);
+        }
+
+        try
+        {
+            return new Configuration(ImmutableCollectionsMarshal.AsImmutableArray(servers), identity, stateMachineVersion);
+        }
+        catch (ArgumentException cause)
+        {
+            throw new MalformedMessageException($"invalid configuration: {cause.Message}", cause);
+        }
+    }
+
+    private static Server ReadServer(ref WireReader reader) =>
+        new(
+            reader.Server(),
+            reader.Text(),
+            (Suffrage)reader.Choice((byte)Suffrage.Nonvoter, RegainsVote, "suffrage", out var regainsVote))
+        {
+            RegainsVote = regainsVote,
+            Journal = reader.Journal(),
+        };
+}

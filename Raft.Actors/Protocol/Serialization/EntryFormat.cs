@@ -1,0 +1,98 @@
+using System.Runtime.InteropServices;
+
+namespace Raft.Actors.Protocol.Serialization;
+
+/// <summary>
+/// Serializes consecutive log entries for AppendEntries and the journal. The layout is the count and the first index, then
+/// each entry's term, kind, timestamp, data and extensions, and its session if the kind's high bit is set. Later indexes are
+/// implicit, so the format cannot express gaps. Entry data is opaque.
+/// </summary>
+internal static class EntryFormat
+{
+    private const byte WithSession = 0x80;
+
+    // The smallest encoded entry: one byte each for the term, kind, timestamp, data format, data length and extensions
+    // length.
+    private const int MinimumEntrySize = 6;
+
+    /// <summary>Estimates the serialized size of the entries, for sizing the initial buffer.</summary>
+    public static int SizeHint(ImmutableArray<LogEntry> entries)
+    {
+        var size = 64L;
+        if (!entries.IsDefault)
+        {
+            foreach (var entry in entries)
+            {
+                size += entry.Size;
+            }
+        }
+
+        return (int)Math.Min(size, 64 * 1024 * 1024);
+    }
+
+    /// <summary>Writes the entries.</summary>
+    /// <exception cref="ArgumentException">The indexes are not consecutive.</exception>
+    public static void Write(ref WireWriter writer, ImmutableArray<LogEntry> entries)
+    {
+        if (entries.IsDefaultOrEmpty)
+        {
+            writer.Index(0);
+            return;
+        }
+
+        writer.Index(entries.Length);
+        var index = entries[0].Index;
+        writer.Index(index);
+        foreach (var entry in entries)
+        {
+            if (entry.Index != index)
+            {
+                throw new ArgumentException($"found entry {entry.Index} where entry {index} was expected", nameof(entries));
+            }
+
+            index++;
+            writer.Index(entry.Term);
+            writer.Byte((byte)((byte)entry.Kind | (entry.Session is null ? 0 : WithSession)));
+            writer.Signed(entry.Timestamp);
+            writer.Payload(entry.Data);
+            writer.Bytes(entry.Extensions.Span);
+            if (entry.Session is not null)
+            {
+                SessionFormat.Write(ref writer, entry.Session);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Reads entries written by <see cref="Write"/>. Their data and extensions are slices of the input buffer.
+    /// </summary>
+    public static ImmutableArray<LogEntry> Read(ref WireReader reader)
+    {
+        var count = reader.Count(MinimumEntrySize);
+        if (count == 0)
+        {
+            return [];
+        }
+
+        var first = reader.Index();
+        if (first > long.MaxValue - count)
+        {
+            throw new MalformedMessageException("an entry's index is out of range");
+        }
+
+        var entries = new LogEntry[count];
+        for (var i = 0; i < count; i++)
+        {
+            var term = reader.Index();
+            var kind = reader.Choice((byte)EntryKind.EraseResults, WithSession, "entry kind", out var hasSession);
+            var timestamp = reader.Signed();
+            var data = reader.Payload();
+            entries[i] = new LogEntry(first + i, term, (EntryKind)kind, data, reader.Bytes(), timestamp)
+            {
+                Session = hasSession ? SessionFormat.ReadSession(ref reader) : null,
+            };
+        }
+
+        return ImmutableCollectionsMarshal.AsImmutableArray(entries);
+    }
+}

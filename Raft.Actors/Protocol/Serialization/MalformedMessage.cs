@@ -1,0 +1,36 @@
+using Akka.Event;
+using Raft.Actors.Common.Logging;
+
+namespace Raft.Actors.Protocol.Serialization;
+
+/// <summary>A placeholder for a received message that could not be deserialized. No actor handles it.</summary>
+internal sealed record MalformedMessage;
+
+/// <summary>
+/// Logs malformed messages at most once per minute for each message type, regardless of sender and recipient, with the number
+/// of suppressed warnings.
+/// </summary>
+/// <param name="system">The actor system to log to; null in tests that have none.</param>
+internal sealed class MalformedMessageLog(ActorSystem? system)
+{
+    private static readonly MalformedMessage Instance = new();
+
+    private readonly KeyedLogRateLimiter<string> _limit = new(TimeProvider.System);
+
+    /// <summary>Logs a malformed message, subject to the rate limit, and returns the placeholder.</summary>
+    /// <param name="manifest">The manifest that the message claims.</param>
+    /// <param name="reason">The deserialization error.</param>
+    public MalformedMessage Report(string manifest, string reason)
+    {
+        // A sender can invent any number of unknown manifests, so they all share one rate limit key.
+        var kind = MessageTable.ByManifest.ContainsKey(manifest) ? manifest : string.Empty;
+        if (system is not null && _limit.ShouldLog(kind, out var suppressed))
+        {
+            Akka.Event.Logging.GetLogger(system, "raft").Warning(
+                "dropped a malformed message '{Manifest}': {Reason}{Suppressed}",
+                LogText.Sanitize(manifest), LogText.Sanitize(reason), LogRateLimiter.FormatSuppressed(suppressed));
+        }
+
+        return Instance;
+    }
+}

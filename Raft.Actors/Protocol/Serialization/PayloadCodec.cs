@@ -1,0 +1,199 @@
+using Akka.Configuration;
+using Raft.Settings;
+
+namespace Raft.Actors.Protocol.Serialization;
+
+/// <summary>
+/// Serializes and deserializes commands, queries and results. Byte payloads pass through unchanged; objects must be of a type
+/// listed in <c>raft.types</c>. Thread-safe.
+/// </summary>
+/// <remarks>
+/// Numbers, strings and booleans (<see cref="PlainValues"/>) are always allowed. Objects are serialized as JSON or by the
+/// Raft.Hyperion package. References are not preserved: an object that is referenced twice is duplicated, and cycles are not
+/// supported.
+/// </remarks>
+internal sealed class PayloadCodec
+{
+    private const string Package = "Raft.Hyperion";
+
+    private readonly ImmutableArray<(PayloadFormat Name, IObjectFormat Format)> _formats;
+
+    /// <summary>Creates a codec.</summary>
+    /// <param name="types">The allowed types, in any order.</param>
+    /// <param name="maxBytes">
+    /// The maximum size of an encoded object in bytes; must be positive. It does not apply to byte payloads.
+    /// </param>
+    /// <param name="formats">The object formats to read. The first is used for writing. The default is JSON.</param>
+    /// <exception cref="RaftConfigurationException">
+    /// A listed type cannot be serialized; the message gives the reason.
+    /// </exception>
+    public PayloadCodec(IEnumerable<Type> types, int maxBytes = 16 * 1024 * 1024, params ReadOnlySpan<PayloadFormat> formats)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxBytes);
+        MaxBytes = maxBytes;
+        ImmutableArray<Type> listed =
+            [.. types.Distinct().OrderBy(static type => type.AssemblyQualifiedName, StringComparer.Ordinal)];
+        try
+        {
+            PayloadFormat[] names = formats.IsEmpty ? [PayloadFormat.Json] : [.. formats];
+            _formats = [.. names.Select(name => (name, CreateFormat(name, listed)))];
+            Types = [.. _formats.SelectMany(static format => format.Format.Types.Prepend(AnyIn(format.Name)))];
+            if (Types.Length > Capabilities.MaxTypes)
+            {
+                throw new NotSupportedException(
+                    $"{listed.Length} types are listed, or {Types.Length} including implicit types, properties and enum "
+                    + $"members, but a server can announce at most {Capabilities.MaxTypes}");
+            }
+        }
+        catch (Exception cause) when (cause is not RaftConfigurationException)
+        {
+            throw new RaftConfigurationException($"raft.types: {cause.Message}", cause);
+        }
+    }
+
+    /// <summary>The maximum size of an encoded object in bytes, enforced when writing.</summary>
+    public int MaxBytes { get; }
+
+    /// <summary>The types that this codec can deserialize.</summary>
+    internal ImmutableArray<CarriedType> Types { get; }
+
+    /// <summary>Creates the codec specified by an actor system's configuration.</summary>
+    /// <exception cref="RaftConfigurationException">
+    /// A configured type or format does not exist or is not supported.
+    /// </exception>
+    public static PayloadCodec Of(Config config) => new(
+        ResolveTypes(config.GetStringList("raft.types", [])),
+        formats: [.. config.GetStringList("raft.object-formats", []).Select(FormatOf)]);
+
+    /// <summary>Returns the capabilities of a process that uses this codec and the given library version.</summary>
+    internal Capabilities GetCapabilities(string software) => new(
+        software, (byte)Enum.GetValues<EntryKind>().Max(), [.. Types.Select(static type => type.Hash).Distinct().Order()]);
+
+    /// <summary>
+    /// Returns the types needed to deserialize a payload, including types that this codec does not allow; empty if the
+    /// payload is not an object.
+    /// </summary>
+    internal IReadOnlyList<CarriedType> TypesIn(EncodedPayload payload) =>
+        !payload.IsObject ? []
+        : Find(payload.Format) is { } format ? format.TypesIn(payload.Bytes.Span)
+        : [AnyIn(payload.Format)];
+
+    /// <summary>Returns whether a payload is an application's object that has not been serialized, and so may change.</summary>
+    public static bool IsLiveObject(object? value) => value is not (null or byte[] or ReadOnlyMemory<byte> or Memory<byte>
+        or string or long or int or double or bool or EncodedPayload or CapturedObject);
+
+    /// <summary>Resolves the types listed in <c>raft.types</c>.</summary>
+    /// <param name="assemblyQualifiedNames">The assembly-qualified type names, such as <c>Bank.Deposit, Bank</c>.</param>
+    /// <exception cref="RaftConfigurationException">A type was not found; the message names it.</exception>
+    public static ImmutableArray<Type> ResolveTypes(IEnumerable<string> assemblyQualifiedNames)
+    {
+        var types = ImmutableArray.CreateBuilder<Type>();
+        foreach (var name in assemblyQualifiedNames)
+        {
+            try
+            {
+                types.Add(Type.GetType(name, throwOnError: true)!);
+            }
+            catch (Exception cause)
+            {
+                throw new RaftConfigurationException(
+                    $"raft.types: the type '{name}' was not found ({cause.Message}); use the form 'Namespace.Type, "
+                        + "Assembly'", cause);
+            }
+        }
+
+        return types.ToImmutable();
+    }
+
+    /// <summary>Encodes a command, a query or a result.</summary>
+    /// <param name="value">
+    /// Null, bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>, which are not copied and must not be modified
+    /// afterwards), an <see cref="EncodedPayload"/> (returned unchanged), or an object of an allowed type.
+    /// </param>
+    /// <exception cref="PayloadException">
+    /// The object's type is not listed, or the object is too large or too deeply nested.
+    /// </exception>
+    public EncodedPayload Encode(object? value) => value switch
+    {
+        null => new EncodedPayload(PayloadFormat.Null, ReadOnlyMemory<byte>.Empty),
+        EncodedPayload encoded => encoded,
+        CapturedObject captured => captured.Payload,
+        byte[] bytes => new EncodedPayload(PayloadFormat.Bytes, bytes),
+        ReadOnlyMemory<byte> bytes => new EncodedPayload(PayloadFormat.Bytes, bytes),
+        Memory<byte> bytes => new EncodedPayload(PayloadFormat.Bytes, bytes),
+        _ => PlainValues.Write(value, MaxBytes) is { } plain
+            ? new EncodedPayload(PayloadFormat.Plain, plain)
+            : new EncodedPayload(_formats[0].Name, _formats[0].Format.Write(value, MaxBytes)),
+    };
+
+    /// <summary>
+    /// Encodes a locally submitted command or query and verifies that it can be decoded again. A constructor may reject
+    /// values that were set by a <c>with</c> expression, and a committed command that cannot be decoded would halt every
+    /// server. <inheritdoc cref="Encode" path="/param" />
+    /// </summary>
+    /// <returns>The payload, and the object that was decoded from it, if any.</returns>
+    /// <exception cref="PayloadException">The value cannot be encoded or decoded.</exception>
+    public (EncodedPayload Payload, object? Copy) EncodeReadable(object? value)
+    {
+        var payload = Encode(value);
+        return (payload, payload.IsObject && value is not EncodedPayload ? Decode(payload) : null);
+    }
+
+    /// <summary>
+    /// Decodes the output of <see cref="Encode"/> into null, a <c>ReadOnlyMemory&lt;byte&gt;</c> or an object.
+    /// </summary>
+    /// <exception cref="PayloadException">
+    /// The data is malformed, contains a type that is not listed, or uses a property or enum member that this release lacks.
+    /// </exception>
+    public object? Decode(EncodedPayload payload)
+    {
+        var value = DecodeResult(payload);
+        if (payload.Format == PayloadFormat.Json)
+        {
+            ((JsonFormat)Find(payload.Format)!).RequireKnownMembers(payload.Bytes.Span);
+        }
+
+        return value;
+    }
+
+    /// <summary>
+    /// Decodes a result. Unlike <see cref="Decode"/>, it ignores what this release lacks, because the group keeps the data.
+    /// </summary>
+    /// <exception cref="PayloadException">The data is malformed or contains a type that is not listed.</exception>
+    public object? DecodeResult(EncodedPayload payload) => payload.Format switch
+    {
+        PayloadFormat.Null => null,
+        PayloadFormat.Bytes => payload.Bytes,
+        PayloadFormat.Plain => PlainValues.Read(payload.Bytes.Span),
+        PayloadFormat.Json or PayloadFormat.Hyperion => Find(payload.Format)?.Read(payload.Bytes) ?? throw new PayloadException(
+            $"the object is serialized as {payload.Format}; add that format to raft.object-formats on every server and client"),
+        _ => throw new PayloadException($"the payload format {(byte)payload.Format} is unknown"),
+    };
+
+    private static PayloadFormat FormatOf(string name) => name switch
+    {
+        "json" => PayloadFormat.Json,
+        "hyperion" => PayloadFormat.Hyperion,
+        _ => throw new RaftConfigurationException($"raft.object-formats = '{name}': must be a list of json and hyperion"),
+    };
+
+    private static IObjectFormat CreateFormat(PayloadFormat format, ImmutableArray<Type> types) => format == PayloadFormat.Json
+        ? new JsonFormat(types)
+        : OptionalPackage.Require<IObjectFormats>(Package, "HyperionFormats", "raft.object-formats = 'hyperion'").Of(types);
+
+    /// <summary>Returns a placeholder for all types of a format, used when the actual type cannot be determined.</summary>
+    private static CarriedType AnyIn(PayloadFormat format) => new($"any type as {format}");
+
+    private IObjectFormat? Find(PayloadFormat name)
+    {
+        foreach (var candidate in _formats)
+        {
+            if (candidate.Name == name)
+            {
+                return candidate.Format;
+            }
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,124 @@
+namespace Raft.Actors.Protocol.Serialization;
+
+/// <summary>
+/// Serializes peer messages. Each starts with a header whose layout never changes: version (a byte), group, sender and
+/// receiver (strings), and term (a varint). The version-specific <see cref="PeerIdentity"/> completes the header, and
+/// the message's fields follow. Readers ignore trailing bytes, so a field may be appended within a version if older readers
+/// can safely ignore it.
+/// </summary>
+internal static class PeerFormat
+{
+    public static void Write(ref WireWriter writer, PeerHeader header)
+    {
+        writer.Byte(header.Version);
+        writer.Text(header.Group);
+        writer.Server(header.From);
+        writer.Server(header.To);
+        writer.Index(header.Term);
+        writer.Group(header.Identity.Group);
+        writer.Journal(header.Identity.Sender);
+        writer.Journal(header.Identity.Receiver);
+        writer.Byte((byte)header.Identity.Kind);
+        writer.Hash(header.Identity.StateMachine);
+    }
+
+    public static PeerHeader ReadHeader(ref WireReader reader)
+    {
+        var version = reader.Byte();
+        return new(version, reader.Name(), reader.Server(), reader.Server(), reader.Index())
+        {
+            Identity = ProtocolVersion.IsSupported(version) ? ReadIdentity(ref reader) : PeerIdentity.None,
+        };
+    }
+
+    private static PeerIdentity ReadIdentity(ref WireReader reader) => new(reader.Group(), reader.Journal(), reader.Journal())
+    {
+        Kind = (GroupKind)reader.Byte(),
+        StateMachine = reader.Hash(),
+    };
+
+    public static void Write(ref WireWriter writer, RequestPreVote message)
+    {
+        writer.Index(message.LastLogIndex);
+        writer.Index(message.LastLogTerm);
+    }
+
+    public static RequestPreVote ReadRequestPreVote(ref WireReader reader, PeerHeader header) =>
+        new(header, reader.Index(), reader.Index());
+
+    public static void Write(ref WireWriter writer, PreVoteResponse message)
+    {
+        writer.Index(message.CampaignTerm);
+        writer.Bool(message.Granted);
+    }
+
+    public static PreVoteResponse ReadPreVoteResponse(ref WireReader reader, PeerHeader header) =>
+        new(header, reader.Index(), reader.Bool());
+
+    public static void Write(ref WireWriter writer, RequestVote message)
+    {
+        writer.Index(message.LastLogIndex);
+        writer.Index(message.LastLogTerm);
+        writer.Bool(message.LeadershipTransfer);
+    }
+
+    public static RequestVote ReadRequestVote(ref WireReader reader, PeerHeader header) =>
+        new(header, reader.Index(), reader.Index(), reader.Bool());
+
+    public static void Write(ref WireWriter writer, VoteResponse message) => writer.Bool(message.Granted);
+
+    public static VoteResponse ReadVoteResponse(ref WireReader reader, PeerHeader header) => new(header, reader.Bool());
+
+    public static void Write(ref WireWriter writer, AppendEntries message)
+    {
+        writer.Index(message.Sequence);
+        writer.Index(message.PrevLogIndex);
+        writer.Index(message.PrevLogTerm);
+        writer.Index(message.LeaderCommit);
+        EntryFormat.Write(ref writer, message.Entries);
+    }
+
+    public static AppendEntries ReadAppendEntries(ref WireReader reader, PeerHeader header)
+    {
+        var sequence = reader.Index();
+        var prevLogIndex = reader.Index();
+        var prevLogTerm = reader.Index();
+        var leaderCommit = reader.Index();
+        return new AppendEntries(header, sequence, prevLogIndex, prevLogTerm, EntryFormat.Read(ref reader), leaderCommit);
+    }
+
+    public static void Write(ref WireWriter writer, AppendEntriesResponse message)
+    {
+        writer.Index(message.Sequence);
+        writer.Bool(message.Success);
+        writer.Index(message.MatchIndex);
+        writer.Index(message.ConflictTerm);
+        writer.Index(message.ConflictIndex);
+        writer.Bool(message.NeedsSnapshot);
+    }
+
+    public static AppendEntriesResponse ReadAppendEntriesResponse(ref WireReader reader, PeerHeader header) =>
+        new(header, reader.Index(), reader.Bool(), reader.Index(), reader.Index(), reader.Index(), reader.Bool());
+
+    public static void Write(ref WireWriter writer, Heartbeat message) => writer.Index(message.Sequence);
+
+    public static Heartbeat ReadHeartbeat(ref WireReader reader, PeerHeader header) => new(header, reader.Index());
+
+    public static void Write(ref WireWriter writer, HeartbeatResponse message) => writer.Index(message.Sequence);
+
+    public static HeartbeatResponse ReadHeartbeatResponse(ref WireReader reader, PeerHeader header) =>
+        new(header, reader.Index());
+
+    public static void Write(ref WireWriter writer, Quiesce message) => writer.Hash(message.Token);
+
+    public static Quiesce ReadQuiesce(ref WireReader reader, PeerHeader header) => new(header, reader.Hash());
+
+    public static void Write(ref WireWriter writer, CoalescedHeartbeat message)
+    {
+        writer.Hash(message.Digest);
+        writer.Hashes(message.Tokens);
+    }
+
+    public static CoalescedHeartbeat ReadCoalescedHeartbeat(ref WireReader reader, PeerHeader header) =>
+        new(header, reader.Hash(), reader.Hashes(CoalescedHeartbeat.MaxTokens, "tokens"));
+}

@@ -1,0 +1,261 @@
+using System.Runtime.InteropServices;
+
+namespace Raft.Actors.Protocol.Serialization;
+
+/// <summary>
+/// Serializes replies to clients: a format version, then the fields. Fields may be appended within a version, as in
+/// <see cref="RequestFormat"/>.
+/// </summary>
+/// <remarks>
+/// A result that the server cannot encode, or that the client cannot decode because its type is not listed there, becomes a
+/// <see cref="StateMachineFailed"/> with the reason: the client must still learn that its command was applied.
+/// </remarks>
+internal static class ReplyFormat
+{
+    /// <summary>The version that this library writes.</summary>
+    public const byte Version = 2;
+
+    private const byte WithPayload = 0;
+    private const byte WithoutPayload = 1;
+
+    // One byte each for the server ID, the progress state, the match index, the next index, and the presence flags of the
+    // last contact and the snapshot transfer.
+    private const int MinimumFollowerSize = 6;
+
+    public static void Write(ref WireWriter writer, Applied message, PayloadCodec codec)
+    {
+        writer.Index(message.Index);
+        writer.Index(message.Term);
+        WriteResult(ref writer, message.Result, codec);
+    }
+
+    public static object ReadApplied(ref WireReader reader, PayloadCodec codec)
+    {
+        var index = reader.Index();
+        var term = reader.Index();
+        return ReadResult(ref reader, codec, out var result) is { } reason
+            ? new StateMachineFailed(index, reason, Outcome.Unknown)
+            : new Applied(index, term, result);
+    }
+
+    public static void Write(ref WireWriter writer, ReadResult message, PayloadCodec codec)
+    {
+        writer.Index(message.Index);
+        WriteResult(ref writer, message.Result, codec);
+        writer.Duration(message.Staleness);
+        writer.Index(message.RevisionOffset);
+    }
+
+    public static object ReadReadResult(ref WireReader reader, PayloadCodec codec)
+    {
+        var index = reader.Index();
+        return ReadResult(ref reader, codec, out var result) is { } reason
+            ? new StateMachineFailed(0, reason, Outcome.NotDone)
+            : new ReadResult(index, result) { Staleness = reader.Duration(), RevisionOffset = reader.Index() };
+    }
+
+    public static void Write(ref WireWriter writer, RaftStatus message)
+    {
+        writer.Text(message.Group);
+        writer.Server(message.ServerId);
+        writer.Byte((byte)message.Role);
+        writer.Signed(message.Term);
+        writer.Server(message.VotedFor);
+        writer.Server(message.LeaderId);
+        writer.OptionalText(message.LeaderAddress);
+        writer.Signed(message.CommitIndex);
+        writer.Signed(message.LastApplied);
+        writer.Signed(message.FirstLogIndex);
+        writer.Signed(message.LastLogIndex);
+        writer.Signed(message.LastLogTerm);
+        writer.Signed(message.DurableIndex);
+        ConfigurationCodec.Write(ref writer, message.Configuration);
+        writer.Signed(message.InFlight);
+        writer.Duration(message.LastLeaderContact);
+        var followers = message.Followers.IsDefault ? [] : message.Followers;
+        writer.Index(followers.Length);
+        foreach (var follower in followers)
+        {
+            writer.Server(follower.ServerId);
+            writer.Byte((byte)follower.State);
+            writer.Signed(follower.MatchIndex);
+            writer.Signed(follower.NextIndex);
+            writer.Duration(follower.LastContact);
+            writer.Bool(follower.Transfer is not null);
+            if (follower.Transfer is { } transfer)
+            {
+                writer.Index(transfer.Index);
+                writer.Index(transfer.BytesSent);
+                writer.Index(transfer.Bytes);
+            }
+        }
+
+        writer.Index(message.Snapshot.Index);
+        writer.Index(message.Snapshot.Term);
+        writer.Index(message.Snapshot.Size);
+        writer.Bool(message.Restore is not null);
+        if (message.Restore is { } restore)
+        {
+            writer.Index(restore.RestoreId);
+            writer.Index(restore.BytesReceived);
+            writer.Index(restore.Bytes);
+        }
+
+        // The status details form a length-prefixed block, because their trailing fields are optional and other fields follow
+        // them.
+        var details = writer.BeginBlock();
+        writer.Group(message.Identity);
+        writer.Journal(message.Journal);
+        writer.OptionalText(message.NotServing);
+        if (message.Software is not null)
+        {
+            writer.Text(message.Software);
+            foreach (var follower in followers)
+            {
+                writer.OptionalText(follower.Software);
+                writer.Index(follower.UnsupportedTypeCount);
+            }
+
+            if (message.Failure is { } failure)
+            {
+                writer.Index(failure.Index);
+                writer.Index(failure.Term);
+                writer.Text(failure.Reason);
+            }
+        }
+
+        writer.EndBlock(details);
+        var hasIntegrity = IntegrityFormat.HasFields(message);
+        if (message.CommandTimes is not null || message.IsQuiescent || hasIntegrity)
+        {
+            writer.Duration(message.CommandTimes?.Median);
+            writer.Duration(message.CommandTimes?.Slowest);
+        }
+
+        if (message.IsQuiescent || hasIntegrity)
+        {
+            writer.Bool(message.IsQuiescent);
+        }
+
+        if (hasIntegrity)
+        {
+            IntegrityFormat.Write(ref writer, message);
+        }
+    }
+
+    public static RaftStatus ReadRaftStatus(ref WireReader reader)
+    {
+        var status = ReadBasics(ref reader);
+        status = ReadDetails(status, ref reader);
+        if (reader.Remaining > 0 && (reader.Duration(), reader.Duration()) is ({ } median, { } slowest))
+        {
+            status = status with { CommandTimes = new CommandTimes(median, slowest) };
+        }
+
+        status = reader.Remaining > 0 ? status with { IsQuiescent = reader.Bool() } : status;
+        return reader.Remaining > 0 ? IntegrityFormat.ReadInto(status, ref reader) : status;
+    }
+
+    private static RaftStatus ReadDetails(RaftStatus status, ref WireReader reader)
+    {
+        var details = new WireReader(reader.Block());
+        status = status with { Identity = details.Group(), Journal = details.Journal(), NotServing = details.OptionalText() };
+        if (details.Remaining == 0)
+        {
+            return status;
+        }
+
+        var (software, followers) = (details.Text(), status.Followers.ToArray());
+        for (var i = 0; i < followers.Length; i++)
+        {
+            followers[i] = followers[i] with { Software = details.OptionalText(), UnsupportedTypeCount = details.Int() };
+        }
+
+        return status with
+        {
+            Software = software,
+            Followers = ImmutableCollectionsMarshal.AsImmutableArray(followers),
+            Failure = details.Remaining > 0 ? new StateMachineFailure(details.Index(), details.Index(), details.Text()) : null,
+        };
+    }
+
+    private static RaftStatus ReadBasics(ref WireReader reader) => new(
+        reader.Text(),
+        reader.Server(),
+        (RaftRole)reader.Choice((byte)RaftRole.Leader, "role"),
+        reader.Signed(),
+        reader.Server(),
+        reader.Server(),
+        reader.OptionalText(),
+        reader.Signed(),
+        reader.Signed(),
+        reader.Signed(),
+        reader.Signed(),
+        reader.Signed(),
+        reader.Signed(),
+        ConfigurationCodec.Read(ref reader),
+        reader.SignedInt(),
+        reader.Duration(),
+        ReadFollowers(ref reader))
+    {
+        Snapshot = new SnapshotStatus(reader.Index(), reader.Index(), reader.Index()),
+        Restore = reader.Bool() ? new RestoreStatus(reader.Index(), reader.Index(), reader.Index()) : null,
+    };
+
+    private static ImmutableArray<FollowerStatus> ReadFollowers(ref WireReader reader)
+    {
+        var followers = new FollowerStatus[reader.Count(MinimumFollowerSize)];
+        for (var i = 0; i < followers.Length; i++)
+        {
+            followers[i] = new FollowerStatus(
+                reader.Server(),
+                (ProgressState)reader.Choice((byte)ProgressState.Snapshot, "progress state"),
+                reader.Signed(),
+                reader.Signed(),
+                reader.Duration())
+            {
+                Transfer = reader.Bool() ? new SnapshotTransfer(reader.Index(), reader.Index(), reader.Index()) : null,
+            };
+        }
+
+        return ImmutableCollectionsMarshal.AsImmutableArray(followers);
+    }
+
+    private static void WriteResult(ref WireWriter writer, object? result, PayloadCodec codec)
+    {
+        EncodedPayload payload;
+        try
+        {
+            payload = codec.Encode(result);
+        }
+        catch (PayloadException failure)
+        {
+            writer.Byte(WithoutPayload);
+            writer.Text(failure.Message);
+            return;
+        }
+
+        writer.Byte(WithPayload);
+        writer.Payload(payload);
+    }
+
+    /// <summary>Reads a result. Returns the error if it could not be encoded or decoded, otherwise null.</summary>
+    private static string? ReadResult(ref WireReader reader, PayloadCodec codec, out object? result)
+    {
+        result = null;
+        if (reader.Choice(WithoutPayload, "payload marker") == WithoutPayload)
+        {
+            return $"the server failed to serialize the result: {reader.Text()}";
+        }
+
+        try
+        {
+            result = codec.DecodeResult(reader.Payload());
+            return null;
+        }
+        catch (PayloadException failure)
+        {
+            return $"the result could not be deserialized locally: {failure.Message}";
+        }
+    }
+}

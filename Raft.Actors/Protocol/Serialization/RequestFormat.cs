@@ -1,0 +1,136 @@
+using System.Runtime.InteropServices;
+
+namespace Raft.Actors.Protocol.Serialization;
+
+/// <summary>
+/// Serializes client requests: a format version, then the fields. Readers ignore trailing bytes, so a field may be appended
+/// within a version if older readers can safely ignore it.
+/// </summary>
+/// <remarks>
+/// If a command or query cannot be encoded because the sender does not list its type, the error is sent in its place. The
+/// receiver reads it as an <see cref="UnreadableRequest"/>, so the sender gets a response instead of a timeout.
+/// </remarks>
+internal static class RequestFormat
+{
+    /// <summary>The version that this library writes.</summary>
+    public const byte Version = 3;
+
+    private const byte WithPayload = 0;
+    private const byte WithoutPayload = 1;
+
+    /// <summary>
+    /// Sets <see cref="Apply.IsRestricted"/> in a received, serialized command. The inbound filter knows the sender, but only the
+    /// state machine knows the command, and the bytes are all that Akka.Remote carries from one to the other.
+    /// </summary>
+    public static void MarkRestricted(ReadOnlySpan<byte> apply)
+    {
+        if (apply is [_, _, ..])
+        {
+            MemoryMarshal.GetReference(apply[1..]) = 1;
+        }
+    }
+
+    public static void Write(ref WireWriter writer, Apply message, PayloadCodec codec)
+    {
+        writer.Bool(message.IsRestricted);
+        writer.Index(message.MinimumVersion);
+        if (WritePayload(ref writer, message.Command, codec))
+        {
+            writer.Bytes(message.Extensions.Span);
+            writer.Duration(message.EnqueueTimeout);
+            SessionFormat.WriteOptional(ref writer, message.Session);
+            writer.TraceParent(message.TraceParent);
+        }
+    }
+
+    /// <summary>
+    /// Reads a command. An object is decoded to validate it, but kept in encoded form so that the node need not encode it
+    /// again; <see cref="Apply.Command"/> is then an <see cref="EncodedPayload"/>.
+    /// </summary>
+    public static IRaftRequest ReadApply(ref WireReader reader, PayloadCodec codec)
+    {
+        var isRestricted = reader.Bool();
+        var minimumVersion = reader.Int();
+        if (!ReadPayload(ref reader, out var payload, out var unreadable))
+        {
+            return unreadable;
+        }
+
+        var decoded = codec.Decode(payload);
+        object command = payload.Format == PayloadFormat.Bytes ? payload.Bytes : payload;
+        return new Apply(string.Empty)
+        {
+            OwnedCommand = command,
+            Extensions = reader.Bytes(),
+            EnqueueTimeout = reader.Duration(),
+            Session = SessionFormat.ReadOptional(ref reader),
+            MinimumVersion = minimumVersion,
+            IsRestricted = isRestricted,
+            TraceParent = reader.TraceParent(),
+            Decoded = payload is { IsObject: true, Length: <= DecodedCommand.MaxBytes } ? new(payload, decoded) : null,
+        };
+    }
+
+    public static void Write(ref WireWriter writer, Read message, PayloadCodec codec)
+    {
+        if (WritePayload(ref writer, message.Query, codec))
+        {
+            writer.Byte((byte)message.Consistency);
+            writer.Duration(message.MaxStaleness);
+            writer.Duration(message.Timeout);
+        }
+    }
+
+    public static IRaftRequest ReadRead(ref WireReader reader, PayloadCodec codec)
+    {
+        if (!ReadPayload(ref reader, out var payload, out var unreadable))
+        {
+            return unreadable;
+        }
+
+        var consistency = (ReadConsistency)reader.Choice((byte)ReadConsistency.Bounded, "read consistency");
+        var (maxStaleness, timeout) = (reader.Duration(), reader.Duration());
+        return codec.Decode(payload) is { } query
+            ? new Read(query, consistency) { MaxStaleness = maxStaleness, Timeout = timeout }
+            : new UnreadableRequest("the query is null");
+    }
+
+    private static bool WritePayload(ref WireWriter writer, object? value, PayloadCodec codec)
+    {
+        EncodedPayload payload;
+        try
+        {
+            payload = codec.Encode(value);
+        }
+        catch (PayloadException failure)
+        {
+            writer.Byte(WithoutPayload);
+            writer.Text(failure.Message);
+            return false;
+        }
+
+        writer.Byte(WithPayload);
+        writer.Payload(payload);
+        return true;
+    }
+
+    private static bool ReadPayload(ref WireReader reader, out EncodedPayload payload, out UnreadableRequest unreadable)
+    {
+        payload = default;
+        unreadable = null!;
+        if (reader.Choice(WithoutPayload, "payload marker") == WithoutPayload)
+        {
+            unreadable = new UnreadableRequest($"the sender failed to serialize it: {reader.Excerpt()}");
+            return false;
+        }
+
+        payload = reader.Payload();
+        if (payload.Format == PayloadFormat.Null)
+        {
+            unreadable = new UnreadableRequest("the command or query is null");
+            return false;
+        }
+
+        return true;
+    }
+}

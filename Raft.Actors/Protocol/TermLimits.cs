@@ -1,0 +1,39 @@
+namespace Raft.Actors.Protocol;
+
+/// <summary>
+/// Bounds on plausible terms. An election raises the term by one (Raft paper, figure 2), and a forced recovery by a few
+/// million at most. A message with a far higher term is invalid: adopting it could exhaust the range of terms, and no leader
+/// could be elected again.
+/// </summary>
+internal static class TermLimits
+{
+    /// <summary>
+    /// The highest valid term. Reaching it would take a hundred thousand years at a million elections per second.
+    /// </summary>
+    public const long MaxTerm = 1L << 62;
+
+    /// <summary>
+    /// The maximum amount by which a message's term may exceed the receiver's. Even a server that was offline for years lags
+    /// less.
+    /// </summary>
+    public const long MaxIncrease = 1L << 32;
+
+    /// <summary>
+    /// The number of low bits of a term that count elections. A forced recovery increments the bits above them, on the
+    /// assumption that the recovered server has missed fewer than a million elections.
+    /// </summary>
+    public const int ElectionBits = 20;
+
+    /// <summary>Returns whether the group was forcibly recovered from a single server between two terms.</summary>
+    public static bool IsRecoveryBetween(long term, long otherTerm) => term >> ElectionBits != otherTerm >> ElectionBits;
+
+    /// <summary>Returns the reason why a message's term is implausible, or null if it is valid.</summary>
+    /// <param name="term">The message's term.</param>
+    /// <param name="current">The receiver's term.</param>
+    /// <param name="hasEntries">Whether the receiver has a log. An empty server cannot know its group's term.</param>
+    public static string? GetInvalidReason(long term, long current, bool hasEntries) =>
+        term < 0 ? $"its term {term} is negative"
+        : term > MaxTerm ? $"its term {term} exceeds the highest valid term"
+        : hasEntries && term - current > MaxIncrease ? $"its term {term} is too far ahead of this server's term {current}"
+        : null;
+}

@@ -1,0 +1,40 @@
+namespace Raft.Actors.Servers.Health;
+
+/// <summary>The kinds of health check for a server.</summary>
+internal enum HealthCheckKind
+{
+    /// <summary>
+    /// Liveness: fails only if the process must be restarted. Quorum, disk space and load do not affect it.
+    /// </summary>
+    Live,
+
+    /// <summary>Readiness: the server serves clients and knows a leader.</summary>
+    Ready,
+
+    /// <summary>The disk that holds the journal and snapshots has enough free space.</summary>
+    Disk,
+
+    /// <summary>The followers and the state machine keep up with the log.</summary>
+    Replication,
+
+    /// <summary>Snapshots are taken when they are due.</summary>
+    Snapshots,
+
+    /// <summary>The server's data is undamaged, and the replicas agreed in the last consistency check.</summary>
+    Integrity,
+
+    /// <summary>The group's keys or locks are well below their quota. A group without a quota always passes.</summary>
+    Quota,
+
+    /// <summary>Scheduled backups succeed. Only the server that writes them can fail it.</summary>
+    Backup,
+}
+
+/// <summary>The thresholds at which health checks fail.</summary>
+/// <param name="FreeBytes">The minimum free disk space, in bytes.</param>
+/// <param name="Lag">The maximum number of entries by which a follower or the state machine may lag.</param>
+/// <param name="SnapshotAge">The maximum age of the newest snapshot while another is overdue.</param>
+internal sealed record HealthLimits(long FreeBytes, long Lag, TimeSpan SnapshotAge)
+{
+    public static readonly HealthLimits Default = new(1L << 30, 10_000, TimeSpan.FromMinutes(10));
+}

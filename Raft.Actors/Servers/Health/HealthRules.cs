@@ -1,0 +1,44 @@
+namespace Raft.Actors.Servers.Health;
+
+/// <summary>
+/// Evaluates a server's status. Each method returns a description of the problem, or null if there is none.
+/// </summary>
+internal static class HealthRules
+{
+    public static string? FindReadinessProblem(RaftStatus status) => status switch
+    {
+        { Role: RaftRole.Recovering } => "the node is still replaying its journal",
+        { NotServing: { } state } => $"the node is not serving requests: {state}",
+        { LeaderId.IsNone: true } when !status.Configuration.Contains(status.ServerId) =>
+            $"server {status.ServerId} is not in the group's configuration: it was removed, or has not been added yet",
+        { LeaderId.IsNone: true } => "the node has no known leader",
+        _ => null,
+    };
+
+    /// <summary>Reports the followers, and the state machine, that lag by more than the given number of entries.</summary>
+    public static string? FindReplicationProblem(RaftStatus status, long limit)
+    {
+        var behind = status.Followers
+            .Select(follower => (follower.ServerId, Lag: status.LastLogIndex - follower.MatchIndex))
+            .Where(follower => follower.Lag > limit)
+            .Select(static follower => $"{follower.ServerId} is {follower.Lag} entries behind")
+            .ToList();
+        if (status.CommitIndex - status.LastApplied is var unapplied && unapplied > limit)
+        {
+            behind.Add($"{unapplied} committed entries are waiting to be applied");
+        }
+
+        return behind.Count == 0 ? null : string.Join("; ", behind);
+    }
+
+    /// <summary>Reports an overdue snapshot.</summary>
+    /// <param name="status">The server's status.</param>
+    /// <param name="age">The age of the newest snapshot; null if there is none.</param>
+    /// <param name="threshold">The number of entries after which a snapshot is due.</param>
+    /// <param name="limit">The maximum age of the newest snapshot while another is overdue.</param>
+    public static string? FindSnapshotProblem(RaftStatus status, TimeSpan? age, long threshold, TimeSpan limit) =>
+        status.LastApplied - status.Snapshot.Index is var entriesSinceSnapshot
+        && entriesSinceSnapshot > 2 * threshold && !(age <= limit)
+            ? $"no snapshot has been taken for {entriesSinceSnapshot} entries; check the server's log for the cause"
+            : null;
+}

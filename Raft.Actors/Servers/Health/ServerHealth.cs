@@ -1,0 +1,121 @@
+using Raft.Actors.Common.Telemetry;
+using Raft.Settings;
+
+namespace Raft.Actors.Servers.Health;
+
+/// <summary>Runs health checks on this process's server of a group.</summary>
+/// <param name="system">The server's actor system.</param>
+/// <param name="group">The group's name.</param>
+/// <param name="limits">The thresholds at which checks fail.</param>
+/// <param name="settingsGroup">The group whose settings apply, if the group has no section of its own.</param>
+internal sealed class ServerHealth(ActorSystem system, string group, HealthLimits limits, string? settingsGroup = null)
+{
+    private readonly Lazy<RaftSettings> _settings =
+        new(() => RaftSettings.Create(system.Settings.Config, settingsGroup ?? group));
+
+    private readonly Lazy<RaftStorageSettings> _storage =
+        new(() => GroupSections.Read(system.Settings.Config, settingsGroup ?? group, RaftStorageSettings.Read));
+
+    private RaftExtension? Extension => system.HasExtension<RaftExtension>() ? RaftExtension.Get(system) : null;
+
+    private long ReserveBytes => Extension?.MetricsOf(group).Max(static server => server.Disk?.ReserveBytes) ?? 0;
+
+    /// <summary>Runs a health check. Returns a description of the problem, or null if the server is healthy.</summary>
+    public async Task<string?> FindProblemAsync(HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (kind == HealthCheckKind.Disk)
+        {
+            return FindDiskProblem();
+        }
+
+        if (kind == HealthCheckKind.Quota)
+        {
+            // The replicas publish their usage, so a node that is too busy to respond cannot hide it.
+            return await FindAdditionalProblemAsync(kind, timeout, cancellationToken);
+        }
+
+        try
+        {
+            var server = (await system.ActorSelection($"/user/{ServerPath.NameOf(group)}")
+                .Ask<ActorIdentity>(new Identify(null), timeout, cancellationToken)).Subject;
+            var reason = server is null
+                ? "the node was shut down and will not restart in this process"
+                : FindProblem(kind, await server.Ask<object>(new GetStatus(), timeout, cancellationToken));
+            return reason ?? await FindAdditionalProblemAsync(kind, timeout, cancellationToken);
+        }
+        catch (AskTimeoutException)
+        {
+            // The node may just be busy, which a restart would not fix, so a timeout fails only the readiness check.
+            return kind == HealthCheckKind.Ready ? $"the node did not respond within {timeout.TotalSeconds:0} s" : null;
+        }
+    }
+
+    /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
+    public string? FindReadinessProblem(RaftStatus status) =>
+        FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status);
+
+    /// <summary>
+    /// Returns whether the server is a member: its own configuration lists it, and no other server has reported that it was
+    /// removed.
+    /// </summary>
+    public bool IsMember(RaftStatus status) =>
+        status.Configuration.Contains(status.ServerId) && FindMissedRemoval(status) is null;
+
+    /// <summary>
+    /// Runs the registered check for problems that the group's own node cannot see, such as an unhealthy partition replica.
+    /// Returns a description of the problem, or null.
+    /// </summary>
+    public async Task<string?> FindAdditionalProblemAsync(
+        HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken) =>
+        AdditionalHealthChecks.Of(system).All.TryGetValue((group, kind), out var check)
+            ? await check(timeout, cancellationToken)
+            : null;
+
+    /// <summary>
+    /// Returns the free and total bytes of the server's data disk, or null if all its data is in an external database.
+    /// </summary>
+    public (long Free, long Total)? GetDiskSpace()
+    {
+        // With PostgreSQL, only a state on disk is local, and only such a state has a reserve.
+        if (_storage.Value.Provider == StorageProvider.Postgres && ReserveBytes == 0)
+        {
+            return null;
+        }
+
+        var disk = new DriveInfo(Path.GetFullPath(_storage.Value.Directory));
+        return (disk.AvailableFreeSpace, disk.TotalSize);
+    }
+
+    private string? FindProblem(HealthCheckKind kind, object response) => (kind, response) switch
+    {
+        (HealthCheckKind.Live, Unavailable { OnlyRestartHelps: true } dead) => dead.Reason,
+        (HealthCheckKind.Ready, RaftStatus status) => FindReadinessProblem(status),
+        (HealthCheckKind.Replication, RaftStatus status) => HealthRules.FindReplicationProblem(status, limits.Lag),
+        (HealthCheckKind.Snapshots, RaftStatus status) => HealthRules.FindSnapshotProblem(
+            status,
+            MeasuredServers.AgeOfSnapshot(group, status.ServerId),
+            _settings.Value.Snapshots.ThresholdEntries,
+            limits.SnapshotAge),
+        (HealthCheckKind.Integrity, RaftStatus status) => status.Integrity.Problem,
+        (HealthCheckKind.Ready, RaftFailure failure) => failure.Message,
+        (HealthCheckKind.Ready, _) => $"the node responded with {response.GetType().Name} instead of a status",
+
+        // If the server returns no status, only the readiness check fails.
+        _ => null,
+    };
+
+    private string? FindMissedRemoval(RaftStatus status) =>
+        status.LeaderId.IsNone ? Extension?.MissedRemovals.GetValueOrDefault(group) : null;
+
+    private string? FindDiskProblem()
+    {
+        // Twice the reserve, so that a large reserve or snapshot cannot cause refusals without a warning.
+        var reserve = ReserveBytes;
+        return GetDiskSpace() is { } disk && disk.Free < Math.Max(limits.FreeBytes, 2 * reserve)
+            ? $"the disk of {Path.GetFullPath(_storage.Value.Directory)} has only {disk.Free >> 20} MiB left"
+                + (reserve == 0 ? null
+                    : disk.Free < reserve ? $", less than its reserve of {reserve >> 20} MiB; delete data or enlarge the disk"
+                    : $"; new writes are refused below {reserve >> 20} MiB")
+            : null;
+    }
+}

@@ -1,0 +1,372 @@
+using System.Collections.Concurrent;
+using Akka.Event;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Node;
+using Raft.Actors.Node.Elections;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Replication.Quiescence;
+using Raft.Actors.Servers;
+using Raft.Actors.Servers.Discovery;
+using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.Storage.Files;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.Transport;
+using Raft.Actors.Transport.FastPath;
+using Raft.Actors.Transport.Identity;
+using Raft.Actors.Transport.Peers;
+using Raft.Settings;
+
+namespace Raft;
+
+/// <summary>The Akka.NET extension that starts Raft servers in an actor system, one for each group.</summary>
+/// <remarks>This type is thread-safe. To send commands and queries to a group, use a <c>RaftClient</c>.</remarks>
+/// <example>
+/// Open the storage, create the actor system, and start a server. <c>Counter</c> is the application's state machine.
+/// <code>
+/// var config = ConfigurationFactory.ParseString(hocon).WithFallback(RaftRemoting.Defaults);
+/// var storage = RaftStorage.Open(config);
+/// var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
+/// storage.ReleaseWith(system);
+/// RaftExtension.Get(system).Start(RaftSettings.Create(config), () =&gt; new Counter());
+/// await system.WhenTerminated;
+/// </code>
+/// </example>
+public sealed class RaftExtension : IExtension
+{
+    private readonly ExtendedActorSystem _system;
+    private readonly PayloadCodec _codec;
+    private readonly Lock _coalescerLock = new();
+    private ImmutableList<StartedServer> _servers = [];
+    private (IActorRef Actor, string Dispatcher)? _heartbeatCoalescer;
+    private bool? _arePeersAuthenticated;
+    private int _hasCheckedRemoting;
+
+    internal RaftExtension(ExtendedActorSystem system)
+    {
+        _system = system;
+        SystemDefaults.AddTo(system);
+        _codec = RaftSerialization.CodecOf(system);
+    }
+
+    /// <summary>The servers of this actor system, in the order in which they were started.</summary>
+    internal ImmutableList<StartedServer> Servers => Volatile.Read(ref _servers);
+
+    /// <summary>
+    /// The servers that another package starts and deletes at run time, by group name. They are not in <see cref="Servers"/>.
+    /// </summary>
+    internal ConcurrentDictionary<string, StartedServer> DynamicServers { get; } = new();
+
+    /// <summary>The election rate limiter that all groups of this actor system share.</summary>
+    internal ElectionRateLimiter Elections { get; } = new();
+
+    /// <summary>The limiter of early snapshots that all groups of this actor system share.</summary>
+    internal EarlySnapshotLimiter EarlySnapshots { get; } = new();
+
+    /// <summary>
+    /// Maps each group to the evidence that this server was removed from it without being notified; the value is null if
+    /// there is none.
+    /// </summary>
+    internal ConcurrentDictionary<string, string?> MissedRemovals { get; } = new();
+
+    /// <summary>
+    /// Returns the extension of an actor system. The first call creates it and registers the library's serializer.
+    /// </summary>
+    /// <param name="system">The actor system.</param>
+    /// <returns>The actor system's only instance of the extension.</returns>
+    /// <exception cref="RaftConfigurationException">
+    /// Another serializer is registered in place of the library's, or the actor system is configured to serialize local
+    /// messages.
+    /// </exception>
+    public static RaftExtension Get(ActorSystem system) =>
+        system.WithExtension<RaftExtension, RaftExtensionProvider>();
+
+    /// <summary>Starts this actor system's server of a Raft group at <c>/user/raft-{group}</c>.</summary>
+    /// <param name="settings">The server's settings, usually from <c>RaftSettings.Create</c>.</param>
+    /// <param name="stateMachine">
+    /// A factory that creates an empty state machine. It is called again after each restart of the node.
+    /// </param>
+    /// <param name="changes">
+    /// The state machine's change feed, which serves watches (<see cref="ReadChanges"/>). The default,
+    /// <see langword="null"/>, disables watches.
+    /// </param>
+    /// <returns>
+    /// The actor that accepts the server's requests. It lives as long as the actor system. If the node fails, this actor
+    /// restarts it and responds with <see cref="Unavailable"/> in the meantime.
+    /// </returns>
+    /// <exception cref="RaftConfigurationException">
+    /// The settings are inconsistent with each other or with the actor system's configuration.
+    /// </exception>
+    /// <exception cref="InvalidActorNameException">The group has already been started in this actor system.</exception>
+    /// <remarks>
+    /// The node shuts down gracefully with the actor system. Await <see cref="ActorSystem.WhenTerminated"/> in <c>Main</c>:
+    /// on SIGTERM, Akka.NET terminates the actor system but not the process.
+    /// </remarks>
+    public IActorRef Start(RaftSettings settings, Func<IStateMachine> stateMachine, ChangeFeed? changes = null)
+    {
+        settings = settings.Validate() with
+        {
+            Journal = settings.Journal with { Plugin = SelectJournalPlugin(settings) },
+            Snapshots = settings.Snapshots with { Plugin = SelectSnapshotPlugin(settings) },
+            InitialConfiguration = WithBoundPort(settings),
+        };
+        RaftStorage.RequireKind(_system.Settings.Config, settings);
+        var resolver = new DiscoveredPeerResolver(CreatePeerResolver(settings.Group));
+        Type? stateMachineType = null;
+        var directory = RaftStorage.DirectoryOf(_system.Settings.Config, settings.Group);
+        var environment = new RaftEnvironment(settings, resolver, CreateStateMachine, _codec, NewSeed())
+        {
+            Changes = changes,
+            HeartbeatCoalescer = GetHeartbeatCoalescer(settings),
+            Elections = Elections,
+            StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
+            ArePeersAuthenticated = ArePeersAuthenticated(),
+            HasGauges = true,
+            MeasureDisk = new DiskSampler(() => Disks.Measure(directory)).Read,
+            UsesDatabase = RaftStorage.UsesDatabase(_system.Settings.Config, settings.Group),
+            RestoreResources = RestoreResources.In(Path.Combine(directory, settings.ServerId.Value)),
+            EarlySnapshots = EarlySnapshots,
+            Files = new ReplicaFiles(Path.Combine(directory, settings.ServerId.Value)),
+        };
+        var cluster = settings.Discovery.Enabled ? ICluster.Require(_system, "raft.discovery.enabled", "on") : null;
+        ValidateFrameSize(settings);
+        if (Interlocked.Exchange(ref _hasCheckedRemoting, 1) == 0)
+        {
+            WarnIfNoInboundFilter();
+            WarnIfExposed();
+        }
+
+        var supervisor = _system.ActorOf(RaftSupervisor.Props(environment), ServerPath.NameOf(settings.Group));
+        StartDiscovery(settings, supervisor, resolver, cluster);
+
+        ShutDownWithSystem(supervisor, settings);
+        EarlyCompilation.Schedule(_system);
+        var started = new StartedServer(_system, settings, supervisor, () => Volatile.Read(ref stateMachineType))
+        {
+            Changes = changes,
+            Metrics = environment.Metrics,
+        };
+        ImmutableInterlocked.Update(ref _servers, servers => servers.Add(started));
+        return supervisor;
+
+        IStateMachine CreateStateMachine()
+        {
+            var machine = stateMachine();
+            Volatile.Write(ref stateMachineType, machine.GetType());
+            return machine;
+        }
+    }
+
+    /// <summary>
+    /// Returns the metrics of this actor system's server of a group, and of its replicas of that group's partitions.
+    /// </summary>
+    internal IEnumerable<ServerMetrics> MetricsOf(string group) => Servers
+        .Where(server => server.Settings.Group == group)
+        .Concat(DynamicServers.Values.Where(
+            server => server.Settings.Group.AsSpan().TrimEnd("0123456789").SequenceEqual($"{group}.p")))
+        .Select(static server => server.Metrics)
+        .OfType<ServerMetrics>();
+
+    internal IPeerResolver CreatePeerResolver(string group) =>
+        new FastPathResolver(new RemotePeerResolver(_system, group), FastPathConnections.Of(_system, group), _codec);
+
+    /// <summary>
+    /// Returns the actor that sends this process's coalesced heartbeats, or null if the group cannot use it. The actor runs
+    /// on the node dispatcher of the first group that was started. A group on another dispatcher gets null and never
+    /// quiesces, because it may have been moved there to escape thread starvation on the first dispatcher.
+    /// </summary>
+    internal IActorRef? GetHeartbeatCoalescer(RaftSettings settings)
+    {
+        lock (_coalescerLock)
+        {
+            var (actor, dispatcher) = _heartbeatCoalescer ??= (
+                _system.SystemActorOf(
+                    CoalescedHeartbeatActor.Props(ResolveCoalescer, settings.Dispatcher), CoalescedHeartbeatActor.Name),
+                settings.Dispatcher);
+            return dispatcher == settings.Dispatcher ? actor : null;
+        }
+
+        IActorRef ResolveCoalescer(Address process) =>
+            new FastPathActorRef(
+                _system.Provider.ResolveCurrent($"{process}/system/{CoalescedHeartbeatActor.Name}"),
+                FastPathConnections.Of(_system), _codec);
+    }
+
+    /// <summary>
+    /// Shuts a node down gracefully and leaves its supervisor running. The wait is bounded, so that a hung node cannot keep
+    /// the process alive.
+    /// </summary>
+    internal static Task ShutDownAsync(IActorRef supervisor, RaftSettings settings) =>
+        supervisor.Ask<object>(
+            new Shutdown { IsSystemShutdown = true },
+            settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout);
+
+    /// <summary>
+    /// Returns the initial configuration. If this server's address in it has port 0, that address is replaced with the one
+    /// that Akka.Remote has bound.
+    /// </summary>
+    private Configuration WithBoundPort(RaftSettings settings) => new(
+    [
+        .. settings.InitialConfiguration.Servers.Select(server =>
+            server.Id == settings.ServerId && server.Address.EndsWith(":0", StringComparison.Ordinal)
+                ? server with { Address = _system.Provider.DefaultAddress.ToString() }
+                : server),
+    ]);
+
+    private void StartDiscovery(
+        RaftSettings settings, IActorRef supervisor, DiscoveredPeerResolver resolver, ICluster? cluster)
+    {
+        var system = _system;
+        var listed = new ListedServers(system.Provider.DefaultAddress.ToString(), settings.InitialConfiguration);
+        var environment = cluster is not null
+            ? new DiscoveryEnvironment(
+                settings,
+                supervisor,
+                (_, _) => cluster.GetView(system, settings.Discovery.Role),
+                resolver,
+                address => cluster.Down(system, address))
+            : new DiscoveryEnvironment(
+                settings with { Discovery = ListedServers.Settings },
+                supervisor,
+                listed.GetView,
+                resolver,
+                static _ => { });
+        environment = environment with { ReportMissedRemoval = evidence => MissedRemovals[settings.Group] = evidence };
+        _system.ActorOf(DiscoveryActor.Props(environment), DiscoveryActor.NameOf(settings.Group));
+    }
+
+    /// <summary>Verifies that the largest log entry fits into an Akka.Remote frame. Does nothing without remoting.</summary>
+    private void ValidateFrameSize(RaftSettings settings)
+    {
+        if (_system.Provider is Akka.Remote.IRemoteActorRefProvider)
+        {
+            FrameSizeCheck.Validate(_system.Settings.Config, settings);
+        }
+    }
+
+    /// <summary>
+    /// Returns whether each message is checked against its sender's certificate. Only then is a message known to come from a
+    /// server of the group.
+    /// </summary>
+    internal bool ArePeersAuthenticated() => _arePeersAuthenticated ??=
+        _system.Provider is Akka.Remote.IRemoteActorRefProvider
+        && IdentitySettings.Create(_system.Settings.Config).Mode == IdentityMode.On;
+
+    /// <summary>
+    /// Logs a warning for each transport that has no inbound filter. A client-only application is not warned, because the
+    /// filter would block the traffic of its own actors.
+    /// </summary>
+    private void WarnIfNoInboundFilter()
+    {
+        var config = _system.Settings.Config;
+        if (_system.Provider is not Akka.Remote.IRemoteActorRefProvider)
+        {
+            return;
+        }
+
+        foreach (var transport in config.GetStringList("akka.remote.enabled-transports", []))
+        {
+            var type = config.GetString($"{transport}.transport-class", string.Empty);
+            if (Type.GetType(type) != typeof(RaftTransport))
+            {
+                _system.Log.Warning(
+                    "{Transport}.transport-class = '{TransportClass}': Akka.Remote has no inbound filter, so anyone who can "
+                    + "reach the port can make this process instantiate any type. Use RaftRemoting.Defaults as a fallback of "
+                    + "the actor system's configuration (docs/operations/security.md, Inbound filter)",
+                    transport, type);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Logs a warning if the remoting port is exposed without protection. The standalone host (Raft.Host) refuses to start in
+    /// that case. The library only warns, because the network may be secured in a way that it cannot see, and an upgrade must
+    /// not keep an application from starting.
+    /// </summary>
+    private void WarnIfExposed()
+    {
+        if (_system.Provider is Akka.Remote.IRemoteActorRefProvider
+            && !_system.Settings.Config.GetBoolean("raft.tls.insecure", false)
+            && RaftRemoting.ExposureOf(_system.Settings.Config) is { } exposure)
+        {
+            _system.Log.Warning(
+                "INSECURE: {Exposure}: anyone who can reach it can read and change all data "
+                    + "(docs/operations/security.md, Certificates; "
+                + "raft.tls.insecure = on silences this warning)",
+                exposure);
+        }
+    }
+
+    /// <summary>
+    /// Selects the journal plugin: the configured one, else the group's own from <see cref="RaftStorage"/>, else the actor
+    /// system's default. Akka's in-memory journal is rejected unless it is named explicitly.
+    /// </summary>
+    private string SelectJournalPlugin(RaftSettings settings)
+    {
+        if (settings.Journal.Plugin.Length > 0)
+        {
+            return settings.Journal.Plugin;
+        }
+
+        var groupPlugin = RaftStorage.JournalPlugin(settings.Group);
+        var config = _system.Settings.Config;
+        var plugin = config.HasPath(groupPlugin)
+            ? groupPlugin
+            : config.GetString("akka.persistence.journal.plugin", string.Empty);
+        return plugin.Length > 0 && !plugin.EndsWith(".inmem", StringComparison.Ordinal)
+            ? plugin
+            : throw new RaftConfigurationException(
+                $"raft.journal.plugin = '': group '{settings.Group}' would keep its log in memory and lose acknowledged "
+                + "writes; open a RaftStorage for it and create the actor system with it, or name a journal plugin "
+                + "explicitly (an in-memory one is allowed)");
+    }
+
+    /// <summary>
+    /// Selects the snapshot store plugin: the configured one, else the group's own, else the actor system's default. Akka's
+    /// local-file and in-memory stores are rejected unless they are named explicitly.
+    /// </summary>
+    private string SelectSnapshotPlugin(RaftSettings settings)
+    {
+        if (settings.Snapshots.Plugin.Length > 0)
+        {
+            return settings.Snapshots.Plugin;
+        }
+
+        var groupPlugin = RaftStorage.SnapshotPlugin(settings.Group);
+        var config = _system.Settings.Config;
+        var plugin = config.HasPath(groupPlugin)
+            ? groupPlugin
+            : config.GetString("akka.persistence.snapshot-store.plugin", string.Empty);
+        return plugin.Length > 0
+            && !plugin.EndsWith(".local", StringComparison.Ordinal)
+            && !plugin.EndsWith(".inmem", StringComparison.Ordinal)
+            ? plugin
+            : throw new RaftConfigurationException(
+                $"raft.snapshots.plugin = '': group '{settings.Group}' has no snapshot store; open a RaftStorage for it and "
+                + "create the actor system with it, name a snapshot store plugin, or set it to none, in which case the log "
+                + "grows without limit");
+    }
+
+    // Each server and client gets its own random seed, from which its election timeouts and backoff jitter are derived.
+    internal static int NewSeed() => System.Security.Cryptography.RandomNumberGenerator.GetInt32(int.MaxValue);
+
+    private void ShutDownWithSystem(IActorRef supervisor, RaftSettings settings) =>
+        CoordinatedShutdown.Get(_system).AddTask(
+            CoordinatedShutdown.PhaseBeforeServiceUnbind,
+            $"shut-down-{ServerPath.NameOf(settings.Group)}",
+            async () =>
+            {
+                await ShutDownAsync(supervisor, settings).ConfigureAwait(false);
+                return Akka.Done.Instance;
+            });
+}
+
+/// <summary>
+/// The Akka.NET extension provider that creates the <see cref="RaftExtension"/>. Applications call
+/// <see cref="RaftExtension.Get"/> instead.
+/// </summary>
+public sealed class RaftExtensionProvider : ExtensionIdProvider<RaftExtension>
+{
+    /// <inheritdoc />
+    public override RaftExtension CreateExtension(ExtendedActorSystem system) => new(system);
+}

@@ -1,0 +1,33 @@
+using Raft.Actors.Protocol.Serialization;
+
+namespace Raft.Actors.StateMachine.Sessions;
+
+/// <summary>The result of a session command, retained so that retries receive it.</summary>
+/// <param name="Index">The index of the entry at which the command was applied.</param>
+/// <param name="Term">The term of that entry.</param>
+/// <param name="Result">The state machine's result; null if it was too large to retain or could not be encoded.</param>
+internal sealed record RetainedResult(long Index, long Term, EncodedPayload? Result)
+{
+    /// <summary>
+    /// Whether the command was skipped and never applied. Term 0 marks this, because no entry has that term.
+    /// </summary>
+    public bool IsSkipped => Term == 0;
+
+    public int Size => Result?.Length ?? 0;
+
+    public static RetainedResult OfSkipped(long index) => new(index, 0, null);
+
+    public void Write(ref WireWriter writer)
+    {
+        writer.Index(Index);
+        writer.Index(Term);
+        writer.Bool(Result.HasValue);
+        if (Result is { } result)
+        {
+            writer.Payload(result);
+        }
+    }
+
+    public static RetainedResult Read(ref WireReader reader) =>
+        new(reader.Index(), reader.Index(), reader.Bool() ? reader.Payload() : null);
+}

@@ -1,0 +1,186 @@
+namespace Raft.Actors.Storage.Log;
+
+/// <summary>
+/// A node's in-memory log (dissertation, figure 3.1), including entries that are not durable yet. Only the node modifies it;
+/// other actors read a <see cref="LogView"/>.
+/// </summary>
+/// <remarks>
+/// Entries are stored in fixed-length segments. Appending writes only past the end of existing views, and truncating and
+/// compacting copy the affected segment, so a view never changes.
+/// </remarks>
+internal sealed class RaftLog
+{
+    private LogEntry[][] _segments = new LogEntry[4][];
+    private LogView? _view;
+
+    // The log index of the first slot of the first segment.
+    private long _origin;
+
+    /// <summary>Creates an empty log whose first entry will have index 1.</summary>
+    public RaftLog()
+        : this(0, 0)
+    {
+    }
+
+    /// <summary>Creates an empty log that continues after a compacted entry.</summary>
+    public RaftLog(long baseIndex, long baseTerm)
+    {
+        BaseIndex = baseIndex;
+        BaseTerm = baseTerm;
+        LastIndex = baseIndex;
+        LastTerm = baseTerm;
+        _origin = baseIndex + 1;
+    }
+
+    /// <inheritdoc cref="LogView.BaseIndex" />
+    public long BaseIndex { get; private set; }
+
+    /// <inheritdoc cref="LogView.BaseTerm" />
+    public long BaseTerm { get; private set; }
+
+    /// <inheritdoc cref="LogView.FirstIndex" />
+    public long FirstIndex => BaseIndex + 1;
+
+    /// <inheritdoc cref="LogView.LastIndex" />
+    public long LastIndex { get; private set; }
+
+    /// <inheritdoc cref="LogView.LastTerm" />
+    public long LastTerm { get; private set; }
+
+    /// <summary>The total size of the entries in bytes, as counted for size limits.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>The skip entries in the log.</summary>
+    public SkippedEntries Skips { get; } = new();
+
+    /// <summary>An immutable view of the current log.</summary>
+    public LogView View => _view ??= new LogView(_segments, _origin, BaseIndex, BaseTerm, LastIndex);
+
+    /// <inheritdoc cref="LogView.this" />
+    public LogEntry this[long index] => View[index];
+
+    /// <inheritdoc cref="LogView.TermAt" />
+    public long? TermAt(long index) => View.TermAt(index);
+
+    /// <summary>Appends an entry.</summary>
+    /// <exception cref="InvalidOperationException">
+    /// The entry does not have the next index, or its term is below the last entry's.
+    /// </exception>
+    public void Append(LogEntry entry)
+    {
+        if (entry.Index != LastIndex + 1 || entry.Term < LastTerm)
+        {
+            throw new InvalidOperationException(
+                $"entry {entry.Index}/{entry.Term} cannot follow {LastIndex}/{LastTerm}: indexes must be consecutive and "
+                + "terms must not decrease");
+        }
+
+        var offset = entry.Index - _origin;
+        var segment = (int)(offset / LogView.SegmentLength);
+        var slot = (int)(offset % LogView.SegmentLength);
+        if (segment == _segments.Length)
+        {
+            Array.Resize(ref _segments, _segments.Length * 2);
+        }
+
+        if (slot == 0 || _segments[segment] is null)
+        {
+            _segments[segment] = new LogEntry[LogView.SegmentLength];
+        }
+
+        _segments[segment][slot] = entry;
+        Bytes += entry.Size;
+        LastIndex = entry.Index;
+        LastTerm = entry.Term;
+        _view = null;
+        Skips.Append(entry);
+    }
+
+    /// <summary>Removes the entry at an index and all later entries (figure 3.1, receiver rule 3).</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The index is not in the log.</exception>
+    public void TruncateFrom(long index)
+    {
+        if (index < FirstIndex || index > LastIndex)
+        {
+            throw new ArgumentOutOfRangeException(nameof(index), index, $"the log contains entries {FirstIndex} to {LastIndex}");
+        }
+
+        Bytes -= SizeOf(index, LastIndex);
+        LastTerm = TermAt(index - 1)!.Value;
+        var kept = index - _origin;
+        var segment = (int)(kept / LogView.SegmentLength);
+        var slot = (int)(kept % LogView.SegmentLength);
+        var segments = new LogEntry[_segments.Length][];
+        Array.Copy(_segments, segments, segment);
+        if (slot > 0)
+        {
+            segments[segment] = new LogEntry[LogView.SegmentLength];
+            Array.Copy(_segments[segment], segments[segment], slot);
+        }
+
+        _segments = segments;
+        LastIndex = index - 1;
+        _view = null;
+        Skips.TruncateFrom(index);
+    }
+
+    /// <summary>Discards the entries up to an index, which becomes the base index. Existing views are unaffected.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The index is neither in the log nor the base index.</exception>
+    public void CompactTo(long index)
+    {
+        if (index < BaseIndex || index > LastIndex)
+        {
+            throw new ArgumentOutOfRangeException(nameof(index), index, $"the log contains entries {FirstIndex} to {LastIndex}");
+        }
+
+        BaseTerm = TermAt(index)!.Value;
+        Bytes -= SizeOf(FirstIndex, index);
+        BaseIndex = index;
+        Skips.CompactTo(index);
+        var dropped = (int)((FirstIndex - _origin) / LogView.SegmentLength);
+        var slot = (int)((FirstIndex - _origin) % LogView.SegmentLength);
+        if (dropped > 0 || slot > 0)
+        {
+            // Allocate a new array, because existing views still use the old one.
+            var segments = new LogEntry[Math.Max(4, _segments.Length - dropped)][];
+            Array.Copy(_segments, dropped, segments, 0, _segments.Length - dropped);
+            if (slot > 0)
+            {
+                // Release the compacted entries of the first segment too: with large commands, they can hold a gigabyte.
+                segments[0] = new LogEntry[LogView.SegmentLength];
+                Array.Copy(_segments[dropped], slot, segments[0], slot, LogView.SegmentLength - slot);
+            }
+
+            _segments = segments;
+            _origin += (long)dropped * LogView.SegmentLength;
+        }
+
+        _view = null;
+    }
+
+    /// <summary>Returns the size in bytes of an inclusive range of entries, as counted for size limits.</summary>
+    public long SizeOf(long from, long to)
+    {
+        var bytes = 0L;
+        for (var index = from; index <= to; index++)
+        {
+            bytes += this[index].Size;
+        }
+
+        return bytes;
+    }
+
+    /// <summary>Discards all entries and sets a new base index and term.</summary>
+    public void Reset(long baseIndex, long baseTerm)
+    {
+        _segments = new LogEntry[4][];
+        Bytes = 0;
+        BaseIndex = baseIndex;
+        BaseTerm = baseTerm;
+        LastIndex = baseIndex;
+        LastTerm = baseTerm;
+        _origin = baseIndex + 1;
+        _view = null;
+        Skips.TruncateFrom(0);
+    }
+}

@@ -1,0 +1,82 @@
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Transport.Frames;
+
+namespace Raft.Actors.Transport.FastPath;
+
+/// <summary>
+/// A reference to a remote actor that writes peer messages, and the requests of the library's clients, directly to an open
+/// connection. It falls back to Akka.Remote's reference for other messages, and while no connection is open. A message can
+/// therefore overtake an earlier one, as it can when that one is retried or forwarded.
+/// </summary>
+internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections connections, PayloadCodec codec) : ActorRefBase
+{
+    private readonly byte[] _recipient =
+        EnvelopeWriter.EncodeActorField(EnvelopeWriter.Recipient, remote.Path.ToSerializationFormat());
+    private volatile IFastPathConnection? _connection;
+    private volatile CachedSender? _sender;
+
+    /// <inheritdoc />
+    public override ActorPath Path => remote.Path;
+
+    /// <summary>Writes a message for any actor of this reference's system. Returns false if no connection accepts it.</summary>
+    /// <param name="recipient">The encoded recipient field.</param>
+    /// <param name="message">The message.</param>
+    /// <param name="sender">The sender.</param>
+    public bool TrySend(ReadOnlySpan<byte> recipient, object message, IActorRef sender)
+    {
+        if (Connection() is not { } connection || !MessageTable.ByType.TryGetValue(message.GetType(), out var format))
+        {
+            return false;
+        }
+
+        // The sender of peer messages and responses rarely changes, so its encoded field is cached.
+        if (_sender is not { } cached
+            || !ReferenceEquals(cached.Actor, sender)
+            || !ReferenceEquals(cached.Connection, connection))
+        {
+            _sender = cached = new CachedSender(sender, connection, EnvelopeWriter.EncodeSenderField(sender, connection.Self));
+        }
+
+        var writer = new WireWriter(format.SizeHint(message));
+        try
+        {
+            format.Write(ref writer, message, codec);
+        }
+        catch (Exception) when (message is not IPeerMessage)
+        {
+            // An application's invalid request must not restart the sending actor. Akka.Remote fails alike, and logs it.
+            return false;
+        }
+
+        var bytes = writer.ToPooled();
+        var head = EnvelopeWriter.EncodePrefix(format.Manifest, bytes.Length, recipient, cached.Field);
+        var isAccepted = connection.Send(head, bytes.Memory.Span);
+        bytes.Return();
+        return isAccepted;
+    }
+
+    /// <inheritdoc />
+    protected override void TellInternal(object message, IActorRef sender)
+    {
+        var isEligible = message is IPeerMessage || (message is IRaftRequest && sender is ResponseRef);
+        if (!isEligible || !TrySend(_recipient, message, sender))
+        {
+            remote.Tell(message, sender);
+        }
+    }
+
+    private IFastPathConnection? Connection()
+    {
+        if (_connection is not { IsOpen: true })
+        {
+            // Drop the closed connection, which may still hold megabytes of unsent data.
+            _connection = connections.Find(remote.Path.Address);
+            _sender = null;
+        }
+
+        return _connection;
+    }
+
+    private sealed record CachedSender(IActorRef Actor, IFastPathConnection Connection, byte[] Field);
+}

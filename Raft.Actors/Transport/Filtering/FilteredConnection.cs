@@ -1,0 +1,117 @@
+using Akka.Remote.Transport;
+using Google.Protobuf;
+using Raft.Actors.Transport.FastPath;
+using Raft.Actors.Transport.Identity;
+using Raft.Actors.Transport.Sockets;
+
+namespace Raft.Actors.Transport.Filtering;
+
+/// <summary>
+/// A connection whose inbound frames pass the inbound filter. Once Akka.Remote's handshake is complete, peer messages can
+/// bypass its actors (see <see cref="FastPathConnections"/>).
+/// </summary>
+internal sealed class FilteredConnection : AssociationHandle, IFastPathConnection
+{
+    private readonly AssociationHandle _connection;
+    private readonly InboundFilter _filter;
+    private readonly CertificateIdentity? _peer;
+    private readonly bool _isOutgoing;
+    private volatile bool _hasResponded;
+    private volatile bool _isOpen;
+    private volatile bool _isClosed;
+
+    /// <summary>Wraps a connection. Nothing must have been read from it yet.</summary>
+    public FilteredConnection(InboundFilter filter, AssociationHandle connection, bool isOutgoing)
+        : base(connection.LocalAddress, connection.RemoteAddress)
+    {
+        (_filter, _connection, _isOutgoing) = (filter, connection, isOutgoing);
+        _peer = filter.GetPeerIdentity(connection);
+        System = InboundFilter.ToActorSystemAddress(connection.RemoteAddress);
+        _ = ReadHandlerSource.Task.ContinueWith(
+            reader => connection.ReadHandlerSource.TrySetResult(new FilteredReader(this, reader.Result)),
+            CancellationToken.None,
+            TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default);
+    }
+
+    /// <inheritdoc />
+    public Address System { get; }
+
+    /// <inheritdoc />
+    public Address Self => _filter.Self;
+
+    /// <inheritdoc />
+    public bool IsOpen => _isOpen;
+
+    /// <inheritdoc />
+    public override bool Write(ByteString payload)
+    {
+        // Akka.Remote writes messages to an outbound connection only after the peer has responded to the handshake. On an
+        // inbound connection, it responds to the handshake once it is ready to receive messages.
+        if (_isOutgoing)
+        {
+            if (!_isOpen && !_isClosed && InboundFilter.ContainsMessage(payload.Span))
+            {
+                _isOpen = true;
+                _filter.FastPath.Register(this);
+                if (_isClosed)
+                {
+                    // The connection closed concurrently, so unregister it again. Otherwise senders that cached it would take
+                    // it for open and never look up the next connection.
+                    Close();
+                }
+            }
+        }
+        else
+        {
+            _hasResponded = true;
+        }
+
+        return _connection.Write(payload);
+    }
+
+    /// <inheritdoc />
+    public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message) =>
+        _isOpen && head.Length + message.Length <= _filter.MaxFrame && (_connection is SocketConnection sockets
+            ? sockets.Write(head, message)
+            : _connection.Write(UnsafeByteOperations.UnsafeWrap((byte[])[.. head, .. message])));
+
+    /// <inheritdoc />
+    [Obsolete("As in the base class.")]
+    public override void Disassociate()
+    {
+        Close();
+        _connection.Disassociate();
+    }
+
+    private void Close()
+    {
+        _isClosed = true;
+        _isOpen = false;
+        if (_isOutgoing)
+        {
+            _filter.FastPath.Unregister(this);
+        }
+    }
+
+    private sealed class FilteredReader(FilteredConnection connection, IHandleEventListener reader) : IHandleEventListener
+    {
+        private readonly FastPathReader _fastPath = connection._filter.CreateReader();
+
+        public void Notify(IHandleEvent ev)
+        {
+            if (ev is not InboundPayload frame)
+            {
+                connection.Close();
+                reader.Notify(ev);
+                return;
+            }
+
+            if (connection._filter.Allows(frame.Payload.Span, connection.RemoteAddress, connection._peer, out var parts)
+                && !(connection._hasResponded && _fastPath.Deliver(frame.Payload.Memory, parts)))
+            {
+                reader.Notify(ev);
+            }
+        }
+    }
+}

@@ -1,0 +1,200 @@
+using System.Text;
+using Raft.Actors.Transport.Frames;
+using Raft.Actors.Transport.Identity;
+
+namespace Raft.Actors.Transport.Filtering;
+
+/// <summary>
+/// Decides whether an Akka.Remote frame is allowed. The rules inspect IDs and names in the raw frame, without resolving types
+/// or deserializing objects. Akka.NET's serializers load types by sender-supplied names, so they must see only frames that
+/// these rules allow.
+/// </summary>
+/// <param name="settings">The messages to allow in addition to the group's own.</param>
+/// <param name="identityRules">The rules for a peer's certificate; null if identities are not checked.</param>
+internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? identityRules = null)
+{
+    private const ulong NoSequence = ulong.MaxValue;
+
+    private readonly PayloadRules _payloads = new(settings, identityRules);
+
+    // The path prefix of this system's actors. It is empty until the transport listens, which is before any peer connects.
+    private volatile byte[] _self = [];
+
+    /// <summary>
+    /// Sets this system's address. From now on, only messages addressed to this system's actors are allowed.
+    /// </summary>
+    /// <param name="self">The transport's public address.</param>
+    public void SetLocalAddress(Address self) => _self = Encoding.UTF8.GetBytes($"akka.{self}/");
+
+    /// <summary>Checks a frame and returns the reason for rejecting it, or null if it is allowed.</summary>
+    /// <param name="frame">The frame.</param>
+    /// <param name="peer">The identity in the peer's certificate; null if identities are not checked.</param>
+    public FrameRejection? Check(ReadOnlySpan<byte> frame, CertificateIdentity? peer = null) => Check(frame, peer, out _);
+
+    /// <summary>Checks a frame and, if it is eligible for the fast path, also returns its parts.</summary>
+    public FrameRejection? Check(ReadOnlySpan<byte> frame, CertificateIdentity? peer, out PeerFrame parts)
+    {
+        parts = default;
+        var reader = new ProtobufReader(frame);
+        ReadOnlySpan<byte> payload = default, instruction = default;
+        var (hasPayload, hasInstruction) = (false, false);
+        while (reader.Next())
+        {
+            switch (reader.Field)
+            {
+                case 1:
+                    payload = reader.ReadBytes();
+                    hasPayload = true;
+                    break;
+                case 2:
+                    // An Akka.Remote control frame (handshake, connection heartbeat or disassociation), which carries no
+                    // message.
+                    instruction = reader.ReadBytes();
+                    hasInstruction = true;
+                    break;
+            }
+        }
+
+        return reader.IsMalformed || hasPayload == hasInstruction ? new FrameRejection(FrameRejectionKind.Malformed)
+            : hasPayload ? CheckContainer(payload, peer, out parts)
+            : !ControlFrameRules.TryRead(instruction, out var host, out var port)
+                ? new FrameRejection(FrameRejectionKind.Malformed)
+            : peer is null || host.IsEmpty ? null : identityRules?.CheckHandshake(peer, host, port);
+    }
+
+    private FrameRejection? CheckContainer(ReadOnlySpan<byte> container, CertificateIdentity? peer, out PeerFrame parts)
+    {
+        parts = default;
+        var reader = new ProtobufReader(container);
+        ReadOnlySpan<byte> envelope = default, ack = default;
+        var (hasEnvelope, hasAck) = (false, false);
+        while (reader.Next())
+        {
+            switch (reader.Field)
+            {
+                case 1:
+                    ack = reader.ReadBytes();
+                    hasAck = true;
+                    break;
+                case 2:
+                    envelope = reader.ReadBytes();
+                    hasEnvelope = true;
+                    break;
+            }
+        }
+
+        return reader.IsMalformed ? new FrameRejection(FrameRejectionKind.Malformed)
+            : hasAck && !settings.AllowsSystemMessages && !IsEmptyAck(ack) ? new FrameRejection(FrameRejectionKind.SystemMessage)
+            : hasEnvelope ? CheckEnvelope(envelope, hasAck, peer, out parts) : null;
+    }
+
+    /// <summary>
+    /// Returns whether an acknowledgement is empty: it neither acknowledges a sequence number nor reports a missing one.
+    /// Akka.Remote sends one on the second connection between two systems, alone or together with a message.
+    /// </summary>
+    private static bool IsEmptyAck(ReadOnlySpan<byte> ack)
+    {
+        var reader = new ProtobufReader(ack);
+        var (received, hasNacks) = (0UL, false);
+        while (reader.Next())
+        {
+            if (reader.Field == 1)
+            {
+                received = reader.ReadFixed64();
+            }
+            else
+            {
+                hasNacks = true;
+            }
+        }
+
+        return !reader.IsMalformed && !hasNacks && received == NoSequence;
+    }
+
+    private FrameRejection? CheckEnvelope(
+        ReadOnlySpan<byte> envelope, bool hasAck, CertificateIdentity? peer, out PeerFrame parts)
+    {
+        parts = default;
+        var reader = new ProtobufReader(envelope);
+        ReadOnlySpan<byte> recipient = default, payload = default, sender = default;
+        var (hasRecipient, hasPayload, sequence) = (false, false, 0UL);
+        while (reader.Next())
+        {
+            switch (reader.Field)
+            {
+                case 1:
+                    recipient = reader.ReadBytes();
+                    hasRecipient = true;
+                    break;
+                case 2:
+                    payload = reader.ReadBytes();
+                    hasPayload = true;
+                    break;
+                case 4:
+                    sender = reader.ReadBytes();
+                    break;
+                case 5:
+                    sequence = reader.ReadFixed64();
+                    break;
+            }
+        }
+
+        if (reader.IsMalformed || !hasRecipient || !hasPayload)
+        {
+            return new FrameRejection(FrameRejectionKind.Malformed);
+        }
+
+        // Only system messages have sequence numbers. Akka.Remote allocates memory for every number that is missing before
+        // the received one.
+        if (sequence != NoSequence && !settings.AllowsSystemMessages)
+        {
+            return new FrameRejection(FrameRejectionKind.SystemMessage);
+        }
+
+        ReadOnlySpan<byte> from = default;
+        PeerFrame found = default;
+        var refusal = CheckRecipient(recipient, out var to)
+            ?? CheckPath(sender, out from)
+            ?? _payloads.Check(payload, peer, out found);
+
+        // Frames with sequence numbers or acknowledgements must be processed by Akka.Remote.
+        if (sequence == NoSequence && !hasAck && !to.IsEmpty && !found.Message.IsEmpty)
+        {
+            parts = found with { Recipient = to, Sender = from };
+        }
+        else if (refusal?.Kind == FrameRejectionKind.Forbidden)
+        {
+            parts = new PeerFrame { Sender = from };
+        }
+
+        return refusal;
+    }
+
+    /// <summary>
+    /// Checks that the recipient belongs to this system. Akka.NET logs an error for every message addressed to another
+    /// system.
+    /// </summary>
+    private FrameRejection? CheckRecipient(ReadOnlySpan<byte> actor, out ReadOnlySpan<byte> path) =>
+        CheckPath(actor, out path)
+        ?? (path.StartsWith(_self)
+            ? null
+            : new FrameRejection(FrameRejectionKind.WrongSystem, Text: FrameRejection.Sanitize(path)));
+
+    private static FrameRejection? CheckPath(ReadOnlySpan<byte> actor, out ReadOnlySpan<byte> path)
+    {
+        var reader = new ProtobufReader(actor);
+        path = default;
+        while (reader.Next())
+        {
+            if (reader.Field == 1)
+            {
+                path = reader.ReadBytes();
+            }
+        }
+
+        return reader.IsMalformed ? new FrameRejection(FrameRejectionKind.Malformed)
+            : path.Length > PayloadRules.MaxPathBytes
+                ? new FrameRejection(FrameRejectionKind.TooLong, Text: FrameRejection.Sanitize(path))
+            : null;
+    }
+}

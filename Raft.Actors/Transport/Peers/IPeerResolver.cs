@@ -1,0 +1,30 @@
+using Raft.Actors.Common.Dispatch;
+
+namespace Raft.Actors.Transport.Peers;
+
+/// <summary>
+/// Resolves the actor reference through which a peer's node is reached. It is called whenever a leader starts replicating or
+/// a candidate requests votes, so a server can come back at a different address.
+/// </summary>
+internal interface IPeerResolver
+{
+    /// <summary>Returns a reference that delivers messages to the server's node. Must not block.</summary>
+    IActorRef Resolve(Server server);
+}
+
+/// <summary>
+/// Reaches peers over Akka.Remote at <c>{address}/user/raft-{group}</c>. The reference has no actor UID, so it survives
+/// restarts of either side. It is never watched, because a death watch across a long network partition would quarantine the
+/// other actor system until it restarts.
+/// </summary>
+/// <remarks>
+/// Messages are addressed to the supervisor, not to the node below it, which can restart within a running process. On the
+/// receiving side Akka.Remote caches the actor for each path, per thread, without checking that it is still alive. A node
+/// that had restarted after a failed write would therefore never receive peer messages again.
+/// </remarks>
+internal sealed class RemotePeerResolver(ExtendedActorSystem system, string group) : IPeerResolver
+{
+    /// <inheritdoc />
+    public IActorRef Resolve(Server server) =>
+        system.Provider.ResolveCurrent($"{server.Address}/user/{ServerPath.NameOf(group)}");
+}

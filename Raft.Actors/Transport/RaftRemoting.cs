@@ -1,0 +1,140 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using Akka.Configuration;
+using Raft.Actors.Transport.Identity;
+using Raft.Actors.Transport.Sockets;
+using Raft.Settings;
+
+namespace Raft;
+
+/// <summary>Default settings and startup checks for running Raft over Akka.Remote. All members are thread-safe.</summary>
+public static class RaftRemoting
+{
+    private const string Tcp = "akka.remote.dot-netty.tcp";
+
+    /// <summary>
+    /// The recommended Akka.Remote settings. Use them as a fallback of the actor system's configuration; the Raft.Hosting
+    /// builder does this automatically.
+    /// </summary>
+    /// <remarks>
+    /// With these settings, broken connections are retried quickly, unresponsive ones are dropped, and each side writes on
+    /// its own connection (remoting.conf gives the reasons). Every inbound frame passes the inbound filter
+    /// (<c>raft.inbound-filter</c> in reference.conf), which admits only the messages that a group needs.
+    /// <para>The <c>akka</c> section of reference.conf is included, because it registers the serializer and messages can
+    /// arrive as soon as the actor system listens, before any extension starts. The <c>raft</c> section is not included, so a
+    /// later fallback, such as the host's own, still takes effect.</para>
+    /// </remarks>
+    /// <example>
+    /// <code>
+    /// var system = ActorSystem.Create("bank", config.WithFallback(RaftRemoting.Defaults));
+    /// </code>
+    /// </example>
+    public static Config Defaults { get; } =
+        ConfigurationFactory.FromResource("Raft.Actors.remoting.conf", typeof(RaftRemoting).Assembly)
+            .WithFallback(GroupSections.WrapSection("akka", RaftSettings.DefaultConfig().GetValue("akka")));
+
+    /// <summary>
+    /// Loads this server's certificate and the trusted certificate authorities, to report configuration errors before
+    /// startup. Does nothing unless <c>akka.remote.dot-netty.tcp.enable-ssl</c> is on. If identities are enforced
+    /// (<c>raft.tls</c>), the certificate must identify this server.
+    /// </summary>
+    /// <param name="systemConfig">The actor system's configuration.</param>
+    /// <exception cref="RaftConfigurationException">
+    /// The certificate cannot be used; the message names the setting and the reason.
+    /// </exception>
+    public static void RequireCertificate(Config systemConfig)
+    {
+        ArgumentNullException.ThrowIfNull(systemConfig);
+        if (!systemConfig.GetBoolean($"{Tcp}.enable-ssl", false))
+        {
+            return;
+        }
+
+        try
+        {
+            RequireCertificate(systemConfig, IdentitySettings.Create(systemConfig));
+        }
+        catch (ConfigurationException exception)
+        {
+            throw new RaftConfigurationException(exception.Message, exception);
+        }
+    }
+
+    /// <summary>
+    /// Checks whether Akka.Remote listens on a non-loopback address without mutual TLS, in which case anyone who can reach
+    /// the port can send messages.
+    /// </summary>
+    /// <param name="systemConfig">The actor system's configuration.</param>
+    /// <returns>A description of the exposure, or <see langword="null"/> if there is none.</returns>
+    /// <remarks>
+    /// A host name is resolved on this machine. A name that does not resolve is not reported here, because it causes an error
+    /// elsewhere.
+    /// </remarks>
+    public static string? ExposureOf(Config systemConfig)
+    {
+        ArgumentNullException.ThrowIfNull(systemConfig);
+        var ssl = $"{Tcp}.ssl";
+        if (systemConfig.GetBoolean($"{Tcp}.enable-ssl", false)
+            && systemConfig.GetBoolean($"{ssl}.require-mutual-authentication", true)
+            && !systemConfig.GetBoolean($"{ssl}.suppress-validation", false))
+        {
+            return null;
+        }
+
+        var host = systemConfig.GetString($"{Tcp}.hostname", string.Empty);
+        return IsLoopback(host) ? null
+            : $"Akka.Remote listens on {(host.Length == 0 ? "all addresses" : host)} ({Tcp}.hostname) without mutual TLS";
+    }
+
+    private static bool IsLoopback(string host)
+    {
+        try
+        {
+            var addresses = host.Length == 0 ? [IPAddress.Any]
+                : IPAddress.TryParse(host.Trim('[', ']'), out var literal) ? [literal] : Dns.GetHostAddresses(host);
+            return addresses.All(IPAddress.IsLoopback);
+        }
+        catch (Exception exception) when (exception is SocketException or ArgumentException)
+        {
+            return true;
+        }
+    }
+
+    private static void RequireCertificate(Config systemConfig, IdentitySettings identity)
+    {
+        if (!identity.AuthorityFiles.IsEmpty)
+        {
+            _ = SocketTransport.ReadAuthorities(new GroupCertificatePolicy(identity));
+        }
+
+        if (!systemConfig.GetBoolean($"{Tcp}.ssl.certificate.use-thumbprint-over-file", false))
+        {
+            var section = systemConfig.GetConfig($"{Tcp}.ssl.certificate") ?? Config.Empty;
+            var certificate = SocketTransport.ReadCertificate(section);
+            if (identity.Mode == IdentityMode.On)
+            {
+                foreach (var group in GroupSections.Names(systemConfig))
+                {
+                    RequireOwnIdentity(
+                        identity, certificate, section.GetString("path"),
+                        GroupSections.ForGroup(systemConfig, group).WithFallback(RaftSettings.DefaultConfig()));
+                }
+            }
+        }
+    }
+
+    private static void RequireOwnIdentity(IdentitySettings identity, X509Certificate2 certificate, string path, Config config)
+    {
+        var server = new PrincipalName(config.GetString("raft.group"), config.GetString("raft.server-id"));
+        var holder = CertificateIdentity.Of(certificate, identity.ListedCertificates);
+        if (server.Name.Length > 0 && !holder.Servers.Contains(server))
+        {
+            throw new RaftConfigurationException(
+                $"{Tcp}.ssl.certificate.path = '{path}': the certificate is {holder}, but this is server {server}, so its "
+                + "peers would reject it; use a certificate that identifies this server "
+                + $"({CertificateUri.OfServer(server.Group, new ServerId(server.Name))}), or list the certificate in "
+                + "raft.tls.servers");
+        }
+    }
+}

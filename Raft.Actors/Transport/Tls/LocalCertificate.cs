@@ -1,0 +1,180 @@
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using Akka.Configuration;
+using Akka.Event;
+
+namespace Raft.Actors.Transport.Tls;
+
+/// <summary>
+/// The certificate that this process presents. A certificate file is polled, and a new certificate applies to new connections
+/// without a restart. A new certificate that is not currently valid is not used while the previous one still is.
+/// </summary>
+internal sealed class LocalCertificate : IDisposable
+{
+    /// <summary>The interval at which the certificate file is checked for changes.</summary>
+    public static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>The time before the certificate's expiry at which warnings start.</summary>
+    public static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(14);
+
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromDays(1);
+
+    private readonly CertificateFile? _file;
+    private readonly ILoggingAdapter _log;
+    private readonly TimeProvider _time;
+    private readonly Lock _lock = new();
+    private readonly ITimer _timer;
+    private volatile SslStreamCertificateContext _current;
+    private byte[] _bytes;
+    private byte[] _unreadable = [];
+    private byte[] _notValid = [];
+    private DateTimeOffset _nextWarning = DateTimeOffset.MinValue;
+
+    /// <summary>Loads a certificate from a file.</summary>
+    /// <exception cref="ConfigurationException">The file cannot be loaded; the message gives the reason.</exception>
+    public LocalCertificate(CertificateFile file, ILoggingAdapter log, TimeProvider time)
+        : this(file, file.Read(), log, time)
+    {
+    }
+
+    /// <summary>
+    /// Wraps a certificate that is never reloaded: one from the machine's store, or supplied by the application.
+    /// </summary>
+    public LocalCertificate(X509Certificate2 certificate, ILoggingAdapter log, TimeProvider time)
+        : this(
+            null, (SslStreamCertificateContext.Create(certificate, additionalCertificates: null, offline: true), []), log, time)
+    {
+    }
+
+    private LocalCertificate(
+        CertificateFile? file, (SslStreamCertificateContext Context, byte[] ReadBytes) read, ILoggingAdapter log,
+        TimeProvider time)
+    {
+        (_file, _log, _time) = (file, log, time);
+        (_current, _bytes) = read;
+        WarnIfExpiring();
+        _timer = time.CreateTimer(static state => ((LocalCertificate)state!).Refresh(), this, PollInterval, PollInterval);
+        CertificateMeter.Add(this);
+    }
+
+    /// <summary>The certificate for new connections, with the intermediate certificates from the same file.</summary>
+    public SslStreamCertificateContext Current => _current;
+
+    /// <summary>The time until the certificate expires; negative if it has expired.</summary>
+    public TimeSpan RemainingValidity => _current.TargetCertificate.NotAfter.ToUniversalTime() - _time.GetUtcNow();
+
+    /// <summary>
+    /// Reloads the file if it has changed. An invalid file is logged once, and the previous certificate stays in use.
+    /// </summary>
+    public void Refresh()
+    {
+        // Skip this poll if the previous one is still running, for example on a hung file system.
+        if (!_lock.TryEnter())
+        {
+            return;
+        }
+
+        try
+        {
+            if (_file is not null)
+            {
+                Reload(_file);
+            }
+
+            WarnIfExpiring();
+        }
+        finally
+        {
+            _lock.Exit();
+        }
+    }
+
+    /// <inheritdoc />
+    public void Dispose()
+    {
+        CertificateMeter.Remove(this);
+        _timer.Dispose();
+    }
+
+    private void Reload(CertificateFile file)
+    {
+        byte[] bytes = [];
+        try
+        {
+            bytes = file.ReadBytes();
+            if (bytes.AsSpan().SequenceEqual(_bytes) || (bytes.Length > 0 && bytes.AsSpan().SequenceEqual(_unreadable)))
+            {
+                return;
+            }
+
+            var next = file.Parse(bytes);
+            if (GetValidityError(next) is { } reason && GetValidityError(_current) is null)
+            {
+                // The file is checked again at the next poll, because the certificate may simply not be valid yet.
+                if (!bytes.AsSpan().SequenceEqual(_notValid))
+                {
+                    _log.Warning(
+                        "kept the current certificate, valid until {ExpiresAt}, because the new one in {Path} ({Subject}) "
+                            + "{Reason}",
+                        CertificateProblem.FormatTime(_current.TargetCertificate.NotAfter), file.Path,
+                        next.TargetCertificate.Subject, reason);
+                }
+
+                _notValid = bytes;
+                return;
+            }
+
+            _current = next;
+            (_bytes, _unreadable, _notValid, _nextWarning) = (bytes, [], [], DateTimeOffset.MinValue);
+            var certificate = _current.TargetCertificate;
+            _log.Info(
+                "reloaded the certificate from {Path} ({Subject}, valid until {ExpiresAt}); new connections will use it",
+                file.Path, certificate.Subject, CertificateProblem.FormatTime(certificate.NotAfter));
+        }
+        catch (ConfigurationException unusable)
+        {
+            // A missing file has no content to compare, so a placeholder suppresses repeated warnings until the file
+            // reappears.
+            byte[] seen = bytes.Length == 0 ? [0] : bytes;
+            if (!seen.AsSpan().SequenceEqual(_unreadable))
+            {
+                _log.Warning(
+                    "kept the current certificate, valid until {ExpiresAt}, because the new one failed to load: {Reason}",
+                    CertificateProblem.FormatTime(_current.TargetCertificate.NotAfter), unusable.Message);
+            }
+
+            _unreadable = seen;
+        }
+    }
+
+    /// <summary>
+    /// Returns a sentence fragment that explains why the certificate is outside its validity period, or null if it is within
+    /// it.
+    /// </summary>
+    private string? GetValidityError(SslStreamCertificateContext context)
+    {
+        var (now, certificate) = (_time.GetUtcNow(), context.TargetCertificate);
+        return certificate.NotAfter < now ? $"expired at {CertificateProblem.FormatTime(certificate.NotAfter)}: replace it"
+            : certificate.NotBefore > now
+                ? $"is not valid before {CertificateProblem.FormatTime(certificate.NotBefore)}; it will be used from then on"
+            : null;
+    }
+
+    private void WarnIfExpiring()
+    {
+        var now = _time.GetUtcNow();
+        var expiresAt = _current.TargetCertificate.NotAfter.ToUniversalTime();
+        if (expiresAt - now > ExpiryWarningPeriod || now < _nextWarning)
+        {
+            return;
+        }
+
+        _nextWarning = now + WarningInterval;
+        _log.Warning(
+            expiresAt < now
+                ? "this server's certificate ({0}) expired at {1}, so peers reject it. Replace the file, and it is reloaded "
+                    + "automatically"
+                : "this server's certificate ({0}) expires at {1}. Replace the file, and it is reloaded automatically",
+            _current.TargetCertificate.Subject, CertificateProblem.FormatTime(expiresAt));
+    }
+}

@@ -1,0 +1,74 @@
+using System.Reflection;
+
+namespace Raft.Tests.Architecture;
+
+/// <summary>Tests the layers and namespaces that docs/internals/architecture.md describes.</summary>
+public sealed class LayerTests
+{
+    private static readonly string[] Libraries =
+    [
+        "Raft.Actors", "Raft.Hosting", "Raft.AspNetCore", "Raft.Cluster", "Raft.Hyperion", "Raft.Persistence", "Raft.Sql",
+        "Raft.TestKit",
+    ];
+
+    private static readonly string[] PublicNamespaces =
+    [
+        "Raft", "Raft.Backups", "Raft.Collections", "Raft.Hosting", "Raft.Locks", "Raft.Messages", "Raft.Partitions",
+        "Raft.Persistence", "Raft.Settings", "Raft.TestKit",
+    ];
+
+    public static TheoryData<string> Projects => [.. Libraries, "Raft.Host", "Raft.Simulation", "Raft.Fuzz"];
+
+    [Theory]
+    [InlineData("Raft.Actors", "Api Common Protocol Storage Transport StateMachine Replication Node Client Servers")]
+    [InlineData("Raft.Hosting", "Configuration Logging Partitions Collections Locks Backups (root)")]
+    public void Layer_depends_only_on_the_layers_before_it(string project, string order)
+    {
+        var layers = order.Split(' ').ToList();
+
+        var upward = FolderReferences.Of(Assembly.Load(project))
+            .Where(reference => layers.IndexOf(LayerOf(reference.From)) < layers.IndexOf(LayerOf(reference.To)))
+            .Select(static reference => reference.Reason);
+
+        Assert.Equal(layers.Order(), SourceFiles.FoldersOfTypes(project).Values.Select(LayerOf).Distinct().Order());
+        Assert.Empty(upward);
+    }
+
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void Namespace_is_public_or_matches_the_folder(string project)
+    {
+        var root = project == "Raft.Hosting" ? "Raft" : project;
+        var files = SourceFiles.Of(project);
+
+        var mismatches = files
+            .Where(file => SourceFiles.NamespaceOf(file.Lines) is { } name
+                && !PublicNamespaces.Contains(name)
+                && name != string.Join('.', [root, .. file.Path.Split('/')[..^1]]))
+            .Select(static file => file.Path);
+
+        Assert.NotEmpty(files);
+        Assert.Empty(mismatches);
+    }
+
+    [Fact]
+    public void Public_types_are_in_the_public_namespaces()
+    {
+        var types = Libraries.SelectMany(static library => Assembly.Load(library).ExportedTypes);
+
+        Assert.Equal(PublicNamespaces, types.Select(static type => type.Namespace).Distinct().Order());
+    }
+
+    [Fact]
+    public void No_two_types_share_a_name()
+    {
+        var duplicates = Libraries.Append("Raft.Host")
+            .SelectMany(static project => SourceFiles.FoldersOfTypes(project).Keys)
+            .GroupBy(static name => name.Split('.')[^1])
+            .Where(static names => names.Count() > 1);
+
+        Assert.Empty(duplicates);
+    }
+
+    private static string LayerOf(string folder) => folder.Length == 0 ? "(root)" : folder.Split('/')[0];
+}

@@ -1,0 +1,22 @@
+namespace Raft.Collections.StateMachine;
+
+/// <summary>A key with its value and version. It is immutable, so that snapshots can share it with the live state.</summary>
+/// <param name="Key">The key.</param>
+/// <param name="Value">The value.</param>
+/// <param name="Version">The revision of the command that wrote the value.</param>
+internal sealed record KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version)
+{
+    /// <summary>Creates a placeholder entry for looking up a key.</summary>
+    public static KeyValueEntry Probe(ReadOnlyMemory<byte> key) => new(key, default, 0);
+
+    /// <summary>Returns the entry with a version that is not below the given one.</summary>
+    public KeyValueEntry AtLeast(long version) => Version < version ? this with { Version = version } : this;
+}
+
+/// <summary>Orders entries by the bytes of their keys, so that each replica iterates in the same order.</summary>
+internal sealed class KeyOrder : IComparer<KeyValueEntry>
+{
+    public static readonly KeyOrder Instance = new();
+
+    public int Compare(KeyValueEntry? x, KeyValueEntry? y) => x!.Key.Span.SequenceCompareTo(y!.Key.Span);
+}

@@ -1,0 +1,40 @@
+namespace Raft.Collections.StateMachine;
+
+/// <summary>
+/// The rules of the store's quota, and the command that sets it. The constants decide which writes a replica refuses, so
+/// changing one needs a new state machine version. The command's layout is: format version, <see cref="Kind"/>, and the quota.
+/// </summary>
+internal static class KeyValueQuota
+{
+    /// <summary>The quota of a store whose quota was never set (docs/guide/collections.md, Quota).</summary>
+    public const long DefaultBytes = 64L * 1024 * 1024;
+
+    /// <summary>
+    /// The bytes that each entry counts for besides its key and value: in a 64-bit process, a tree node of 48, a
+    /// <see cref="KeyValueEntry"/> of 56, and two array headers of 24 with their padding.
+    /// </summary>
+    public const int EntryOverhead = 160;
+
+    // Stored in the byte where a single command has its KeyValueCommandKind.
+    private const byte Kind = 129;
+
+    public static bool IsCommand(ReadOnlySpan<byte> bytes) => bytes is [KeyValueCommandCodec.FormatVersion, Kind, ..];
+
+    /// <summary>Creates the request that sets the quota.</summary>
+    public static Apply CreateRequest(long quotaBytes)
+    {
+        var bytes = new byte[2 + sizeof(long)];
+        var writer = new ByteWriter(bytes);
+        writer.WriteByte(KeyValueCommandCodec.FormatVersion);
+        writer.WriteByte(Kind);
+        writer.WriteInt64(quotaBytes);
+        return new Apply(bytes);
+    }
+
+    /// <summary>Decodes bytes for which <see cref="IsCommand"/> returns true.</summary>
+    public static bool TryDecode(ReadOnlyMemory<byte> bytes, out long quotaBytes)
+    {
+        var reader = new ByteReader(bytes[2..]);
+        return reader.TryReadInt64(out quotaBytes) && quotaBytes > 0 && reader.AtEnd;
+    }
+}

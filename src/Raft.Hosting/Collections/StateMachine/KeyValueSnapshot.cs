@@ -1,0 +1,76 @@
+using System.Buffers;
+using System.Buffers.Binary;
+
+namespace Raft.Collections.StateMachine;
+
+/// <summary>
+/// A point-in-time snapshot of the key-value store. The first block holds "RKV", the format version, the number of
+/// entries and the quota. The other blocks hold whole entries (version, key and value) in key order.
+/// </summary>
+/// <param name="entries">The entries.</param>
+/// <param name="quota">The quota, in bytes.</param>
+/// <param name="minVersion">The version that is written for older entries.</param>
+internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries, long quota, long minVersion)
+    : ICanonicalSnapshot
+{
+    public const byte FormatVersion = 3;
+    public const int HeaderBytes = 4 + sizeof(long) + sizeof(long);
+    public const int EntryHeaderBytes = sizeof(long) + sizeof(int) + sizeof(int);
+
+    private const int BlockBytes = 64 * 1024;
+
+    public static ReadOnlySpan<byte> Magic => "RKV"u8;
+
+    /// <inheritdoc />
+    public string Format => $"key-value/{FormatVersion}";
+
+    /// <inheritdoc />
+    public IEnumerable<ReadOnlyMemory<byte>> Blocks()
+    {
+        var block = new ArrayBufferWriter<byte>(BlockBytes);
+        WriteHeader(block);
+        yield return block.WrittenMemory;
+        block.ResetWrittenCount();
+        foreach (var entry in entries.Select(stored => stored.AtLeast(minVersion)))
+        {
+            Write(block, entry);
+            if (block.WrittenCount >= BlockBytes)
+            {
+                yield return block.WrittenMemory;
+                block.ResetWrittenCount();
+            }
+        }
+
+        if (block.WrittenCount > 0)
+        {
+            yield return block.WrittenMemory;
+        }
+    }
+
+    /// <inheritdoc />
+    public void Dispose()
+    {
+        // There is nothing to release: the set is garbage-collected.
+    }
+
+    private static void Write(ArrayBufferWriter<byte> block, KeyValueEntry entry)
+    {
+        var header = block.GetSpan(EntryHeaderBytes);
+        BinaryPrimitives.WriteInt64LittleEndian(header, entry.Version);
+        BinaryPrimitives.WriteInt32LittleEndian(header[8..], entry.Key.Length);
+        BinaryPrimitives.WriteInt32LittleEndian(header[12..], entry.Value.Length);
+        block.Advance(EntryHeaderBytes);
+        block.Write(entry.Key.Span);
+        block.Write(entry.Value.Span);
+    }
+
+    private void WriteHeader(ArrayBufferWriter<byte> block)
+    {
+        var header = block.GetSpan(HeaderBytes);
+        Magic.CopyTo(header);
+        header[3] = FormatVersion;
+        BinaryPrimitives.WriteInt64LittleEndian(header[4..], entries.Count);
+        BinaryPrimitives.WriteInt64LittleEndian(header[12..], quota);
+        block.Advance(HeaderBytes);
+    }
+}

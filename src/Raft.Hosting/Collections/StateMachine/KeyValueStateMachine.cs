@@ -1,0 +1,243 @@
+using Raft.Collections.StateMachine;
+
+namespace Raft.Collections;
+
+/// <summary>
+/// An in-memory key-value state machine whose keys and values are bytes. It stores the replicated dictionaries and the data
+/// of Raft.Host.
+/// </summary>
+/// <remarks>
+/// The entries form an immutable sorted set, so a change takes O(log n) time and all replicas iterate in the same order. A
+/// snapshot shares the current set; later changes copy the affected nodes instead of modifying them.
+/// <para>A write that would increase the usage beyond the quota is refused (docs/guide/collections.md, Quota).</para>
+/// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
+/// </remarks>
+public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter, IOperatorRule
+{
+    private readonly ChangeFeed? _feed;
+    private ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
+    private long _bytes;
+    private long _quota = KeyValueQuota.DefaultBytes;
+
+    // The lowest version that any key shows. Rewriting the entries instead would need memory that a restore has not checked.
+    private long _minVersion;
+
+    /// <summary>Initializes an empty store.</summary>
+    /// <param name="feed">The feed to which every change is published. Start the server with the same feed.</param>
+    public KeyValueStateMachine(ChangeFeed feed) => _feed = feed ?? throw new ArgumentNullException(nameof(feed));
+
+    /// <summary>
+    /// Initializes a store without a change feed, which supports neither watches nor consistent multi-page reads.
+    /// </summary>
+    internal KeyValueStateMachine()
+    {
+    }
+
+    QuotaLevel IQuotaReporter.Quota => new(UsedBytes, _quota);
+
+    private long UsedBytes => _bytes + ((long)_entries.Count * KeyValueQuota.EntryOverhead);
+
+    /// <inheritdoc />
+    public object? Apply(in Command command)
+    {
+        if (command.Value is not null)
+        {
+            _feed?.Applied(command.Revision, null);
+            return Malformed("a command of the key-value store is bytes, not an object").Encode();
+        }
+
+        if (KeyValueQuota.IsCommand(command.Bytes.Span))
+        {
+            _feed?.Applied(command.Revision, null);
+            return SetQuota(command.Bytes, command.Revision).Encode();
+        }
+
+        if (KeyValueTransaction.IsTransaction(command.Bytes.Span))
+        {
+            var changes = new List<KeyChange>();
+            var outcome = Commit(command.Bytes, command.Revision, changes);
+            _feed?.AppliedTogether(command.Revision, [.. changes]);
+            return outcome.Encode();
+        }
+
+        var result = KeyValueCommandCodec.TryDecode(command.Bytes, out var change, out var error)
+            ? Apply(in change, command.Revision, checksQuota: true)
+            : Malformed(error);
+        _feed?.Applied(command.Revision, ChangeOf(result, in change, command.Revision));
+        return result.Encode();
+    }
+
+    /// <inheritdoc />
+    public object? Query(object query)
+    {
+        var decoded = query switch
+        {
+            ReadOnlyMemory<byte> bytes => KeyValueQuery.Decode(bytes),
+            byte[] bytes => KeyValueQuery.Decode(bytes),
+            _ => throw new FormatException($"a key-value store query must be bytes, not {query.GetType().Name}"),
+        };
+        KeyValueQueryResult result = decoded.Kind switch
+        {
+            KeyValueQueryKind.Get => Find(decoded.Key) is { } found
+                ? new KeyValueQueryResult.Value(found.Version, found.Value)
+                : new KeyValueQueryResult.Value(0, default),
+            KeyValueQueryKind.Count => new KeyValueQueryResult.Count(_entries.Count, _bytes),
+            KeyValueQueryKind.Usage => new KeyValueQueryResult.Usage(_entries.Count, UsedBytes, _quota),
+            KeyValueQueryKind.Page => KeyValueList.Page(_entries.ToImmutable(), decoded, _minVersion, _feed?.Last ?? 0),
+            _ => KeyValueList.Keys(_entries.ToImmutable(), decoded, _minVersion),
+        };
+        return result.Encode();
+    }
+
+    /// <summary>Admits removals, transactions that set no value, and changes of the quota.</summary>
+    /// <inheritdoc />
+    public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
+        command is ReadOnlyMemory<byte> bytes
+        && (KeyValueQuota.IsCommand(bytes.Span)
+            || (KeyValueTransaction.IsTransaction(bytes.Span)
+                ? KeyValueTransaction.TryDecode(bytes, out var changes, out _)
+                    && changes.All(static change => change.Kind != KeyValueCommandKind.Put)
+                : KeyValueCommandCodec.TryDecode(bytes, out var single, out _) && single.Kind != KeyValueCommandKind.Put));
+
+    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
+        KeyValueQuota.IsCommand(command);
+
+    /// <inheritdoc />
+    public void OnRestored(long revision) => _feed?.Restored(revision);
+
+    /// <summary>
+    /// Gives every key the epoch's revision as its version. A version that a client read earlier may stand for another value,
+    /// as in a backup of another group, so no conditional write with such a version may succeed.
+    /// </summary>
+    /// <inheritdoc />
+    public void OnEpochStarted(Epoch epoch) => _minVersion = epoch.Revision;
+
+    /// <inheritdoc />
+    public IStateMachineSnapshot TakeSnapshot() => new KeyValueSnapshot(_entries.ToImmutable(), _quota, _minVersion);
+
+    /// <inheritdoc />
+    public IStateMachineRestore BeginRestore() => new KeyValueRestore((entries, bytes, quota) =>
+    {
+        _entries = entries;
+        _bytes = bytes;
+        _quota = quota;
+        _minVersion = 0;
+    });
+
+    private static KeyValueResult Malformed(string reason) =>
+        new(KeyValueResultKind.Malformed, Existed: false, Version: 0, reason);
+
+    /// <summary>
+    /// Returns the change to publish to watchers, if any. It references the stored bytes, because the command's bytes are
+    /// part of a log entry's buffer.
+    /// </summary>
+    private KeyChange? ChangeOf(KeyValueResult result, in KeyValueCommand command, long revision) => result switch
+    {
+        { Kind: KeyValueResultKind.Written } when Find(command.Key) is { } entry =>
+            new KeyChange(revision, entry.Key, entry.Value),
+        { Kind: KeyValueResultKind.Deleted, Existed: true } => new KeyChange(revision, command.Key.ToArray(), null),
+        _ => null,
+    };
+
+    private static long Size(KeyValueEntry entry) => entry.Key.Length + (long)entry.Value.Length;
+
+    /// <summary>Returns the bytes by which a command changes the usage, given its key's current entry.</summary>
+    private static long GrowthOf(in KeyValueCommand command, KeyValueEntry? current)
+    {
+        var before = current is null ? 0 : Size(current) + KeyValueQuota.EntryOverhead;
+        return command.Kind switch
+        {
+            KeyValueCommandKind.Put => command.Key.Length + command.Value.Length + KeyValueQuota.EntryOverhead - before,
+            KeyValueCommandKind.Delete => -before,
+            _ => 0,
+        };
+    }
+
+    /// <summary>
+    /// Returns the refusal of a change that grows the usage beyond the quota, or null. A store that is already above its quota
+    /// accepts every change that does not grow it.
+    /// </summary>
+    private KeyValueResult? RefusalOf(long growth) => growth > 0 && UsedBytes + growth > _quota
+        ? KeyValueResult.Refused(new QuotaExceeded(UsedBytes, growth, _quota))
+        : null;
+
+    private KeyValueResult SetQuota(ReadOnlyMemory<byte> command, long revision)
+    {
+        if (!KeyValueQuota.TryDecode(command, out var quota))
+        {
+            return Malformed("the quota is not a positive 64-bit number");
+        }
+
+        _quota = quota;
+        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, revision);
+    }
+
+    private KeyValueResult Commit(ReadOnlyMemory<byte> transaction, long revision, List<KeyChange> changes)
+    {
+        if (!KeyValueTransaction.TryDecode(transaction, out var commands, out var error))
+        {
+            return Malformed(error);
+        }
+
+        if (!commands.All(command => command.Condition.IsSatisfiedBy(Find(command.Key))))
+        {
+            return new KeyValueResult(KeyValueResultKind.ConditionFailed, Existed: false, Version: 0);
+        }
+
+        // Only the net growth counts, so a transaction may remove one key to make room for another.
+        if (RefusalOf(commands.Sum(command => GrowthOf(in command, Find(command.Key)))) is { } refusal)
+        {
+            return refusal;
+        }
+
+        foreach (var command in commands)
+        {
+            if (ChangeOf(Apply(in command, revision, checksQuota: false), in command, revision) is { } change)
+            {
+                changes.Add(change);
+            }
+        }
+
+        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, revision);
+    }
+
+    private KeyValueResult Apply(in KeyValueCommand command, long revision, bool checksQuota)
+    {
+        var current = Find(command.Key);
+        var existed = current is not null;
+        if (!command.Condition.IsSatisfiedBy(current))
+        {
+            return new KeyValueResult(KeyValueResultKind.ConditionFailed, existed, current?.Version ?? 0);
+        }
+
+        if (command.Kind == KeyValueCommandKind.Check)
+        {
+            return new KeyValueResult(KeyValueResultKind.Committed, existed, current?.Version ?? 0);
+        }
+
+        if (checksQuota && RefusalOf(GrowthOf(in command, current)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (current is not null)
+        {
+            _entries.Remove(current);
+            _bytes -= Size(current);
+        }
+
+        if (command.Kind == KeyValueCommandKind.Delete)
+        {
+            return new KeyValueResult(KeyValueResultKind.Deleted, existed, revision);
+        }
+
+        // Copy the bytes, because the decoded slices would keep the log entry's whole buffer in memory.
+        var entry = new KeyValueEntry(current?.Key ?? command.Key.ToArray(), command.Value.ToArray(), revision);
+        _entries.Add(entry);
+        _bytes += Size(entry);
+        return new KeyValueResult(KeyValueResultKind.Written, existed, revision);
+    }
+
+    private KeyValueEntry? Find(ReadOnlyMemory<byte> key) =>
+        _entries.TryGetValue(KeyValueEntry.Probe(key), out var found) && found.Version > 0 ? found.AtLeast(_minVersion) : null;
+}

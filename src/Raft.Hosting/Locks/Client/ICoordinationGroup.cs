@@ -1,0 +1,47 @@
+using Raft.Locks.Messages;
+
+namespace Raft.Locks.Client;
+
+/// <summary>The operations that a lock owner performs on a coordination group.</summary>
+internal interface ICoordinationGroup
+{
+    /// <exception cref="RaftRequestException">The command was not applied, or its outcome is unknown.</exception>
+    Task<CoordinationResult> ApplyAsync(CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken);
+
+    /// <exception cref="RaftRequestException">The group did not respond.</exception>
+    Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken);
+}
+
+/// <summary>An <see cref="ICoordinationGroup"/> that sends its requests through a <see cref="RaftClient"/>.</summary>
+internal sealed class CoordinationGroup(RaftClient client) : ICoordinationGroup
+{
+    /// <inheritdoc />
+    public async Task<CoordinationResult> ApplyAsync(
+        CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        // Renewals bypass the client's session, so that the application's pending commands cannot delay them and make locks
+        // expire.
+        var bytes = CoordinationJson.Write(command);
+        var applied = await (command is KeepAlive
+            ? client.ApplyIdempotentAsync(bytes, timeout, cancellationToken)
+            : client.ApplyAsync(bytes, timeout, cancellationToken)).ConfigureAwait(false);
+        return CoordinationJson.ReadResult(BytesOf(applied.Result));
+    }
+
+    /// <inheritdoc />
+    public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
+    {
+        ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
+        var read = await client.ReadAsync(query, ReadConsistency.Linearizable, null, cancellationToken).ConfigureAwait(false);
+        return CoordinationJson.ReadResource(BytesOf(read.Result));
+    }
+
+    private static ReadOnlySpan<byte> BytesOf(object? result) => result switch
+    {
+        byte[] bytes => bytes,
+        ReadOnlyMemory<byte> bytes => bytes.Span,
+        _ => throw new InvalidOperationException(
+            $"The group returned {result?.GetType().ToString() ?? "nothing"} instead of bytes; check that its state machine "
+                + "is a Coordinator"),
+    };
+}

@@ -1,0 +1,177 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Partitions.Messages;
+
+namespace Raft.Partitions.StateMachine;
+
+/// <summary>
+/// The state machine of a partition. Its own log determines which slots it serves, and slot ownership is checked when a
+/// command is applied. The leader cannot check it on append, because an unapplied freeze may precede the command in the log.
+/// </summary>
+internal sealed partial class PartitionMachine
+    : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ITimedStateMachine, IRestoreObserver, IStateMachineWrapper,
+        IDiskReserveRule, IQuotaReporter, IOperatorRule
+{
+    private readonly Func<IStateMachine> _factory;
+    private readonly PayloadCodec _codec;
+
+    // An empty state machine that serves queries for slots that have no state yet. It never receives a command.
+    private readonly IStateMachine _blank;
+    private Slot?[] _slots = new Slot?[Slots.Count];
+    private Members _members = new(0, []);
+    private bool _isOpen;
+
+    /// <summary>Creates a partition whose slots each get their own state machine from the factory.</summary>
+    /// <exception cref="RaftConfigurationException">The state machine does not support partitioning.</exception>
+    public PartitionMachine(Func<IStateMachine> factory, PayloadCodec codec)
+    {
+        (_factory, _codec, _blank) = (factory, codec, factory());
+        var reason = _blank is IDurableStateMachine ? "it keeps its state on disk"
+            : _blank is IConfigurationObserver ? "it observes the members of one group"
+            : ReferenceEquals(_blank, factory()) ? "the factory returns one instance, and each slot needs its own"
+            : null;
+        if (reason is not null)
+        {
+            throw new RaftConfigurationException($"{_blank.GetType()} cannot be partitioned: {reason}");
+        }
+    }
+
+    /// <summary>
+    /// The slots' change feeds, if the slots' state machines are created with them; null if the group cannot be watched.
+    /// </summary>
+    public SlotFeeds? Feeds { get; init; }
+
+    public IStateMachine Inner => _blank;
+
+    public int SupportedVersion => (_blank as IVersionedStateMachine)?.SupportedVersion ?? 0;
+
+    public TimedCommand? Next => _blank is ITimedStateMachine ? FindNext() : null;
+
+    public QuotaLevel? Quota
+    {
+        get
+        {
+            if ((_blank as IQuotaReporter)?.Quota is not { } fullest)
+            {
+                return null;
+            }
+
+            var (total, fullestSlot) = (0L, default(int?));
+            for (var number = 0; number < _slots.Length; number++)
+            {
+                if (_slots[number]?.Machine is IQuotaReporter { Quota: { } level })
+                {
+                    total += level.UsedBytes;
+                    (fullest, fullestSlot) = level.Utilization > fullest.Utilization ? (level, number) : (fullest, fullestSlot);
+                }
+            }
+
+            return fullest with { TotalBytes = total, Slot = fullestSlot };
+        }
+    }
+
+    public bool Serves(int slot) => _isOpen && Holds(slot);
+
+    public object? Apply(in Command command) => SlotEnvelope.SlotOf(command.Extensions.Span) is { } slot
+        ? ApplyTo(slot, command with { Extensions = command.Extensions[SlotEnvelope.Length..] })
+        : PartitionJson.TryRead<PartitionCommand>(command.Bytes) switch
+        {
+            RunTimedCommand timed => ApplyTo(timed.Slot, command with { Bytes = timed.Bytes }),
+            OpenPartition { Fence: > 0 } open => PartitionJson.Write(new StepResult(Reopen(open, command))),
+            OpenPartition open => PartitionJson.Write(new StepResult(Open(open))),
+            ClosePartition => PartitionJson.Write(Close()),
+            FreezeSlots freeze => PartitionJson.Write(new StepResult(Freeze(freeze, command))),
+            InstallSlotChunk install => PartitionJson.Write(InstallChunk(install, command.Version)),
+            ConcludeMove conclude => PartitionJson.Write(new StepResult(Conclude(conclude, command))),
+            _ => SlotEnvelope.Refusal,
+        };
+
+    public object? Query(object query)
+    {
+        if (SlotEnvelope.BytesOf(query) is { } bytes && SlotEnvelope.SlotOf(bytes.Span) is { } slot)
+        {
+            return Serves(slot)
+                ? SlotEnvelope.WrapResult((_slots[slot]!.Machine ?? _blank).Query(SlotEnvelope.QueryOf(bytes, _codec)))
+                : SlotEnvelope.Refusal;
+        }
+
+        return PartitionJson.Read<PartitionQuery>(query) switch
+        {
+            ReadSlotChunk read => PartitionJson.Write(ReadChunk(read)),
+            ReadOwnership => PartitionJson.Write(GetOwnership()),
+            CheckSlotCopy check => PartitionJson.Write(CheckCopy(check.Copy)),
+            ReadSlotChanges read when !Serves(read.Slot) => SlotEnvelope.Refusal,
+            ReadSlotChanges read => SlotEnvelope.WrapResult(SlotChanges.Write(
+                Feeds?.Read(_slots[read.Slot]!.Machine ?? _blank, read)
+                    ?? new InvalidRequest("the state machine of this group does not publish changes (ChangeFeed)"),
+                _codec)),
+            _ => PartitionJson.Write(_members),
+        };
+    }
+
+    /// <summary>Admits the steps of a move, except for incoming data, so that slots can leave a full disk.</summary>
+    public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
+        SlotEnvelope.SlotOf(extensions.Span) is null
+            ? PartitionJson.TryRead<PartitionCommand>(command) is not (null or InstallSlotChunk)
+            : _blank is IDiskReserveRule rule && rule.MayUseDiskReserve(command, extensions[SlotEnvelope.Length..]);
+
+    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
+        SlotEnvelope.RequiresOperator(Inner, command, extensions);
+
+    public void OnConfiguration(long index, Configuration configuration) => _members = Members.Of(index, configuration);
+
+    private static IEnumerable<(int Number, Slot Slot)> Numbered(Slot?[] slots) =>
+        Enumerable.Range(0, slots.Length).Where(number => slots[number] is not null).Select(number => (number, slots[number]!));
+
+    private bool Holds(int slot) => Slots.Exists(slot) && _slots[slot] is not null && _frozen?.Slots.Contains(slot) != true;
+
+    private object? ApplyTo(int number, in Command command)
+    {
+        if (!Serves(number))
+        {
+            return SlotEnvelope.Refusal;
+        }
+
+        var slot = _slots[number] is { Machine: not null } filled ? filled : _slots[number] = new Slot(_factory(), 0, 0);
+        Feeds?.Signal(number, command.Revision);
+
+        // A move continues from the index of its freeze, which is below that of an epoch that started in between.
+        slot.LastIndex = Math.Max(slot.LastIndex + 1, command.Index + slot.IndexOffset);
+        return SlotEnvelope.WrapResult(slot.Machine!.Apply(
+            command with { Index = slot.LastIndex, RevisionOffset = 0, LogTime = command.LogTime + slot.TimeOffset }));
+    }
+
+    private bool Open(OpenPartition open)
+    {
+        if (!_isOpen && !Numbered(_slots).Any() && open.Slots.All(Slots.Exists))
+        {
+            _isOpen = true;
+            foreach (var number in open.Slots)
+            {
+                _slots[number] = Slot.Empty;
+            }
+        }
+
+        return _isOpen;
+    }
+
+    private StepResult Close()
+    {
+        _isOpen = false;
+        return new StepResult(IsDone: true);
+    }
+
+    private TimedCommand? FindNext()
+    {
+        var (time, first) = (long.MaxValue, default(RunTimedCommand));
+        foreach (var (number, slot) in Numbered(_slots))
+        {
+            if (slot.Machine is ITimedStateMachine { Next: { } next } && Serves(number)
+                && (Int128)next.LogTime - slot.TimeOffset < time)
+            {
+                (time, first) = (next.LogTime - slot.TimeOffset, new RunTimedCommand(number, next.Bytes));
+            }
+        }
+
+        return first is null ? null : new TimedCommand(time, PartitionJson.Write<PartitionCommand>(first));
+    }
+}

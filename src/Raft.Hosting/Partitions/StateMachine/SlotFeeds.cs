@@ -1,0 +1,56 @@
+using System.Runtime.CompilerServices;
+using Raft.Partitions.Messages;
+
+namespace Raft.Partitions.StateMachine;
+
+/// <summary>
+/// The change feeds of one partition replica. Each hash slot has its own feed with slot-local indexes, which watchers read by
+/// a query. An additional feed, <see cref="Signals"/>, reports only which slot received a command, so that a watcher can wait
+/// instead of polling.
+/// </summary>
+/// <param name="factory">Creates a slot's state machine with its feed.</param>
+/// <param name="maxBytes">
+/// The value of <c>raft.watch.max-bytes</c>. Each feed gets a sixteenth of it, because there may be a thousand feeds.
+/// </param>
+internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long maxBytes)
+{
+    private const int FeedSizeDivisor = 16;
+    private const int MaxResponseBytes = 64 * 1024;
+
+    private readonly ConditionalWeakTable<IStateMachine, ChangeFeed> _feeds = [];
+
+    /// <summary>
+    /// The feed that reports which slot received a command. Each key is a <see cref="SlotEnvelope"/> with the slot number,
+    /// and the indexes are the partition's log indexes.
+    /// </summary>
+    public ChangeFeed Signals { get; } = new(maxBytes / FeedSizeDivisor);
+
+    public IStateMachine CreateMachine()
+    {
+        var feed = new ChangeFeed(maxBytes / FeedSizeDivisor);
+        var machine = factory(feed);
+        _feeds.AddOrUpdate(machine, feed);
+        return machine;
+    }
+
+    public void Signal(int slot, long index) => Signals.Applied(index, new KeyChange(index, SlotEnvelope.Wrap(slot, []), null));
+
+    /// <summary>
+    /// Reads the changes of a slot's state machine. Returns <see cref="ChangesRead"/> or <see cref="ChangesCompacted"/>.
+    /// </summary>
+    public IRaftReply Read(IStateMachine machine, ReadSlotChanges read)
+    {
+        var feed = _feeds.TryGetValue(machine, out var found)
+            ? found
+            : throw new InvalidOperationException("the slot's state machine has no change feed");
+        var changes = new List<KeyChange>();
+
+        // The read is linearizable, so a watcher that is ahead of the feed has seen a state that no longer exists, and would
+        // miss changes.
+        return read.From == 0 ? new ChangesRead(feed.Last + 1, [])
+            : read.From > feed.Last + 1 ? new ChangesCompacted(feed.Last)
+            : feed.Take(read.From, read.Prefix.Span, MaxResponseBytes, changes, out _, out var next) == FeedState.Compacted
+                ? new ChangesCompacted(feed.CompactedIndex)
+            : new ChangesRead(next, [.. changes]);
+    }
+}

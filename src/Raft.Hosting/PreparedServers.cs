@@ -1,0 +1,150 @@
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Hosting;
+using Akka.Remote;
+using Raft.Actors.Servers.Health;
+using Raft.Collections.Hosting;
+using Raft.Settings;
+
+namespace Raft.Hosting;
+
+/// <summary>
+/// The startup sequence shared by all hosting modes: validates each group's settings and directory, opens the storage, and
+/// starts the servers in an actor system that is created here or by Akka.Hosting.
+/// </summary>
+internal sealed class PreparedServers : IDisposable
+{
+    private readonly RuntimeSettings _settings;
+    private readonly List<(string Group, ServerStarter Start)> _servers;
+    private readonly RaftStorage? _storage;
+    private bool _isStorageOwnedBySystem;
+
+    /// <exception cref="RaftConfigurationException">A setting is invalid, or the storage cannot be opened.</exception>
+    public PreparedServers(RuntimeSettings settings)
+    {
+        _settings = settings;
+        _servers = settings.IsClientOnly
+            ? []
+            : [.. settings.Builder.Groups.Select(group => (group.Name, group.Prepare(settings.Config)))];
+        _storage = settings.IsClientOnly ? null : RaftStorage.Open(settings.Config);
+    }
+
+    /// <summary>Starts the servers in a dedicated actor system. If that fails, nothing is left running.</summary>
+    /// <param name="settings">The runtime's settings.</param>
+    /// <param name="logging">The logging setup; see <see cref="SetupOf"/>.</param>
+    public static RaftRuntime StartOwnSystem(RuntimeSettings settings, Setup? logging) => settings.WithSettingPaths(() =>
+    {
+        using var prepared = new PreparedServers(settings);
+        var system = prepared.CreateSystem(logging);
+        try
+        {
+            return prepared.Start(system);
+        }
+        catch
+        {
+            // Release the port and the files, so that the caller can try again.
+            system.Terminate().Wait();
+            throw;
+        }
+    });
+
+    /// <summary>
+    /// Creates the Akka setup of an actor system. Loggers specified in the configuration take precedence over
+    /// <paramref name="logging"/>.
+    /// </summary>
+    /// <param name="config">The system's configuration.</param>
+    /// <param name="logging">
+    /// A <c>LoggerFactorySetup</c>, an <see cref="ApplicationLog"/>, or null for Akka's default.
+    /// </param>
+    public static ActorSystemSetup SetupOf(Config config, Setup? logging)
+    {
+        var logger = logging is ApplicationLog ? typeof(ApplicationLog.Forwarder) : typeof(RateLimitingLogger);
+        var bootstrap = BootstrapSetup.Create();
+        return logging is null
+            ? ActorSystemSetup.Create(bootstrap.WithConfig(config))
+            : ActorSystemSetup.Create(
+                bootstrap.WithConfig(config.WithFallback($"akka.loggers = [\"{logger.AssemblyQualifiedName}\"]")), logging);
+    }
+
+    /// <summary>Adds the settings and the storage to the application's actor system, before it is created.</summary>
+    public void AddTo(AkkaConfigurationBuilder application)
+    {
+        application.AddHocon(_settings.Config, HoconAddMode.Prepend).AddSetup(new ValidatedKeys());
+        if (_storage is not null)
+        {
+            _storage.AddTo(application.Setups);
+            application.AddHocon(_storage.Config, HoconAddMode.Prepend);
+        }
+    }
+
+    public RaftRuntime Start(ActorSystem system)
+    {
+        _storage?.ReleaseWith(system);
+        _isStorageOwnedBySystem = true;
+        if (_settings.OwnAddress is { } localAddress && localAddress.System != system.Name)
+        {
+            throw new RaftConfigurationException(
+                $"raft.servers lists this server at {localAddress}, but its actor system is named '{system.Name}', so the others "
+                + "cannot reach it; pass the name of AddAkka to UseApplicationActorSystem, and use it in full addresses");
+        }
+
+        foreach (var (group, start) in _servers)
+        {
+            start(system, _settings.ContactsOf(group, system));
+            AddQuotaCheck(system, group);
+        }
+
+        if (_settings.Local is { TemporaryDirectory: null })
+        {
+            system.Log.Log(
+                Akka.Event.LogLevel.WarningLevel,
+                null,
+                "Started a single local Raft server, because the environment is Development and Raft:Servers is not set. "
+                + "Its data is not replicated");
+        }
+
+        return new RaftRuntime(_settings, system);
+    }
+
+    /// <summary>Releases the storage, unless an actor system has taken ownership of it.</summary>
+    public void Dispose()
+    {
+        if (!_isStorageOwnedBySystem)
+        {
+            _storage?.Dispose();
+        }
+    }
+
+    private static IEnumerable<Exception> ChainOf(Exception? failure)
+    {
+        for (; failure is not null; failure = failure.InnerException)
+        {
+            yield return failure;
+        }
+    }
+
+    private void AddQuotaCheck(ActorSystem system, string group)
+    {
+        var health = new QuotaHealth(
+            [.. _settings.Builder.DictionariesOf(group)], GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+        AdditionalHealthChecks.Of(system).All[(group, HealthCheckKind.Quota)] =
+            (_, _) => Task.FromResult(health.FindProblem(system, group));
+    }
+
+    private ActorSystem CreateSystem(Setup? logging)
+    {
+        var name = _settings.IsClientOnly ? "raft-client" : _settings.OwnAddress?.System ?? _settings.Builder.SystemName;
+        var setup = SetupOf(_settings.Config, logging).And(new ValidatedKeys());
+        try
+        {
+            return ActorSystem.Create(name, _storage?.Apply(setup) ?? setup);
+        }
+        catch (Exception failure) when (
+            (ChainOf(failure).OfType<RaftConfigurationException>().FirstOrDefault()
+                ?? ChainOf(failure).FirstOrDefault(static inner => inner is RemoteTransportException)) is { } cause)
+        {
+            // Akka.NET wraps the exception that names the setting in several of its own.
+            throw new RaftConfigurationException(cause.Message, failure);
+        }
+    }
+}

@@ -1,0 +1,64 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Raft.Actors.Servers.Health;
+
+namespace Raft.Hosting;
+
+/// <summary>A health check that can be registered with the host's services or with Akka.Hosting.</summary>
+internal sealed record RaftHealthCheck(
+    string Name,
+    HealthStatus Failure,
+    ImmutableArray<string> Tags,
+    Func<RaftRuntime, CancellationToken, Task<HealthCheckResult>> RunAsync)
+{
+    public static IEnumerable<RaftHealthCheck> AllOf(RaftBuilder builder) =>
+        builder.Groups
+            .SelectMany(group =>
+                Enum.GetValues<HealthCheckKind>().Select(kind => CreateServerCheck(group.Name, kind, builder.HealthOptions)))
+            .Concat(builder.Features.SelectMany(static feature => feature.HealthChecks));
+
+    public HealthCheckRegistration ToRegistration(Func<RaftRuntime> runtime) =>
+        new(Name, new BoundCheck(this, runtime), Failure, Tags);
+
+    private static RaftHealthCheck CreateServerCheck(string group, HealthCheckKind kind, RaftHealthOptions options)
+    {
+        var tag = kind.ToString().ToLowerInvariant();
+        var failure = kind is HealthCheckKind.Live or HealthCheckKind.Ready ? HealthStatus.Unhealthy : HealthStatus.Degraded;
+        var limits = new HealthLimits(options.MinFreeBytes, options.MaxLag, options.MaxSnapshotAge);
+        return new($"raft-{group}-{tag}", failure, ["raft", tag], async (runtime, cancellationToken) =>
+        {
+            var problem = !runtime.IsClientOnly
+                ? await new ServerHealth(runtime.ActorSystem, group, limits)
+                    .FindProblemAsync(kind, options.Timeout, cancellationToken)
+                : kind == HealthCheckKind.Ready ? await FindClientProblemAsync(runtime, group, options.Timeout, cancellationToken)
+                : null;
+            return problem is null ? HealthCheckResult.Healthy() : new HealthCheckResult(failure, problem);
+        });
+    }
+
+    /// <summary>
+    /// Returns why a client is not ready, or null if a server responds and knows the leader. The check does not wake a
+    /// quiescent group.
+    /// </summary>
+    private static async Task<string?> FindClientProblemAsync(
+        RaftRuntime runtime, string group, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var client = runtime.Builder.FindGroup(group)!.IsPartitioned
+            ? runtime.GetPartitionClient(group).MapGroup
+            : runtime.GetClient(group);
+        try
+        {
+            var leader = await client.RequestAsync<LeaderInfo>(new GetLeader(), timeout, cancellationToken);
+            return leader.LeaderId.IsNone ? "the server that responded knows no leader" : null;
+        }
+        catch (RaftRequestException error)
+        {
+            return $"no server has responded to this client: {error.Message}";
+        }
+    }
+
+    private sealed class BoundCheck(RaftHealthCheck check, Func<RaftRuntime> runtime) : IHealthCheck
+    {
+        public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken) =>
+            check.RunAsync(runtime(), cancellationToken);
+    }
+}

@@ -1,0 +1,34 @@
+using Raft.Actors.Servers.Health;
+
+namespace Raft.Hosting;
+
+/// <summary>
+/// The thresholds of a server's health checks. Each group adds eight checks, named <c>raft-{group}-{tag}</c>. Select them by
+/// tag:
+/// <list type="bullet">
+/// <item><c>live</c> is unhealthy if only a restart of the process can help. It does not depend on a quorum.</item>
+/// <item><c>ready</c> is unhealthy while the server cannot serve requests or has no known leader.</item>
+/// <item><c>disk</c>, <c>replication</c>, <c>snapshots</c>, <c>integrity</c>, <c>quota</c> and <c>backup</c> are degraded
+/// when a problem needs an operator's attention.</item>
+/// </list>
+/// </summary>
+public sealed record RaftHealthOptions
+{
+    /// <summary>The free disk space, in bytes, below which the disk check is degraded; 1 GiB by default.</summary>
+    public long MinFreeBytes { get; init; } = HealthLimits.Default.FreeBytes;
+
+    /// <summary>
+    /// The number of log entries by which a follower or the state machine may lag before the replication check is degraded;
+    /// 10,000 by default.
+    /// </summary>
+    public long MaxLag { get; init; } = HealthLimits.Default.Lag;
+
+    /// <summary>
+    /// The age of the newest snapshot above which the snapshots check is degraded, if another snapshot is due; 10 minutes by
+    /// default.
+    /// </summary>
+    public TimeSpan MaxSnapshotAge { get; init; } = HealthLimits.Default.SnapshotAge;
+
+    /// <summary>How long a health check waits for the server's response; 2 seconds by default.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(2);
+}

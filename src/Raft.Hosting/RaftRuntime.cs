@@ -1,0 +1,267 @@
+using System.Collections.Concurrent;
+using Akka.Actor.Setup;
+using Akka.Hosting.Logging;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
+using Raft.Actors.Servers;
+using Raft.Backups;
+using Raft.Collections;
+using Raft.Locks;
+using Raft.Partitions;
+
+namespace Raft.Hosting;
+
+/// <summary>
+/// The servers and clients that a <see cref="RaftBuilder"/> has started in this process. In a host, inject it or call
+/// <see cref="Of"/>. Without a host, call <see cref="Start"/>, and pass the result as an Akka <c>Setup</c> to an actor system
+/// that uses Akka leases or Akka.Persistence. Thread-safe.
+/// </summary>
+public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
+{
+    private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly ConcurrentDictionary<string, Lazy<object>> _clients = new(StringComparer.Ordinal);
+    private readonly Lazy<CoordinationClient> _locks;
+    private readonly List<object?> _services = [];
+    private readonly Lock _stopGate = new();
+    private Task? _stop;
+
+    internal RaftRuntime(RuntimeSettings settings, ActorSystem system)
+    {
+        (Settings, ActorSystem) = (settings, system);
+        _locks = new(() =>
+        {
+            var client = CreateLockClient(Builder.Locks?.Settings);
+            client.IsStoppedByRuntime = true;
+            return client;
+        });
+
+        // Clients start lazily, except those that use a cluster role: start them now, so that invalid settings fail at
+        // startup.
+        foreach (var group in Builder.Groups)
+        {
+            if (ClientSettingsOf(group.Name).Validate().ClusterRole is not null)
+            {
+                _ = ClientOf(group);
+            }
+        }
+
+        Builder.Features.ForEach(feature => _services.Add(feature.Start(this)));
+        Backups = new BackupClient(Builder.Groups.Select(BackupOf));
+        if (settings.Backup is { } schedule)
+        {
+            new BackupSchedule(system, GetServer(schedule.Groups[0]), Backups, schedule).Start();
+        }
+    }
+
+    /// <summary>The actor system of the servers and clients.</summary>
+    public ActorSystem ActorSystem { get; }
+
+    /// <summary>Whether this process runs no servers (<c>Raft:ClientOnly</c>).</summary>
+    public bool IsClientOnly => Settings.IsClientOnly;
+
+    /// <summary>
+    /// This process's client for the distributed locks that <see cref="RaftBuilder.AddLocks"/> added. It stops with the
+    /// runtime.
+    /// </summary>
+    /// <exception cref="InvalidOperationException"><c>AddLocks</c> was not called on the builder.</exception>
+    public CoordinationClient Locks => _locks.Value;
+
+    /// <summary>Backs up and restores all groups of the builder.</summary>
+    public BackupClient Backups { get; }
+
+    internal RuntimeSettings Settings { get; }
+
+    /// <summary>
+    /// Whether the host controls the shutdown. Disposal is then ignored, because the host's container disposes of the runtime
+    /// too early.
+    /// </summary>
+    internal bool IsStoppedByHost { get; set; }
+
+    internal RaftBuilder Builder => Settings.Builder;
+
+    internal ImmutableList<StartedServer> Servers => RaftExtension.Get(ActorSystem).Servers;
+
+    /// <summary>Starts the servers without a host. It does not wait for a leader.</summary>
+    /// <param name="configure">Declares groups, dictionaries, locks and so on.</param>
+    /// <param name="configuration">
+    /// A configuration with the section <c>Raft</c>; if null, only the settings from <see cref="RaftBuilder.AddHocon"/>
+    /// apply.
+    /// </param>
+    /// <param name="loggers">The logger factory; if null, the loggers configured in HOCON are used.</param>
+    /// <returns>The runtime. Dispose of it after every actor system that uses it has terminated.</returns>
+    /// <exception cref="RaftConfigurationException">
+    /// A setting is invalid, or the storage or the port is unavailable.
+    /// </exception>
+    public static RaftRuntime Start(
+        Action<RaftBuilder> configure, IConfiguration? configuration = null, ILoggerFactory? loggers = null)
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        var builder = new RaftBuilder(services: null);
+        configure(builder);
+        HostedRuntime.ThrowIfAkkaHostingRequired(builder);
+        return PreparedServers.StartOwnSystem(
+            new RuntimeSettings(builder, configuration, isDevelopment: false, application: null),
+            loggers is null ? null : new LoggerFactorySetup(loggers));
+    }
+
+    /// <summary>Returns the runtime that an application's actor system is connected to.</summary>
+    /// <param name="application">The application's actor system.</param>
+    /// <exception cref="InvalidOperationException">The actor system has no runtime.</exception>
+    public static RaftRuntime Of(ActorSystem application) => Locate(application)?.Invoke() ?? throw new InvalidOperationException(
+        $"Actor system '{application.Name}' has no Raft runtime. In a host, call services.AddRaft(…) or akka.WithRaft(…); "
+        + "otherwise pass the result of RaftRuntime.Start(…) as a setup to ActorSystem.Create.");
+
+    /// <summary>Returns the client of a group, which finds the leader and retries what is safe to retry.</summary>
+    /// <param name="group">The group's name.</param>
+    /// <exception cref="InvalidOperationException">The builder has no such group, or the group is partitioned.</exception>
+    public RaftClient GetClient(string group) => ClientOf(Require(group)) as RaftClient ?? throw new InvalidOperationException(
+        $"Group '{group}' is partitioned; inject PartitionClient, and send commands through its For(key).");
+
+    /// <summary>Returns the client of a partitioned group.</summary>
+    /// <param name="group">The group's name.</param>
+    /// <exception cref="InvalidOperationException">The builder has no such group, or the group is not partitioned.</exception>
+    public PartitionClient GetPartitionClient(string group) => ClientOf(Require(group)) as PartitionClient
+        ?? throw new InvalidOperationException($"Group '{group}' is not partitioned; inject RaftClient or call GetClient.");
+
+    /// <summary>Returns a dictionary that was added with <see cref="RaftBuilder.AddDictionary"/>.</summary>
+    /// <param name="name">The dictionary's name.</param>
+    /// <exception cref="InvalidOperationException">The builder has no such dictionary.</exception>
+    public IReplicatedDictionary<TKey, TValue> GetDictionary<TKey, TValue>(string name)
+        where TKey : notnull
+        where TValue : notnull => new ReplicatedDictionary<TKey, TValue>(ClientOfDictionary(name), name);
+
+    /// <summary>
+    /// Returns the actor of this process's server in a group, as <see cref="RaftExtension.Start"/> does. Use it for requests
+    /// about this particular server, such as <see cref="Observe"/> and <see cref="GetStatus"/>. Send commands through a
+    /// client instead, because a follower refuses them.
+    /// </summary>
+    /// <param name="group">The group's name.</param>
+    /// <exception cref="InvalidOperationException">
+    /// The builder has no such group, or the process is only a client.
+    /// </exception>
+    public IActorRef GetServer(string group) => Servers.Find(server => server.Settings.Group == Require(group).Name)?.Actor
+        ?? throw new InvalidOperationException($"This process runs no server of group '{group}': it is only a client.");
+
+    /// <summary>
+    /// Releases this process's locks, transfers leadership and stops the servers. Idempotent. It does nothing for the runtime of
+    /// a host, which stops with that host.
+    /// </summary>
+    /// <exception cref="TimeoutException">The servers did not stop within 30 seconds after their shutdown.</exception>
+    public ValueTask DisposeAsync() => IsStoppedByHost ? ValueTask.CompletedTask : new(StopAsync(releasesLocks: true));
+
+    /// <inheritdoc cref="DisposeAsync"/>
+    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+
+    /// <summary>
+    /// Returns an accessor for an actor system's runtime, without starting the runtime; null if the system has none.
+    /// </summary>
+    internal static Func<RaftRuntime>? Locate(ActorSystem application)
+    {
+        ArgumentNullException.ThrowIfNull(application);
+        var setups = application.Settings.Setup;
+        return setups.Get<RaftRuntime>() is { HasValue: true } direct ? () => direct.Value
+            : setups.Get<HostedRuntime>() is { HasValue: true } hosted ? () => hosted.Value.Runtime
+            : null;
+    }
+
+    /// <summary>
+    /// Returns the settings of an actor system's runtime, without starting the runtime; null if the system has none.
+    /// </summary>
+    internal static RuntimeSettings? SettingsOf(ActorSystem application) =>
+        application.Settings.Setup.Get<RaftRuntime>().GetOrElse(null!)?.Settings
+        ?? application.Settings.Setup.Get<HostedRuntime>().GetOrElse(null!)?.Settings;
+
+    /// <summary>
+    /// Returns the service that a <see cref="RaftFeature"/> has started; null if the builder has no such feature.
+    /// </summary>
+    internal TService? Find<TService>()
+        where TService : class => _services.OfType<TService>().FirstOrDefault();
+
+    internal RaftClientSettings ClientSettingsOf(string group) =>
+        Settings.ClientOf(group, Settings.ContactsOf(group, ActorSystem));
+
+    /// <summary>
+    /// Returns the client for a dictionary. In a partitioned group, the whole dictionary is stored in one hash slot, so that
+    /// transactions stay atomic and changes stay ordered.
+    /// </summary>
+    internal RaftClient ClientOfDictionary(string name) => Builder.GroupOfDictionary(name) is { } group
+        ? Require(group).IsPartitioned ? GetPartitionClient(group).For(name) : GetClient(group)
+        : throw new InvalidOperationException($"The Raft builder has no dictionary '{name}'; call AddDictionary.");
+
+    /// <summary>
+    /// Creates an additional lock client, which is a separate lock owner with its own time to live. The caller must stop it.
+    /// </summary>
+    internal CoordinationClient CreateLockClient(CoordinationSettings? settings) => Builder.Locks is { Group: var group }
+        ? Require(group).IsPartitioned
+            ? new CoordinationClient(GetPartitionClient(group).For, settings)
+            : new CoordinationClient(GetClient(group), settings)
+        : throw new InvalidOperationException("The Raft builder has no locks; call AddLocks.");
+
+    /// <summary>Stops the lock client and the runtime's own actor system. Idempotent.</summary>
+    /// <param name="releasesLocks">
+    /// False if code may still be running under a lock. The locks are then left to expire.
+    /// </param>
+    internal Task StopAsync(bool releasesLocks)
+    {
+        lock (_stopGate)
+        {
+            return _stop ??= StopOnceAsync(releasesLocks);
+        }
+    }
+
+    private GroupDefinition Require(string group) => Builder.FindGroup(group) ?? throw new InvalidOperationException(
+        $"The Raft builder has no group '{group}', "
+        + $"only {string.Join(", ", Builder.Groups.Select(static definition => definition.Name))}.");
+
+    private GroupBackup BackupOf(GroupDefinition group) => group.Backup?.Invoke(this) ?? (group.IsPartitioned
+        ? new PartitionedBackup(ActorSystem, group.Name, () => GetPartitionClient(group.Name))
+        : new UnpartitionedBackup(ActorSystem, group.Name, () => GetClient(group.Name)));
+
+    private object ClientOf(GroupDefinition group) => _clients.GetOrAdd(group.Name, name => new Lazy<object>(() =>
+        group.IsPartitioned
+            ? PartitionClient.Start(ActorSystem, ClientSettingsOf(name))
+            : RaftClient.Start(ActorSystem, ClientSettingsOf(name)))).Value;
+
+    private async Task StopOnceAsync(bool releasesLocks)
+    {
+        try
+        {
+            if (_locks.IsValueCreated)
+            {
+                await _locks.Value.StopAsync(releasesLocks).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            if (!Builder.UsesApplicationActorSystem)
+            {
+                await TerminateAsync().ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task TerminateAsync()
+    {
+        // The host's shutdown timeout does not apply here, because each coordinated shutdown phase has its own timeout.
+        await CoordinatedShutdown.Get(ActorSystem).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);
+
+        // The last phase can time out, and the files are closed only when the system has terminated, so wait for that too.
+        try
+        {
+            await ActorSystem.WhenTerminated.WaitAsync(TerminationTimeout).ConfigureAwait(false);
+        }
+        catch (TimeoutException timeout)
+        {
+            throw new TimeoutException(
+                $"The Raft servers failed to stop within {TerminationTimeout.TotalSeconds} s after their shutdown, so their "
+                + "files are still open. Look for a disk that hangs or a state machine that blocks.",
+                timeout);
+        }
+
+        if (Settings.Local?.TemporaryDirectory is { } directory)
+        {
+            Directory.Delete(directory, recursive: true);
+        }
+    }
+}

@@ -1,0 +1,248 @@
+using Akka.Configuration;
+using Microsoft.Extensions.Configuration;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Transport.Identity;
+using Raft.Settings;
+using static Raft.Settings.HoconText;
+
+namespace Raft.Hosting;
+
+/// <summary>The settings of a runtime, merged from all sources and validated before anything touches a disk or a port.</summary>
+internal sealed class RuntimeSettings
+{
+    /// <summary>The name of the Raft section in the host's configuration.</summary>
+    public const string SectionName = "Raft";
+
+    // Dead letters and lost connections are normal in a Raft group, so Akka's logging of them is disabled. Raft logs them
+    // itself when they matter. Timers and Akka.Remote stay off the .NET thread pool, which the application may block.
+    private const string OwnSystemDefaults = """
+        akka {
+          log-dead-letters = off
+          remote.log-remote-lifecycle-events = off
+          scheduler.implementation = "Raft.Actors.Common.Dispatch.DedicatedThreadScheduler, Raft.Actors"
+          remote.default-remote-dispatcher.executor = "Raft.Actors.Common.Dispatch.TurnExecutor, Raft.Actors"
+        }
+        """;
+
+    private readonly SectionReader? _reader;
+    private readonly Dictionary<string, ImmutableArray<string>> _addresses = new(StringComparer.Ordinal);
+
+    /// <param name="builder">The groups and features.</param>
+    /// <param name="configuration">The configuration with the section <c>Raft</c>, if there is one.</param>
+    /// <param name="isDevelopment">Whether to run a single local server if no server is configured.</param>
+    /// <param name="application">The application's HOCON, if the servers run in its actor system.</param>
+    /// <exception cref="RaftConfigurationException">A setting is invalid, or features conflict.</exception>
+    public RuntimeSettings(RaftBuilder builder, IConfiguration? configuration, bool isDevelopment, Config? application)
+    {
+        Builder = builder;
+        var section = configuration?.GetSection(SectionName);
+        var reference = builder.Features.Aggregate(Reference, static (all, feature) => all.WithFallback(feature.Defaults));
+        var hocon = builder.Hocon.WithSafeFallback(application ?? Config.Empty);
+
+        // An application that configures everything in HOCON gets its errors with HOCON's paths.
+        _reader = section is not null && (section.Exists() || !hocon.HasPath("raft"))
+            ? new SectionReader(section, builder.SystemName, [.. builder.Groups.Select(static one => one.Name)], reference, hocon)
+            : null;
+        Config = Config.Empty;
+        var userConfig = WithSettingPaths(() => _reader?.Read() ?? hocon);
+
+        // The .NET configuration section has already been validated, so any unknown key here comes from HOCON and is reported
+        // with its HOCON path.
+        RequireKnownKeys(userConfig, reference);
+        WithSettingPaths(() =>
+        {
+            Local = builder.UsesTemporaryServer ? LocalServer.Temporary()
+                : isDevelopment && application is null && !LocalServer.IsConfigured(userConfig)
+                    ? LocalServer.Development(userConfig)
+                : null;
+            RaftSettings.Check(
+                Local is not null || application is not null || LocalServer.IsConfigured(userConfig),
+                "raft.server-id",
+                string.Empty,
+                "no server is configured; set it and raft.servers. Only a host in the Development environment needs neither");
+            Config = Complete(Local?.Apply(userConfig, builder.Groups.Select(static one => one.Name)) ?? userConfig, reference);
+            Validate();
+            return this;
+        });
+    }
+
+    /// <summary>The defaults that this package adds to those of Raft.Actors.</summary>
+    public static Config Reference { get; } =
+        ConfigurationFactory.FromResource("Raft.Hosting.reference.conf", typeof(RuntimeSettings).Assembly);
+
+    /// <summary>
+    /// Disables Akka.NET's shutdown on SIGTERM, because the host's services still use the actor system at that point.
+    /// </summary>
+    public static Config NoShutdownHook { get; } = "akka.coordinated-shutdown.run-by-clr-shutdown-hook = off";
+
+    public RaftBuilder Builder { get; }
+
+    /// <summary>The configuration of the servers' actor system.</summary>
+    public Config Config { get; private set; }
+
+    public bool IsClientOnly { get; private set; }
+
+    /// <summary>The settings of scheduled backups; null if this process writes none.</summary>
+    public Backups.BackupSettings? Backup { get; private set; }
+
+    /// <summary>The single server that replaces the configured ones; null in a real deployment.</summary>
+    public LocalServer? Local { get; private set; }
+
+    /// <summary>This server's address in <c>raft.servers</c>; null for a client, or a server that waits to be added.</summary>
+    public Address? OwnAddress { get; private set; }
+
+    /// <summary>
+    /// Returns the addresses that a group's client contacts. If this process runs a server, its address is first, because it
+    /// needs no network connection.
+    /// </summary>
+    public ImmutableArray<string> ContactsOf(string group, ActorSystem system) => IsClientOnly
+        ? _addresses[group]
+        : [.. _addresses[group].Prepend(((ExtendedActorSystem)system).Provider.DefaultAddress.ToString())];
+
+    public RaftClientSettings ClientOf(string group, ImmutableArray<string> contacts) =>
+        Builder.ClientSettings(new RaftClientSettings { Group = group, Contacts = contacts });
+
+    /// <summary>
+    /// Runs a startup step, and rewrites the HOCON paths in its errors to the configuration keys that the user wrote.
+    /// </summary>
+    public T WithSettingPaths<T>(Func<T> step)
+    {
+        try
+        {
+            return step();
+        }
+        catch (RaftConfigurationException error) when (_reader is not null)
+        {
+            throw new RaftConfigurationException(_reader.ToSectionPaths(error.Message), error);
+        }
+    }
+
+    /// <summary>
+    /// Returns a group's defaults as HOCON. Keys that the user has set for all groups are omitted, because the user's
+    /// settings take precedence.
+    /// </summary>
+    private static string SectionOf(GroupDefinition group, Config userConfig)
+    {
+        var defaults = group.Defaults.Leaves()
+            .Where(leaf => !userConfig.HasPath($"raft.{leaf.Path}"))
+            .Select(static leaf => $"{leaf.Path} = {Quote(leaf.Value.GetString())}");
+        return $"{Quote(group.Name)} {{ {string.Join(", ", defaults)} }}";
+    }
+
+    private void RequireKnownKeys(Config userConfig, Config reference)
+    {
+        if (ConfigurationKeys.FindUnknown(userConfig, reference) is [var unknown, ..])
+        {
+            throw new RaftConfigurationException($"In HOCON, {unknown}");
+        }
+
+        if (GroupSections.Sections(userConfig).Keys.FirstOrDefault(name => Builder.FindGroup(name) is null) is { } stray)
+        {
+            throw new RaftConfigurationException(
+                $"{GroupSections.Path}.{GroupSections.Quoted(stray)}: the process has no such group, only "
+                + $"{string.Join(", ", Builder.Groups.Select(static one => one.Name))}; correct the name, or remove it");
+        }
+    }
+
+    private Config Complete(Config userConfig, Config reference)
+    {
+        var types = userConfig.GetStringList("raft.types", [])
+            .Concat(Builder.Types.Select(static one => one.AssemblyQualifiedName!));
+
+        // Put all group sections in one HOCON document, because each section lookup merges every fallback again.
+        var sections = string.Join('\n', Builder.Groups.Select(group => SectionOf(group, userConfig)));
+        var config = NoShutdownHook
+            .WithFallback(Builder.Types.Count == 0 ? Config.Empty : $"raft.types = [{string.Join(", ", types.Select(Quote))}]")
+            .WithFallback(userConfig)
+            .WithFallback($"{GroupSections.Path} {{\n{sections}\n}}")
+            .WithFallback(reference)
+            .WithFallback("akka.actor.provider = remote");
+        return Builder.UsesApplicationActorSystem ? config : config.WithFallback(OwnSystemDefaults);
+    }
+
+    private void Validate()
+    {
+        if (Builder.Groups.Count == 0)
+        {
+            throw new RaftConfigurationException("The Raft builder has nothing to run; call AddGroup, AddLocks or the like.");
+        }
+
+        if (Builder is { UsesApplicationActorSystem: true, UsesTemporaryServer: true })
+        {
+            throw new RaftConfigurationException(
+                "UseTemporaryServer needs an actor system and a port of its own; remove UseApplicationActorSystem in tests.");
+        }
+
+        foreach (var partitioned in Builder.Groups.Where(static group => group.IsPartitioned))
+        {
+            var prefix = $"{partitioned.Name}.p";
+            if (Builder.Groups.FirstOrDefault(group => group.Name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)
+                && int.TryParse(group.Name.AsSpan(prefix.Length), out _)) is { } clash)
+            {
+                throw new RaftConfigurationException(
+                    $"Group '{clash.Name}' has the name and the directory of a partition of '{partitioned.Name}'; rename it.");
+            }
+        }
+
+        Builder.Features.ForEach(feature => feature.Validate(Builder, Config));
+        if (Config.GetString("raft.group", null) is { } main && main != RaftSettings.DefaultConfig().GetString("raft.group"))
+        {
+            _ = GroupSections.Main(Config);
+        }
+
+        IsClientOnly = RaftSettingsReader.ReadBoolean(Config.GetConfig("raft"), "client-only");
+        foreach (var group in Builder.Groups)
+        {
+            ReadAddresses(group.Name);
+        }
+
+        Backup = IsClientOnly || Builder.UsesTemporaryServer
+            ? null
+            : Backups.BackupSettings.Read(Config, [.. Builder.Groups.Select(static group => group.Name)]);
+        _ = PayloadCodec.Of(Config);
+        Config = Config.WithFallback(ListenSettings()).WithFallback(RaftRemoting.Defaults);
+        RaftSettings.Check(
+            Config.GetBoolean($"{ListeningAddress.Tcp}.enable-ssl", false)
+                || IdentitySettings.Create(Config).AuthorityFiles.IsEmpty,
+            $"{ListeningAddress.Tcp}.ssl.certificate.path", string.Empty,
+            "set it to this process's .pfx file, because raft.tls.authority is set");
+        RaftRemoting.RequireCertificate(Config);
+    }
+
+    private void ReadAddresses(string group)
+    {
+        var server = IsClientOnly ? null : RaftSettings.Create(Config, group);
+        var listed = server?.InitialConfiguration ?? GroupSections.Read(Config, group, RaftSettingsReader.ServersOf);
+        _addresses[group] = [.. listed.Servers.Where(one => one.Id != server?.ServerId).Select(static one => one.Address)];
+        if (server is null)
+        {
+            var client = ClientOf(group, _addresses[group]);
+            RaftSettings.Check(
+                !client.Contacts.IsDefaultOrEmpty || client.ClusterRole is not null, "raft.servers", string.Empty,
+                $"list the servers of group '{group}'");
+        }
+        else if (ListeningAddress.Of(server) is { } address)
+        {
+            RaftSettings.Check(
+                (OwnAddress ??= address) == address, "raft.servers", address,
+                $"group '{group}' lists this server there, and another group at {OwnAddress}; all groups share one port");
+        }
+    }
+
+    private Config ListenSettings()
+    {
+        // The application's remoting may be configured after this, and then takes precedence.
+        if (Builder.UsesApplicationActorSystem || OwnAddress is not null)
+        {
+            return ListeningAddress.MissingSettings(Config, OwnAddress);
+        }
+
+        return ListeningAddress.IsConfiguredIn(Config)
+            ? IsClientOnly ? $"{ListeningAddress.Tcp}.port = 0" : Config.Empty
+            : throw new RaftConfigurationException(IsClientOnly
+                ? $"{ListeningAddress.HostAndPort}: not set; set the address at which servers can send responses to this "
+                    + "client, such as 10.0.0.9 with port 0 for any free port"
+                : $"raft.servers has no address of server '{GroupSections.ForGroup(Config, Builder.Groups[0].Name)
+                    .GetString("raft.server-id")}' to listen at; add it, or set {ListeningAddress.HostAndPort}");
+    }
+}
