@@ -153,9 +153,10 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var (files, fixedBuild) = (_environment.Files, _environment.FixedBuild);
         var space = new RepairSpace(settings.Admission.DiskReserve, _environment.MeasureDisk, files);
         var resources = _environment.RestoreResources;
-        var props = Akka.Actor.Props.Create(() => new StateMachineActor(
+        var replica = new ReplicaEnvironment(
             createStateMachine, codec, settings, source, directory, previousFailure, metrics, files, fixedBuild, resources,
-            space));
+            space);
+        var props = Akka.Actor.Props.Create(() => new StateMachineActor(replica));
         _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
         base.PreStart();
     }

@@ -6,7 +6,7 @@ namespace Raft.Actors.StateMachine;
 /// <summary>
 /// Query handling. A query runs in order with the commands, or is started in that order and completed by a disk worker.
 /// </summary>
-internal sealed partial class StateMachineActor
+internal sealed class QueryRunner(ReplicaContext replica, StateCondition condition, AppliedState state)
 {
     private readonly List<DiskWork> _startedQueries = [];
     private readonly List<(IActorRef Client, IRaftReply Response)> _queryResponses = [];
@@ -15,7 +15,7 @@ internal sealed partial class StateMachineActor
     /// Converts a query's exception to a failure. Damaged state is reported as <see cref="Unavailable"/>, so that the client
     /// retries on another server.
     /// </summary>
-    private static RaftFailure ToQueryFailure(Exception exception, IActorRef self)
+    public static RaftFailure ToQueryFailure(Exception exception, IActorRef self)
     {
         if (exception is not StateDamagedException damage)
         {
@@ -26,27 +26,9 @@ internal sealed partial class StateMachineActor
         return new Unavailable($"its state is damaged: {damage.Message}");
     }
 
-    private DiskWork CreateQueryWork(Func<object?> work, ReadResult response, IActorRef client)
+    public void OnQueries(RunQueries request)
     {
-        var self = Self;
-        return new DiskWork(Run, client, IsQuery: true);
-
-        object Run()
-        {
-            try
-            {
-                return response with { Result = _decoder.CopyResult(work()) };
-            }
-            catch (Exception exception)
-            {
-                return ToQueryFailure(exception, self);
-            }
-        }
-    }
-
-    private void OnQueries(RunQueries request)
-    {
-        var clock = Context.System.Scheduler;
+        var clock = replica.Clock;
         var sendAt = clock.HighResMonotonicClock + Turn.MaxDuration;
         foreach (var query in request.Queries)
         {
@@ -70,6 +52,24 @@ internal sealed partial class StateMachineActor
         }
     }
 
+    private DiskWork CreateQueryWork(Func<object?> work, ReadResult response, IActorRef client)
+    {
+        var self = replica.Self;
+        return new DiskWork(Run, client, IsQuery: true);
+
+        object Run()
+        {
+            try
+            {
+                return response with { Result = replica.Decoder.CopyResult(work()) };
+            }
+            catch (Exception exception)
+            {
+                return ToQueryFailure(exception, self);
+            }
+        }
+    }
+
     /// <summary>Sends the collected responses. They are collected because no query may run while a turn is open.</summary>
     private void SendQueryResponses()
     {
@@ -79,31 +79,31 @@ internal sealed partial class StateMachineActor
     }
 
     private ReadResult ResponseTo(ClientQuery request, object? result) =>
-        new(_lastApplied, result) { Staleness = request.Staleness, RevisionOffset = _sessions.RevisionOffset };
+        new(state.LastApplied, result) { Staleness = request.Staleness, RevisionOffset = state.Sessions.RevisionOffset };
 
     private IRaftReply? RunOrStartQuery(ClientQuery request)
     {
-        if (IsStateUnavailable)
+        if (condition.IsUnavailable)
         {
-            return new Unavailable(_isolation?.Reason ?? "it is waiting for its state to be restored");
+            return new Unavailable(condition.Isolation?.Reason ?? "it is waiting for its state to be restored");
         }
 
-        if (_fault is not null)
+        if (condition.Fault is not null)
         {
-            return ToQueryFailure(_fault.Cause, Self);
+            return ToQueryFailure(condition.Fault.Cause, replica.Self);
         }
 
         if (request.Query is null)
         {
-            return new ChangesRead(Revision + 1, []);
+            return new ChangesRead(state.Revision + 1, []);
         }
 
         try
         {
-            var query = _decoder.DecodeQuery(request.Query);
-            if (_disk?.BeginQuery(query) is not { } work)
+            var query = replica.Decoder.DecodeQuery(request.Query);
+            if (state.Disk?.BeginQuery(query) is not { } work)
             {
-                return ResponseTo(request, _decoder.CopyResult(_stateMachine.Query(query)));
+                return ResponseTo(request, replica.Decoder.CopyResult(state.Machine.Query(query)));
             }
 
             _startedQueries.Add(CreateQueryWork(work, ResponseTo(request, null), request.Client));
@@ -111,7 +111,7 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception exception)
         {
-            return ToQueryFailure(exception, Self);
+            return ToQueryFailure(exception, replica.Self);
         }
     }
 
@@ -122,7 +122,7 @@ internal sealed partial class StateMachineActor
     {
         try
         {
-            Commit();
+            state.Commit();
         }
         catch (Exception exception)
         {
@@ -134,7 +134,7 @@ internal sealed partial class StateMachineActor
 
         foreach (var work in _startedQueries)
         {
-            if (!_workers.TryEnqueueQuery(work))
+            if (!replica.Workers.TryEnqueueQuery(work))
             {
                 work.Receiver.Tell(new Overloaded(DiskWorkers.MaxQueries, PendingRead.RetryAfter));
             }

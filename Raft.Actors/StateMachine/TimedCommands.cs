@@ -1,29 +1,29 @@
 namespace Raft.Actors.StateMachine;
 
 /// <summary>Timed commands, which the state machine schedules for itself instead of receiving them from a client.</summary>
-internal sealed partial class StateMachineActor
+internal sealed class TimedCommands(ReplicaContext replica, StateCondition condition, AppliedState state)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
-    private void ScheduleTimedCommand()
+    public void Schedule()
     {
-        if (_stateMachine is not ITimedStateMachine timed || _isolation is not null)
+        if (state.Machine is not ITimedStateMachine timed || condition.Isolation is not null)
         {
             return;
         }
 
         if (timed.Next is not { } next)
         {
-            Timers.Cancel(Tick.CommandDue);
+            replica.Timers.Cancel(ReplicaTick.CommandDue);
             return;
         }
 
         // Log time advances only when an entry is applied, so the wait is measured from the log time of the last applied
         // entry.
         var wait = IsDueWithinInterval(next)
-            ? TimeSpan.FromMilliseconds(Math.Max(1, next.LogTime - _sessions.Time))
-            : settings.LogTimeInterval;
-        Timers.StartSingleTimer(Tick.CommandDue, Tick.CommandDue, wait);
+            ? TimeSpan.FromMilliseconds(Math.Max(1, next.LogTime - state.Sessions.Time))
+            : replica.Settings.LogTimeInterval;
+        replica.Timers.StartSingleTimer(ReplicaTick.CommandDue, ReplicaTick.CommandDue, wait);
     }
 
     /// <summary>
@@ -31,18 +31,18 @@ internal sealed partial class StateMachineActor
     /// log time, because a new leader continues from the last entry's log time. The proposal is repeated until an entry is
     /// applied, because the leader may be overloaded or absent.
     /// </summary>
-    private void OnCommandDue()
+    public void OnCommandDue()
     {
-        if (_fault is null && _fetch is null && _isolation is null && _stateMachine is ITimedStateMachine { Next: { } next })
+        if (condition.Fault is null && !condition.IsFetching && condition.Isolation is null && state.Machine is ITimedStateMachine { Next: { } next })
         {
             IRaftRequest request = IsDueWithinInterval(next)
                 ? new Apply(next.Bytes) { EnqueueTimeout = TimeSpan.Zero }
                 : new ApplyBarrier { EnqueueTimeout = TimeSpan.Zero };
-            Context.Parent.Tell(new CommandDue(request), ActorRefs.Nobody);
-            Timers.StartSingleTimer(Tick.CommandDue, Tick.CommandDue, RetryInterval);
+            replica.Node.Tell(new CommandDue(request), ActorRefs.Nobody);
+            replica.Timers.StartSingleTimer(ReplicaTick.CommandDue, ReplicaTick.CommandDue, RetryInterval);
         }
     }
 
     private bool IsDueWithinInterval(TimedCommand next) =>
-        next.LogTime <= _sessions.Time + (long)settings.LogTimeInterval.TotalMilliseconds;
+        next.LogTime <= state.Sessions.Time + (long)replica.Settings.LogTimeInterval.TotalMilliseconds;
 }

@@ -1,9 +1,10 @@
 namespace Raft.Actors.StateMachine;
 
 /// <summary>Erases deleted data from the state on disk and from the quarantine.</summary>
-internal sealed partial class StateMachineActor
+internal sealed class StateEraser(
+    ReplicaContext replica, StateCondition condition, AppliedState state, StateQuarantine quarantine)
 {
-    private void OnErase(EraseState erase)
+    public void OnErase(EraseState erase)
     {
         if (FindErasureDelay(erase.Index) is { } delay)
         {
@@ -11,11 +12,11 @@ internal sealed partial class StateMachineActor
             return;
         }
 
-        Commit();
+        state.Commit();
         try
         {
-            files.RequireErasable();
-            erase.Client.Tell(_disk?.EraseDeleted() == false
+            replica.Files.RequireErasable();
+            erase.Client.Tell(state.Disk?.EraseDeleted() == false
                 ? new ErasureProgress("it is cleaning its state, which a backup or a state transfer delays")
                 : EraseQuarantine(erase.Index));
         }
@@ -29,36 +30,36 @@ internal sealed partial class StateMachineActor
     {
         try
         {
-            files.DeleteQuarantine();
+            replica.Files.DeleteQuarantine();
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             return new InvalidRequest($"it failed to delete its quarantine: {failure.Message}");
         }
 
-        Context.Parent.Tell(new StateErased(index));
+        replica.Node.Tell(new StateErased(index));
         return new ErasureProgress("it has cleaned its state");
     }
 
     private string? FindErasureDelay(long index)
     {
-        if (_fault is not null || IsStateUnavailable || _lastApplied < index)
+        if (condition.Fault is not null || condition.IsUnavailable || state.LastApplied < index)
         {
             return $"it has not applied entry {index}";
         }
 
         // The quarantine may hold the only correct state.
-        if (_sessions.Dispute is not null || _quarantineWriter is not null)
+        if (state.Sessions.Dispute is not null || quarantine.IsWriting)
         {
             return "the replicas differ; run 'raftctl verify'";
         }
 
-        if (_replacement.Status is not null)
+        if (state.Replacement.Status is not null)
         {
             return "a restore is in progress";
         }
 
-        return _sessions.FindRetainer(index) is { } session
+        return state.Sessions.FindRetainer(index) is { } session
             ? $"session {session} retains an earlier result"
             : null;
     }

@@ -1,0 +1,162 @@
+using Akka.Event;
+using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Sessions;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Actors.StateMachine;
+
+/// <summary>
+/// The result of the applied entries: the application's state machine, the client sessions, and their position in the log.
+/// </summary>
+internal sealed class AppliedState(ReplicaContext replica, StateCondition condition)
+{
+    private bool _isCommitDue;
+    private long _lastSkip;
+
+    public IStateMachine Machine { get; private set; } = replica.Factory();
+
+    /// <summary>The state machine, if it keeps its state on disk.</summary>
+    public IDurableStateMachine? Disk { get; private set; }
+
+    public SessionTable Sessions { get; private set; } = new(replica.Codec);
+
+    public StateReplacement Replacement { get; private set; } = NewReplacement(replica);
+
+    public GroupIdentity Group { get; private set; }
+
+    public long LastApplied { get; private set; }
+
+    public long LastAppliedTerm { get; private set; }
+
+    public int Version { get; private set; }
+
+    /// <summary>
+    /// The last entry reported to the node as applied. On-disk state may be ahead of this entry, and even of the node's commit
+    /// index.
+    /// </summary>
+    public (long Index, long Term) Reported { get; private set; }
+
+    public long Revision => LastApplied + Sessions.RevisionOffset;
+
+    public int SupportedVersion => (Machine as IVersionedStateMachine)?.SupportedVersion ?? 0;
+
+    public string StateMachineName => ServerBuilds.Describe(Machine, replica.Settings.StateMachineName).StateMachine;
+
+    public Bookmark Bookmark => new(Group, LastApplied, LastAppliedTerm, Version, _lastSkip);
+
+    public Lineage Lineage => new(Sessions.RevisionOffset, _lastSkip);
+
+    public static StateReplacement NewReplacement(ReplicaContext replica) =>
+        new(replica.Resources, failure => replica.Log.Warning(
+            "{Server} failed to stage a restore in {Directory}, and keeps it in memory: {Reason}",
+            replica.Settings.PersistenceId, replica.Resources.Directory, failure.Message));
+
+    public void AdvanceTo(long index, long term)
+    {
+        LastApplied = index;
+        LastAppliedTerm = term;
+    }
+
+    public void MoveTo(Bookmark bookmark)
+    {
+        AdvanceTo(bookmark.Index, bookmark.Term);
+        Group = bookmark.Group;
+        Version = bookmark.Version;
+        _lastSkip = bookmark.LastSkip;
+    }
+
+    public void SetVersion(int version) => Version = version;
+
+    public void RecordSkip(long index) => _lastSkip = Math.Max(_lastSkip, index);
+
+    public void ReplaceSessions(SessionTable sessions) => Sessions = sessions;
+
+    public void AdoptReplacement(StateReplacement replacement)
+    {
+        Replacement.Dispose();
+        Replacement = replacement;
+    }
+
+    /// <summary>
+    /// Binds the on-disk state to a group, and throws if the state belongs to another group. Such a state is never replaced,
+    /// because it may be the last copy of that group's data.
+    /// </summary>
+    public void BindToGroup(GroupIdentity group)
+    {
+        if (!Group.IsNone && Group != group)
+        {
+            throw new InvalidOperationException(
+                $"the state in {replica.Directory()} belongs to group {Group}, but the journal belongs to group {group}; restore the "
+                + "state's own journal, or move the state elsewhere (docs/guide/state-machines.md, Failures)");
+        }
+
+        Group = group;
+    }
+
+    public void UseDisk(IDurableStateMachine disk) => Disk = disk;
+
+    public void CloseDisk()
+    {
+        Disk!.Dispose();
+        Disk = null;
+    }
+
+    public void RecreateMachine() => Machine = replica.Factory();
+
+    /// <summary>
+    /// Schedules a commit of the on-disk state. One delayed commit covers many commands, because most of its cost is
+    /// independent of their number.
+    /// </summary>
+    public void ScheduleCommit()
+    {
+        if (Disk is not null && !_isCommitDue)
+        {
+            _isCommitDue = true;
+            if (!replica.Timers.IsTimerActive(ReplicaTick.Commit))
+            {
+                replica.Timers.StartSingleTimer(ReplicaTick.Commit, ReplicaTick.Commit, replica.Settings.StateMachineCommitInterval);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Commits the pending changes to the on-disk state. Does nothing after a fault, because the state machine may hold a
+    /// partially applied command.
+    /// </summary>
+    public void Commit()
+    {
+        if (_isCommitDue && condition.Fault is null)
+        {
+            _isCommitDue = false;
+            Disk!.Commit(Bookmark.Write(Sessions));
+        }
+    }
+
+    public void CancelCommit() => _isCommitDue = false;
+
+    public bool CanExport(ReadOnlyMemory<byte> selection) => selection.IsEmpty ? Disk is null : Machine is IBackupSource;
+
+    public IStateMachineSnapshot TakeView(ReadOnlyMemory<byte> selection) => selection.IsEmpty
+        ? Machine.TakeSnapshot()
+        : ((IBackupSource)Machine).TakeBackup(selection, LastApplied, Sessions.Time);
+
+    public void ReportApplied(long index, long term)
+    {
+        Reported = (index, term);
+        var removalCheck = (Machine as IRemovalGuard)?.CreateRemovalCheck();
+        replica.Node.Tell(new AppliedUpTo(index, Replacement.Status) { RemovalCheck = removalCheck });
+    }
+
+    public void CountAsReported(SnapshotDescriptor restored)
+    {
+        if (restored.Index > Reported.Index)
+        {
+            Reported = (restored.Index, restored.Term);
+        }
+    }
+
+    public void PublishQuota() => replica.Metrics.Quota = (Machine as IQuotaReporter)?.Quota;
+
+    public void PublishDispute() => replica.Node.Tell(new DisputeChanged(Sessions.Dispute?.Check, Sessions.ConfirmedBuild));
+}

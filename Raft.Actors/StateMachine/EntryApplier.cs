@@ -1,0 +1,325 @@
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Sessions;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Actors.StateMachine;
+
+/// <summary>
+/// Applies committed entries in log order and in batches, and responds to their clients. Commands of client sessions are
+/// deduplicated.
+/// </summary>
+internal sealed class EntryApplier(
+    ReplicaContext replica, StateCondition condition, AppliedState state, TimedCommands timedCommands, ReplicaChecks checks,
+    StateWitnesses witnesses)
+{
+    private readonly CommandBatch _batch = new(replica.Decoder.CaptureResult);
+    private readonly IRaftReply?[] _responses = new IRaftReply?[replica.Settings.StateMachineMaxBatchSize];
+
+    public void ApplyBatches(ApplyCommitted committed, ref int nextReply)
+    {
+        while (state.LastApplied < committed.CommitIndex && condition.Fault is null && condition.Isolation is null)
+        {
+            var lastIndex = CollectBatch(committed, nextReply);
+            if (condition.Fault is not null || condition.Isolation is not null || !TryApply(out var elapsed))
+            {
+                break;
+            }
+
+            if (lastIndex == state.LastApplied)
+            {
+                throw new InvalidOperationException($"entry {lastIndex + 1} is waiting for a result that will never be produced");
+            }
+
+            // Before the responses, so that a health check that follows a write sees that write.
+            state.PublishQuota();
+            var commands = _batch.Results.Length;
+            CompleteBatch(committed, lastIndex, ref nextReply);
+            state.ScheduleCommit();
+            replica.Metrics.RecordApplied(elapsed, commands);
+            timedCommands.Schedule();
+        }
+    }
+
+    public void DiscardBatch()
+    {
+        _batch.Clear();
+        Array.Clear(_responses);
+    }
+
+    /// <summary>Responds to the clients of an applied batch, and reports its last index to the node.</summary>
+    private void CompleteBatch(ApplyCommitted committed, long lastIndex, ref int nextReply)
+    {
+        // The application's state machine is not called here, so the clients and the node can continue on this thread.
+        using var turn = Turn.Begin();
+        var nextResult = 0;
+        for (var index = state.LastApplied + 1; index <= lastIndex; index++)
+        {
+            var entry = committed.Log[index];
+            var response = _responses[index - state.LastApplied - 1] ?? Complete(entry, _batch.Results[nextResult++]);
+            if (nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == index)
+            {
+                committed.Replies[nextReply].Client.Tell(replica.Decoder.DecodeResponse(response, entry));
+                nextReply++;
+            }
+        }
+
+        _batch.Clear();
+        Array.Clear(_responses, 0, (int)(lastIndex - state.LastApplied));
+        state.AdvanceTo(lastIndex, committed.Log[lastIndex].Term);
+        state.ReportApplied(state.LastApplied, state.LastAppliedTerm);
+    }
+
+    /// <summary>
+    /// Collects the commands of the next batch, and the responses to entries that the state machine does not execute.
+    /// </summary>
+    /// <returns>The index of the last entry in the batch.</returns>
+    private long CollectBatch(ApplyCommitted committed, int nextReply)
+    {
+        long lastIndex;
+        var end = Math.Min(committed.CommitIndex, state.LastApplied + _responses.Length);
+        if (replica.Failed is not null && state.LastApplied < replica.Failed.Last)
+        {
+            end = Math.Min(end, Math.Max(state.LastApplied + 1, replica.Failed.First - 1));
+        }
+
+        for (lastIndex = state.LastApplied; lastIndex < end; lastIndex++)
+        {
+            var entry = committed.Log[lastIndex + 1];
+            var hasClient = nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == entry.Index;
+            var decoded = hasClient ? committed.Replies[nextReply++].Decoded : null;
+            if (committed.IsSkipped(entry))
+            {
+                if (!TrySkip(entry, out _responses[lastIndex - state.LastApplied]))
+                {
+                    break;
+                }
+
+                continue;
+            }
+
+            // An epoch starts between two batches, so that all earlier commands have been applied.
+            var previousTerm = lastIndex > state.LastApplied ? committed.Log[lastIndex].Term : state.LastAppliedTerm;
+            if (IsForcedRecovery(entry, previousTerm) && (lastIndex > state.LastApplied || !TryStartRecoveryEpoch(entry)))
+            {
+                break;
+            }
+
+            if (entry.Kind == EntryKind.Configuration && state.Machine is IConfigurationObserver observer)
+            {
+                if (lastIndex > state.LastApplied)
+                {
+                    // End the batch here, so that earlier entries are applied before the observer sees the configuration.
+                    break;
+                }
+
+                if (!TryNotifyConfiguration(observer, entry))
+                {
+                    break;
+                }
+            }
+
+            if (entry.Kind is EntryKind.CompleteRestore or EntryKind.Witness && lastIndex > state.LastApplied)
+            {
+                // End the batch here, so that earlier entries are applied before the state is replaced or viewed.
+                break;
+            }
+
+            if (IntegrityFormat.IsCheckEntry(entry) && (lastIndex > state.LastApplied || !checks.TryCheck(entry, committed)))
+            {
+                break;
+            }
+
+            if (entry.Kind == EntryKind.Configuration)
+            {
+                state.SetVersion(ConfigurationCodec.Decode(entry.Data).StateMachineVersion);
+                checks.EndDisputeIfRecovered(entry);
+            }
+
+            // Take the views before the entry advances the log time, because that commits an on-disk state.
+            var witnessed = entry.Kind == EntryKind.Witness ? witnesses.Witness(entry, committed.Journal) : null;
+
+            state.Sessions.Advance(entry);
+            state.Replacement.Advance(state.Sessions.Time);
+            if (entry.Kind == EntryKind.CompleteRestore)
+            {
+                if (!TryReplace(entry, out _responses[0]))
+                {
+                    break;
+                }
+
+                continue;
+            }
+
+            var verdict = Decide(entry);
+            if (verdict.Kind == SessionVerdictKind.Wait
+                || (verdict.Kind == SessionVerdictKind.Apply && !TryDecode(entry, decoded, hasClient)))
+            {
+                break;
+            }
+
+            _responses[lastIndex - state.LastApplied] = witnessed ?? verdict.Response;
+        }
+
+        return lastIndex;
+    }
+
+    /// <summary>
+    /// Skips an entry. A session's command is recorded as completed, because its client would otherwise resend it and crash
+    /// the state machines again. Returns false if the session's earlier commands must be applied first.
+    /// </summary>
+    private bool TrySkip(LogEntry entry, out IRaftReply? response)
+    {
+        state.Sessions.Advance(entry);
+        state.Replacement.Advance(state.Sessions.Time);
+        response = new CommandSkipped(entry.Index);
+        if (entry.Kind == EntryKind.CompleteRestore)
+        {
+            // The client's next attempt would otherwise complete the same upload, and stop the state machines again.
+            state.Replacement.Reset();
+        }
+
+        if (entry is not { Kind: EntryKind.Command, Session: not null })
+        {
+            return true;
+        }
+
+        var verdict = state.Sessions.Decide(entry);
+        if (verdict.Kind == SessionVerdictKind.Apply)
+        {
+            state.Sessions.CompleteSkipped(entry);
+        }
+
+        response = verdict.Response ?? response;
+        return verdict.Kind != SessionVerdictKind.Wait;
+    }
+
+    /// <summary>
+    /// Replaces the state with an uploaded snapshot at the entry's index. Returns false if that fails, which faults this
+    /// replica.
+    /// </summary>
+    private bool TryReplace(LogEntry entry, out IRaftReply? response)
+    {
+        var backupTime = state.Replacement.LogTime;
+        try
+        {
+            // The restore was accepted by a leader with in-memory state. On-disk state does not persist the earlier steps of
+            // a restore, so a server with on-disk state would diverge.
+            response = state.Disk is null
+                ? state.Replacement.Complete(entry, state.Machine.BeginRestore)
+                : throw new NotSupportedException(StateReplacement.DurableStateUnsupported);
+            if (response is SnapshotRestored restored && restored.Index == entry.Index)
+            {
+                state.Sessions.SkipTo(backupTime);
+                state.Sessions.StartEpoch(entry, EpochCause.Restore).StartIn(state.Machine);
+            }
+
+            return true;
+        }
+        catch (Exception exception)
+        {
+            response = null;
+            replica.Control.Fail(new StateMachineFault(entry.Index, entry.Term, entry.Index, exception));
+            return false;
+        }
+    }
+
+    /// <summary>
+    /// Returns whether <c>RecoveryPlan</c> wrote an entry. An elected leader starts its term with a no-op, never with a
+    /// configuration.
+    /// </summary>
+    private static bool IsForcedRecovery(LogEntry entry, long previousTerm) =>
+        entry.Kind == EntryKind.Configuration && TermLimits.IsRecoveryBetween(previousTerm, entry.Term);
+
+    private bool TryStartRecoveryEpoch(LogEntry entry)
+    {
+        try
+        {
+            state.Sessions.StartEpoch(entry, EpochCause.Recovery).StartIn(state.Machine);
+            return true;
+        }
+        catch (Exception exception)
+        {
+            replica.Control.Fail(new StateMachineFault(entry.Index, entry.Term, entry.Index, exception));
+            return false;
+        }
+    }
+
+    private bool TryNotifyConfiguration(IConfigurationObserver observer, LogEntry entry)
+    {
+        try
+        {
+            observer.OnConfiguration(entry.Index, ConfigurationCodec.Decode(entry.Data));
+            return true;
+        }
+        catch (Exception exception)
+        {
+            replica.Control.Fail(new StateMachineFault(entry.Index, entry.Term, entry.Index, exception));
+            return false;
+        }
+    }
+
+    private SessionVerdict Decide(LogEntry entry) => entry switch
+    {
+        { Kind: EntryKind.Command, Session: null } => SessionVerdict.Apply,
+        { Kind: EntryKind.Command or EntryKind.RegisterSession or EntryKind.KeepSessionAlive or EntryKind.CloseSession } =>
+            state.Sessions.Decide(entry),
+        { Kind: EntryKind.EraseResults } => state.Sessions.Decide(entry),
+        { Kind: EntryKind.BeginRestore or EntryKind.RestoreBlock } =>
+            SessionVerdict.Reply(state.Replacement.ApplyStep(entry, state.Sessions.Time)),
+        _ => SessionVerdict.Reply(new Applied(entry.Index, entry.Term, null)),
+    };
+
+    private IRaftReply Complete(LogEntry entry, object? result)
+    {
+        if (result is CommandRejected rejected)
+        {
+            if (entry.Session is not null)
+            {
+                state.Sessions.CompleteSkipped(entry);
+            }
+
+            return new InvalidRequest(rejected.Reason);
+        }
+
+        if (entry.Session is not null)
+        {
+            state.Sessions.Complete(entry, result);
+        }
+
+        return new Applied(entry.Index, entry.Term, result);
+    }
+
+    private bool TryDecode(LogEntry entry, object? decoded, bool hasClient)
+    {
+        try
+        {
+            var command = replica.Decoder.DecodeCommand(entry, state.Version, decoded) with
+            {
+                LogTime = state.Sessions.Time,
+                RevisionOffset = state.Sessions.RevisionOffset,
+            };
+            _batch.Add(command, isResultNeeded: hasClient || entry.Session is not null);
+            return true;
+        }
+        catch (PayloadException exception)
+        {
+            replica.Control.Fail(new StateMachineFault(entry.Index, entry.Term, entry.Index, exception));
+            return false;
+        }
+    }
+
+    private bool TryApply(out TimeSpan? elapsed)
+    {
+        var startedAt = replica.Metrics.BeginApply();
+        var fault = _batch.ApplyTo(state.Machine);
+        elapsed = replica.Metrics.EndApply(startedAt);
+        if (fault is null)
+        {
+            return true;
+        }
+
+        replica.Control.Fail(fault);
+        return false;
+    }
+}

@@ -1,0 +1,35 @@
+using Akka.Event;
+using Raft.Actors.StateMachine.Integrity;
+
+namespace Raft.Actors.StateMachine;
+
+/// <summary>The replica's integrity flags, which survive a restart.</summary>
+internal sealed class StoredMarks(ReplicaContext replica)
+{
+    private bool _areMarksStored = true;
+
+    public ReplicaMarks Current { get; private set; } = ReplicaMarks.None;
+
+    public void Load() => Current = replica.Files.ReadMarks();
+
+    public void Save(ReplicaMarks marks)
+    {
+        try
+        {
+            if (marks != Current || !_areMarksStored)
+            {
+                (Current, _areMarksStored) = (marks, false);
+                replica.Files.WriteMarks(marks);
+                _areMarksStored = true;
+            }
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // A server whose journal is in a database may have no writable directory. Each consistency check retries the
+            // write.
+            replica.Log.Warning(
+                "{Server} failed to store its integrity marks in raft.storage.directory: {Reason}",
+                replica.Settings.PersistenceId, exception.Message);
+        }
+    }
+}
