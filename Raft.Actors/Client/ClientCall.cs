@@ -91,7 +91,8 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <summary>Records that an attempt was sent to a server.</summary>
     public void OnSent(string address, TimeSpan now)
     {
-        (Address, SentAt) = (address, now);
+        Address = address;
+        SentAt = now;
         IsBackingOff = false;
         Attempts++;
         _attemptsInFlight++;
@@ -134,7 +135,8 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     public void Reset()
     {
         Session = null;
-        (Attempts, _attemptsInFlight) = (0, 0);
+        Attempts = 0;
+        _attemptsInFlight = 0;
     }
 
     /// <summary>
@@ -151,10 +153,23 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <summary>Creates the failure to report when the deadline has passed.</summary>
     public DeadlineExceeded CreateDeadlineFailure()
     {
-        var reason = _lastFailure?.Message ?? (Attempts > 0 ? "no server responded"
-            : mode == SendMode.InSession ? "no session was available, or the session had too many commands in flight"
-            : "too many earlier requests were in flight");
+        var reason = _lastFailure?.Message ?? DescribeSilence();
         return new DeadlineExceeded(MayHaveBeenApplied ? Outcome.Unknown : Outcome.NotDone, Attempts, reason);
+    }
+
+    private string DescribeSilence()
+    {
+        if (Attempts > 0)
+        {
+            return "no server responded";
+        }
+
+        if (mode == SendMode.InSession)
+        {
+            return "no session was available, or the session had too many commands in flight";
+        }
+
+        return "too many earlier requests were in flight";
     }
 }
 

@@ -45,10 +45,13 @@ internal sealed class ClientSessionState
     public void Begin(long id, int maxResults)
     {
         Id = id;
-        (_sequence, LowestPendingSequence, _reportedSequence) = (0, 1, 1);
+        _sequence = 0;
+        LowestPendingSequence = 1;
+        _reportedSequence = 1;
         _inFlight.Clear();
         _maxWindow = _window = Math.Max(1, maxResults);
-        (_completedInRound, _halvedAt) = (0, 0);
+        _completedInRound = 0;
+        _halvedAt = 0;
     }
 
     public void End() => Begin(0, 0);

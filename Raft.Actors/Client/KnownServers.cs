@@ -83,7 +83,22 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// Returns the server at a position in this order: the local server, the leader, the others. Returns null past the end.
     /// </summary>
     public string? At(int position) =>
-        Current.OrderBy(address => address == _localAddress ? 0 : address == Leader ? 1 : 2).ElementAtOrDefault(position);
+        Current.OrderBy(RankOf).ElementAtOrDefault(position);
+
+    private int RankOf(string address)
+    {
+        if (address == _localAddress)
+        {
+            return 0;
+        }
+
+        if (address == Leader)
+        {
+            return 1;
+        }
+
+        return 2;
+    }
 
     /// <summary>Records that a server has not responded within the attempt timeout.</summary>
     public void RecordTimeout(string address, TimeSpan now)
@@ -127,7 +142,9 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         }
 
         _contradictedSince = null;
-        (Leader, Identity, _term) = (address, identity, status.Term);
+        Leader = address;
+        Identity = identity;
+        _term = status.Term;
         if (FollowsMembership)
         {
             // A nonvoter may be lagging or distant, so it receives requests only if it is listed in the contacts.

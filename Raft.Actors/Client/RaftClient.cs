@@ -55,7 +55,8 @@ public sealed partial class RaftClient
     /// <summary>Creates a client for an actor that was started with these settings.</summary>
     internal RaftClient(IActorRef actor, RaftClientSettings settings)
     {
-        (Actor, Settings) = (actor, settings);
+        Actor = actor;
+        Settings = settings;
         Environment = ClientEnvironment.Of(actor);
         _stopped = new(() => CreateStoppedToken(actor));
     }

@@ -135,7 +135,8 @@ internal sealed partial class RaftClientActor
 
     private void OnStatus(string address, RaftStatus status)
     {
-        var (before, identity) = (_servers.Current, _servers.Identity);
+        var before = _servers.Current;
+        var identity = _servers.Identity;
         _servers.RecordStatus(address, status, Now);
         if (_servers.Leader != address)
         {

@@ -26,7 +26,9 @@ internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftCl
     /// <summary>Advances past the changes in a response.</summary>
     public void Advance(ChangesRead read)
     {
-        (Next, _refusals, _overloadedFor) = (read.Next, 0, TimeSpan.Zero);
+        Next = read.Next;
+        _refusals = 0;
+        _overloadedFor = TimeSpan.Zero;
         _groupIdentity ??= read.GroupIdentity;
     }
 

@@ -21,7 +21,11 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
     public TimeSpan TimerLag => -_timer.Remaining(state.Now);
 
     /// <summary>Starts a new vote tally for the given voters.</summary>
-    public void Start(ImmutableArray<ServerId> voters) => (_ballot, HasStarted) = (new Ballot(voters), true);
+    public void Start(ImmutableArray<ServerId> voters)
+    {
+        _ballot = new Ballot(voters);
+        HasStarted = true;
+    }
 
     /// <summary>Sends a request to every other voter, except <paramref name="leader"/> if one is given.</summary>
     public void Broadcast(string requestName, Func<ServerId, IPeerMessage> createMessage, ServerId? leader = null)

@@ -80,7 +80,8 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSn
     /// <param name="isEmpty">Whether the server has never been part of a group.</param>
     public void LogResult(bool isEmpty)
     {
-        var (log, initialConfiguration) = (state.Log, state.Settings.InitialConfiguration);
+        var log = state.Log;
+        var initialConfiguration = state.Settings.InitialConfiguration;
         if (isEmpty && initialConfiguration.IsVoter(state.Self))
         {
             outbox.Logger.Info(
@@ -121,7 +122,8 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSn
 
     private void ReplayEntries(EntriesAppended appended)
     {
-        var (log, configurations) = (state.Log, state.Configurations);
+        var log = state.Log;
+        var configurations = state.Configurations;
         var first = appended.FirstIndex;
         if (first > log.BaseIndex && first <= log.LastIndex)
         {

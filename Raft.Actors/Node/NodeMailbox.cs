@@ -90,8 +90,12 @@ internal sealed class NodeMessageQueue : IMessageQueue, IUnboundedDequeBasedMess
     // Null until the owning actor has stopped.
     private IMessageQueue? _deadLetters;
 
-    internal NodeMessageQueue(IActorRef owner, int maxRequests, long maxBytes) =>
-        (_owner, _maxRequests, _maxBytes) = (owner, maxRequests, maxBytes);
+    internal NodeMessageQueue(IActorRef owner, int maxRequests, long maxBytes)
+    {
+        _owner = owner;
+        _maxRequests = maxRequests;
+        _maxBytes = maxBytes;
+    }
 
     /// <inheritdoc />
     public bool HasMessages => !_queue.IsEmpty || _prepended.Count > 0;
@@ -134,7 +138,8 @@ internal sealed class NodeMessageQueue : IMessageQueue, IUnboundedDequeBasedMess
         var usage = Interlocked.Add(ref _usage, cost);
         var request = envelope.Message is ForwardedRequest forwarded ? forwarded.Request : envelope.Message;
         var isCommandOrRead = request is Apply or Read;
-        var (count, bytes) = (usage >> CountShift, usage & BytesMask);
+        var count = usage >> CountShift;
+        var bytes = usage & BytesMask;
         var (maxCount, maxBytes) = isCommandOrRead
             ? (_maxRequests - (_maxRequests / ReserveDivisor), _maxBytes - (_maxBytes / ReserveDivisor))
             : (_maxRequests, _maxBytes);

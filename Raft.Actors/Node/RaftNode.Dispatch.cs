@@ -43,7 +43,8 @@ internal sealed partial class RaftNode
         var wasSolicited = false;
         if (message is ResponseReceived received)
         {
-            (message, wasSolicited) = (received.Response, true);
+            message = received.Response;
+            wasSolicited = true;
         }
 
         var peerMessage = message as IPeerMessage;

@@ -66,10 +66,23 @@ internal sealed partial class RaftNode
     {
         var previousOutcome = _machine.Integrity.LastCheck?.Outcome;
         _machine.OnCheckConcluded(check);
-        var level = check.Outcome is CheckOutcome.Outvoted or CheckOutcome.NoMajority ? LogLevel.ErrorLevel
-            : check.Outcome != previousOutcome ? LogLevel.InfoLevel
-            : LogLevel.DebugLevel;
+        var level = LogLevelOf(check, previousOutcome);
         _logger.Log(level, null, "{Server} applied the result of a consistency check: {Result}", PersistenceId, check.Summary);
+    }
+
+    private static LogLevel LogLevelOf(ConsistencyCheck check, CheckOutcome? previousOutcome)
+    {
+        if (check.Outcome is CheckOutcome.Outvoted or CheckOutcome.NoMajority)
+        {
+            return LogLevel.ErrorLevel;
+        }
+
+        if (check.Outcome != previousOutcome)
+        {
+            return LogLevel.InfoLevel;
+        }
+
+        return LogLevel.DebugLevel;
     }
 
     private void OnIsolated(StateIsolated isolated)

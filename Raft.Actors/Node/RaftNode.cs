@@ -142,20 +142,16 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         }
 
         NodeMessageQueue.AttachMetrics(Context, _environment.Metrics, isNode: true);
-        var (minBackoff, maxBackoff) = (_state.Settings.RestartMinBackoff, _state.Settings.RestartMaxBackoff);
+        var minBackoff = _state.Settings.RestartMinBackoff;
+        var maxBackoff = _state.Settings.RestartMaxBackoff;
         var source = new SnapshotSource(
             _retainedSnapshots.Store, _retainedSnapshots.Keys, minBackoff, maxBackoff, _state.Random.Next());
 
-        // Copy to locals first: Akka.NET compiles any computation inside the Props expression on every call.
-        var (createStateMachine, codec, settings) = (_environment.StateMachine, _environment.Codec, _state.Settings);
-        var (directory, previousFailure, metrics) =
-            (_environment.StateDirectory, _environment.PreviousFailure, _environment.Metrics);
-        var (files, fixedBuild) = (_environment.Files, _environment.FixedBuild);
-        var space = new RepairSpace(settings.Admission.DiskReserve, _environment.MeasureDisk, files);
-        var resources = _environment.RestoreResources;
+        var space = new RepairSpace(_state.Settings.Admission.DiskReserve, _environment.MeasureDisk, _environment.Files);
         var replica = new ReplicaEnvironment(
-            createStateMachine, codec, settings, source, directory, previousFailure, metrics, files, fixedBuild, resources,
-            space);
+            _environment.StateMachine, _environment.Codec, _state.Settings, source, _environment.StateDirectory,
+            _environment.PreviousFailure, _environment.Metrics, _environment.Files, _environment.FixedBuild,
+            _environment.RestoreResources, space);
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(replica));
         _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
         base.PreStart();

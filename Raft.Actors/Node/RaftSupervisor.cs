@@ -117,7 +117,8 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 _environment = _environment with { BrokenSafety = excluded.Reason };
                 break;
             case IntegrityChanged changed:
-                (_environment, _isolation) = (_environment with { IntegrityHistory = changed.History }, changed.Isolation);
+                _environment = _environment with { IntegrityHistory = changed.History };
+                _isolation = changed.Isolation;
                 break;
             case NodeFailed { IsJournalDamaged: true } failed:
                 _repair ??= new JournalRepair(Settings, MayBeOutvoted());

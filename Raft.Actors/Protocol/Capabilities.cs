@@ -24,7 +24,10 @@ internal sealed class Capabilities
 
     internal Capabilities(string software, byte highestEntryKind, ImmutableArray<ulong> types, int stateMachineVersion = 0)
     {
-        (Software, HighestEntryKind, Types, StateMachineVersion) = (software, highestEntryKind, types, stateMachineVersion);
+        Software = software;
+        HighestEntryKind = highestEntryKind;
+        Types = types;
+        StateMachineVersion = stateMachineVersion;
         _types = types.ToFrozenSet();
         var digest = types.Aggregate(Mix(Hash(Encoding.UTF8.GetBytes(software)), highestEntryKind), Mix);
         Digest = stateMachineVersion == 0 ? digest : Mix(digest, (ulong)stateMachineVersion);

@@ -31,9 +31,23 @@ internal static class TermLimits
     /// <param name="term">The message's term.</param>
     /// <param name="current">The receiver's term.</param>
     /// <param name="hasEntries">Whether the receiver has a log. An empty server cannot know its group's term.</param>
-    public static string? GetInvalidReason(long term, long current, bool hasEntries) =>
-        term < 0 ? $"its term {term} is negative"
-        : term > MaxTerm ? $"its term {term} exceeds the highest valid term"
-        : hasEntries && term - current > MaxIncrease ? $"its term {term} is too far ahead of this server's term {current}"
-        : null;
+    public static string? GetInvalidReason(long term, long current, bool hasEntries)
+    {
+        if (term < 0)
+        {
+            return $"its term {term} is negative";
+        }
+
+        if (term > MaxTerm)
+        {
+            return $"its term {term} exceeds the highest valid term";
+        }
+
+        if (hasEntries && term - current > MaxIncrease)
+        {
+            return $"its term {term} is too far ahead of this server's term {current}";
+        }
+
+        return null;
+    }
 }

@@ -17,7 +17,8 @@ internal static class EntryRules
     /// <summary>Returns the reason why the message is invalid, or null if it is valid.</summary>
     public static string? GetValidationError(AppendEntries append)
     {
-        var (entries, term) = (append.Entries, append.PrevLogTerm);
+        var entries = append.Entries;
+        var term = append.PrevLogTerm;
         if (append.PrevLogIndex < 0 || append.PrevLogIndex > MaxIndex)
         {
             return $"index {append.PrevLogIndex} is out of range";

@@ -88,9 +88,15 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// <summary>Records the status that the follower reported in a heartbeat response.</summary>
     public void OnHeartbeatAcknowledged(HeartbeatAcknowledged acknowledged, TimeSpan now)
     {
-        (Journal, LastResponseAt, AcknowledgedSentAt) = (acknowledged.Header.Journal, now, acknowledged.SentAt);
-        (Capabilities, NotServing, State) = (acknowledged.Capabilities, acknowledged.NotServing, acknowledged.State);
-        (CanQuiesce, Report, LowDisk) = (acknowledged.CanQuiesce, acknowledged.Report, acknowledged.LowDisk);
+        Journal = acknowledged.Header.Journal;
+        LastResponseAt = now;
+        AcknowledgedSentAt = acknowledged.SentAt;
+        Capabilities = acknowledged.Capabilities;
+        NotServing = acknowledged.NotServing;
+        State = acknowledged.State;
+        CanQuiesce = acknowledged.CanQuiesce;
+        Report = acknowledged.Report;
+        LowDisk = acknowledged.LowDisk;
     }
 
     /// <summary>For a removed server, the index of the configuration that removed it.</summary>

@@ -43,7 +43,8 @@ internal sealed class HeartbeatActor(
                 Send();
                 break;
             case HeartbeatTiming timing:
-                (interval, silenceThreshold) = (timing.Interval, timing.SilenceThreshold);
+                interval = timing.Interval;
+                silenceThreshold = timing.SilenceThreshold;
                 Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, interval);
                 Send();
                 break;

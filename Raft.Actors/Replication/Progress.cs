@@ -66,11 +66,20 @@ internal sealed class Progress
     /// </summary>
     /// <param name="sequence">The echoed sequence number.</param>
     /// <param name="matchIndex">The acknowledged index; 0 if none.</param>
-    public string? GetValidationError(long sequence, long matchIndex) =>
-        sequence <= 0 || sequence > _sequence ? $"it responds to message {sequence}, but only {_sequence} were sent"
-        : matchIndex < 0 || matchIndex > _lastSent
-            ? $"it acknowledges entries up to {matchIndex}, but only entries up to {_lastSent} were sent"
-        : null;
+    public string? GetValidationError(long sequence, long matchIndex)
+    {
+        if (sequence <= 0 || sequence > _sequence)
+        {
+            return $"it responds to message {sequence}, but only {_sequence} were sent";
+        }
+
+        if (matchIndex < 0 || matchIndex > _lastSent)
+        {
+            return $"it acknowledges entries up to {matchIndex}, but only entries up to {_lastSent} were sent";
+        }
+
+        return null;
+    }
 
     /// <summary>Handles a successful response. Validate it with <see cref="GetValidationError"/> first.</summary>
     /// <returns>Whether the match index advanced.</returns>
@@ -124,7 +133,8 @@ internal sealed class Progress
     /// <summary>Suspends replication until the follower has installed a snapshot.</summary>
     public void BecomeSnapshot()
     {
-        (State, _lostProbe) = (ProgressState.Snapshot, null);
+        State = ProgressState.Snapshot;
+        _lostProbe = null;
         _inFlight.Clear();
     }
 
@@ -198,7 +208,8 @@ internal sealed class Progress
 
     private void BecomeProbe(long nextIndex)
     {
-        (State, _lostProbe) = (ProgressState.Probe, null);
+        State = ProgressState.Probe;
+        _lostProbe = null;
         NextIndex = nextIndex;
         _inFlight.Clear();
     }

@@ -40,7 +40,8 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
     {
         if (round > _acknowledged.GetValueOrDefault(server))
         {
-            (_acknowledged[server], _cached) = (round, null);
+            _acknowledged[server] = round;
+            _cached = null;
         }
     }
 

@@ -45,7 +45,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _random = random;
         (_log, _commitIndex, _skips) = log;
         _progress = new Progress(firstIndex, settings.Replication.MaxMessagesInFlight);
-        (_rateLimiter, _rateLimitUpTo) = (new ByteRateLimiter(link.CatchUpBytesPerSecond), firstIndex);
+        _rateLimiter = new ByteRateLimiter(link.CatchUpBytesPerSecond);
+        _rateLimitUpTo = firstIndex;
     }
 
     public ITimerScheduler Timers { get; set; } = null!;

@@ -144,7 +144,8 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     {
         if (Checkpoint.Is(_snapshot.Content) && _link.CheckTerm(request.Header, Context.Parent))
         {
-            (_consecutiveTimeouts, _stateBytes) = (0, request.Offset);
+            _consecutiveTimeouts = 0;
+            _stateBytes = request.Offset;
             Context.Parent.Tell(new SendState(_link, request, Self));
             ReportProgress();
         }

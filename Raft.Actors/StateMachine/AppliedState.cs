@@ -87,8 +87,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         if (!Group.IsNone && Group != group)
         {
             throw new InvalidOperationException(
-                $"the state in {replica.Directory()} belongs to group {Group}, but the journal belongs to group {group}; restore the "
-                + "state's own journal, or move the state elsewhere (docs/guide/state-machines.md, Failures)");
+                $"the state in {replica.Directory()} belongs to group {Group}, but the journal belongs to group {group}; "
+                + "restore the state's own journal, or move the state elsewhere (docs/guide/state-machines.md, Failures)");
         }
 
         Group = group;
@@ -115,7 +115,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
             _isCommitDue = true;
             if (!replica.Timers.IsTimerActive(ReplicaTick.Commit))
             {
-                replica.Timers.StartSingleTimer(ReplicaTick.Commit, ReplicaTick.Commit, replica.Settings.StateMachineCommitInterval);
+                replica.Timers.StartSingleTimer(
+                    ReplicaTick.Commit, ReplicaTick.Commit, replica.Settings.StateMachineCommitInterval);
             }
         }
     }

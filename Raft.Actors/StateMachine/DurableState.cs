@@ -120,7 +120,8 @@ internal sealed class DurableState(
     {
         if (condition.InvalidReason is null && state.Bookmark.Contradicts(index, term))
         {
-            InvalidateState($"it ends with entry {state.LastApplied} of term {state.LastAppliedTerm}, but entry {index} has term {term}");
+            InvalidateState(
+                $"it ends with entry {state.LastApplied} of term {state.LastAppliedTerm}, but entry {index} has term {term}");
         }
 
         return condition.InvalidReason is null && state.LastApplied >= index;
@@ -161,7 +162,8 @@ internal sealed class DurableState(
             return;
         }
 
-        var (disk, self) = (state.Disk!, replica.Self);
+        var disk = state.Disk!;
+        var self = replica.Self;
         replica.Workers.Sync(Run, replica.Node);
 
         object Run()

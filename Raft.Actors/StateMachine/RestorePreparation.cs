@@ -40,8 +40,8 @@ internal sealed class RestorePreparation(
     {
         if (request.StateMachine is { } name && name != state.StateMachineName)
         {
-            return $"the backup is of the state machine '{name}', but the group has '{state.StateMachineName}'. If the class was only "
-                + $"renamed, start the group with raft.state-machine.name = {name}";
+            return $"the backup is of the state machine '{name}', but the group has '{state.StateMachineName}'. If the class "
+                + $"was only renamed, start the group with raft.state-machine.name = {name}";
         }
 
         if (state.Disk is not null)
@@ -50,7 +50,8 @@ internal sealed class RestorePreparation(
         }
 
         return request.Bytes > replica.Settings.Snapshots.MaxRestoreBytes
-            ? $"it has {request.Bytes} bytes; raise raft.snapshots.max-restore-bytes from {replica.Settings.Snapshots.MaxRestoreBytes}"
+            ? $"it has {request.Bytes} bytes; raise raft.snapshots.max-restore-bytes from "
+                + $"{replica.Settings.Snapshots.MaxRestoreBytes}"
             : replica.Resources.FindHeapShortage(missingBytes);
     }
 
@@ -92,7 +93,9 @@ internal sealed class RestorePreparation(
         if (!CanPrepare)
         {
             RaftFailure failure =
-                state.Disk is null ? NoTrustedState : new RestoreRefused(StateReplacement.DurableStateUnsupported, Outcome.Unknown);
+                state.Disk is null
+                    ? NoTrustedState
+                    : new RestoreRefused(StateReplacement.DurableStateUnsupported, Outcome.Unknown);
             replica.Node.Tell(new ReplacementChecked(check.RestoreId, failure, IsValidated: false));
         }
         else if (state.Replacement.Prepare(check.RestoreId, state.Machine.BeginRestore))

@@ -73,7 +73,9 @@ internal sealed class SnapshotRestorer(
             return false;
         }
 
-        FailRestore(snapshot, state.Disk is null ? DurableState.NotDurable : condition.InvalidReason ?? $"its on-disk state ends with entry {state.LastApplied}");
+        FailRestore(snapshot, state.Disk is null
+            ? DurableState.NotDurable
+            : condition.InvalidReason ?? $"its on-disk state ends with entry {state.LastApplied}");
         return true;
     }
 
@@ -81,7 +83,8 @@ internal sealed class SnapshotRestorer(
     {
         if (_restoration is { } restoration)
         {
-            replica.Snapshots.Store.Tell(replica.Snapshots.Keys.Load(restoration.Snapshot.Number, restoration.NextChunk), replica.Self);
+            replica.Snapshots.Store.Tell(
+                replica.Snapshots.Keys.Load(restoration.Snapshot.Number, restoration.NextChunk), replica.Self);
         }
     }
 
@@ -177,7 +180,8 @@ internal sealed class SnapshotRestorer(
         replica.Timers.StartSingleTimer(
             ReplicaTick.Load,
             ReplicaTick.Load,
-            Backoff.Exponential(replica.Snapshots.MinBackoff, replica.Snapshots.MaxBackoff, restoration.LoadFailures, replica.Random));
+            Backoff.Exponential(
+                replica.Snapshots.MinBackoff, replica.Snapshots.MaxBackoff, restoration.LoadFailures, replica.Random));
     }
 
     /// <summary>

@@ -57,11 +57,23 @@ internal sealed class StateExports(
         }
 
         // An on-disk state that is ahead of the reported entry has not been verified against the log yet.
-        return condition.Fault is not null || condition.IsUnavailable ? new Unavailable(condition.Isolation?.Reason ?? "it has no trusted state")
-            : state.Reported.Index != state.LastApplied || state.LastApplied < open.Verified.CommitIndex || state.LastAppliedTerm < open.Verified.Term
-                ? new Unavailable($"it has applied entry {state.Reported.Index} of {open.Verified.CommitIndex}")
-            : Exporters.Count() >= MaxExports ? new Unavailable($"it already serves {MaxExports} backups")
-            : null;
+        if (condition.Fault is not null || condition.IsUnavailable)
+        {
+            return new Unavailable(condition.Isolation?.Reason ?? "it has no trusted state");
+        }
+
+        if (state.Reported.Index != state.LastApplied || state.LastApplied < open.Verified.CommitIndex
+            || state.LastAppliedTerm < open.Verified.Term)
+        {
+            return new Unavailable($"it has applied entry {state.Reported.Index} of {open.Verified.CommitIndex}");
+        }
+
+        if (Exporters.Count() >= MaxExports)
+        {
+            return new Unavailable($"it already serves {MaxExports} backups");
+        }
+
+        return null;
     }
 
     private RaftFailure? TryStartExporter(ReadOnlyMemory<byte> selection, long index, string name, out IActorRef exporter)

@@ -18,9 +18,11 @@ internal sealed class StateFetcher(
 
     public void OnReachCheckpoint(ReachCheckpoint request, bool isRestoring)
     {
-        var (number, content) = (request.Checkpoint.Number, request.Checkpoint.Content);
+        var number = request.Checkpoint.Number;
+        var content = request.Checkpoint.Content;
         EndFetch();
-        if (state.Disk is not null && condition.Isolation is null && state.LastApplied < content.Index && marks.Current.IsDisputed)
+        if (state.Disk is not null && condition.Isolation is null && state.LastApplied < content.Index
+            && marks.Current.IsDisputed)
         {
             // This replica has missed the end of the dispute. Isolation quarantines its side before that is replaced.
             replica.Control.Isolate(new StateIsolated("its state was disputed, and has fallen behind the log", 0));
@@ -28,7 +30,8 @@ internal sealed class StateFetcher(
 
         if (state.Disk is null || isRestoring || !durable.TryReachCommitBoundary())
         {
-            replica.Node.Tell(new SnapshotFailed(number, state.Disk is null ? DurableState.NotDurable : "the state machine is busy"));
+            replica.Node.Tell(
+                new SnapshotFailed(number, state.Disk is null ? DurableState.NotDurable : "the state machine is busy"));
             return;
         }
 
@@ -54,7 +57,8 @@ internal sealed class StateFetcher(
             return;
         }
 
-        var wanted = new StateTransferRequest(request.Header, replica.Random.NextInt64(), 0, IsRepeated: false, state.Lineage, mark);
+        var wanted = new StateTransferRequest(
+            request.Header, replica.Random.NextInt64(), 0, IsRepeated: false, state.Lineage, mark);
         _fetch = new Fetch(
             request, wanted, new IncomingState(bookmark => BeginRestore(durable.ReadBookmark(bookmark).Bookmark, content)));
         condition.SetFetching(true);
@@ -68,19 +72,37 @@ internal sealed class StateFetcher(
     private IStateMachineRestore BeginRestore(Bookmark offered, SnapshotDescriptor checkpoint)
     {
         var needed = Math.Max(checkpoint.Index, state.Reported.Index);
-        var problem = offered.Group != state.Group ? $"belongs to group {offered.Group}, not to {state.Group}"
-            : offered.Index < needed ? $"ends with entry {offered.Index}, before entry {needed}"
-            : offered.Version > state.SupportedVersion
-                ? $"has version {offered.Version}, but this server supports only up to {state.SupportedVersion}; upgrade this server"
-            : null;
+        var problem = FindProblem(offered, needed);
         return problem is null ? state.Machine.BeginRestore() : throw new InvalidDataException($"the leader's state {problem}");
+    }
+
+    private string? FindProblem(Bookmark offered, long needed)
+    {
+        if (offered.Group != state.Group)
+        {
+            return $"belongs to group {offered.Group}, not to {state.Group}";
+        }
+
+        if (offered.Index < needed)
+        {
+            return $"ends with entry {offered.Index}, before entry {needed}";
+        }
+
+        if (offered.Version > state.SupportedVersion)
+        {
+            return $"has version {offered.Version}, but this server supports only up to {state.SupportedVersion}; upgrade this "
+                + "server";
+        }
+
+        return null;
     }
 
     private void RequestChunks(Fetch fetch)
     {
         var wanted = fetch.Wanted with { Offset = fetch.State.Offset, IsRepeated = fetch.IdleTime > TimeSpan.Zero };
         fetch.Request.Leader.Tell(wanted, replica.Node);
-        replica.Timers.StartSingleTimer(ReplicaTick.FetchTimeout, ReplicaTick.FetchTimeout, replica.Settings.Replication.ResponseTimeout);
+        replica.Timers.StartSingleTimer(
+            ReplicaTick.FetchTimeout, ReplicaTick.FetchTimeout, replica.Settings.Replication.ResponseTimeout);
     }
 
     public void OnFetchTimeout()

@@ -1,13 +1,8 @@
-using Akka.Event;
 using Akka.Persistence;
-using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Common.Telemetry;
-using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Durable;
 using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.StateMachine.Sessions;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 
 namespace Raft.Actors.StateMachine;
 
@@ -103,7 +98,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     /// repair fetches the leader's current state.
     /// </summary>
     public void IsolateDamaged(string reason) => Isolate(
-        new StateIsolated($"its state is damaged: {reason}", Math.Max(_state.Disk is null ? _state.LastApplied : 0, _condition.Isolation?.Index ?? 0)));
+        new StateIsolated($"its state is damaged: {reason}",
+            Math.Max(_state.Disk is null ? _state.LastApplied : 0, _condition.Isolation?.Index ?? 0)));
 
     public void Isolate(StateIsolated isolation)
     {
@@ -189,7 +185,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             case GetSupportedVersion:
                 Context.Parent.Tell(new VersionSupported(_state.SupportedVersion));
                 break;
-            case _state.TakeView take:
+            case TakeView take:
                 OnTakeView(take);
                 break;
             case ExportRequested export:
@@ -236,7 +232,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         switch (message)
         {
             case ProbeHashing:
-                Context.Parent.Tell(new HashingProbed(_condition.Fault is null && !_condition.IsUnavailable ? _checks.IsHashable() : null));
+                Context.Parent.Tell(
+                    new HashingProbed(_condition.Fault is null && !_condition.IsUnavailable ? _checks.IsHashable() : null));
                 return true;
             case CopyMarked marked:
                 _marks.Save(_marks.Current with { IsCopy = marked.IsCopy });
@@ -363,7 +360,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         }
     }
 
-    private void OnTakeView(_state.TakeView take)
+    private void OnTakeView(TakeView take)
     {
         if (_condition.Fault is not null || _condition.IsUnavailable)
         {
@@ -382,7 +379,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         {
             var view = _state.Machine.TakeSnapshot();
             Context.Parent.Tell(new ViewTaken(
-                take.Number, _state.LastApplied, _state.LastAppliedTerm, SessionBlocks.Write(_state.Sessions), _state.Replacement.Write(), view));
+                take.Number, _state.LastApplied, _state.LastAppliedTerm, SessionBlocks.Write(_state.Sessions),
+                _state.Replacement.Write(), view));
         }
         catch (Exception exception)
         {

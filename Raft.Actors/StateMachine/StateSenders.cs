@@ -38,7 +38,8 @@ internal sealed class StateSenders(ReplicaContext replica, AppliedState state)
             return null;
         }
 
-        var (serverSettings, clock) = (replica.Settings, replica.Clock);
+        var serverSettings = replica.Settings;
+        var clock = replica.Clock;
         var outgoing = new OutgoingState(
             link.Header, wanted.Stream, state.Bookmark.Write(state.Sessions), view,
             serverSettings.Replication.MaxBytesPerMessage, serverSettings.Snapshots.MaxMessagesInFlight,

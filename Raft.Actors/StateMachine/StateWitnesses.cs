@@ -45,7 +45,8 @@ internal sealed class StateWitnesses(
         }
         else
         {
-            requested.Client.Tell(new SnapshotNotFound(condition.Isolation?.Reason ?? $"it has no view of its state at entry {index}"));
+            requested.Client.Tell(
+                new SnapshotNotFound(condition.Isolation?.Reason ?? $"it has no view of its state at entry {index}"));
         }
     }
 

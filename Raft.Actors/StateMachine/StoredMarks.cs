@@ -18,7 +18,8 @@ internal sealed class StoredMarks(ReplicaContext replica)
         {
             if (marks != Current || !_areMarksStored)
             {
-                (Current, _areMarksStored) = (marks, false);
+                Current = marks;
+                _areMarksStored = false;
                 replica.Files.WriteMarks(marks);
                 _areMarksStored = true;
             }

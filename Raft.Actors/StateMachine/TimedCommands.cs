@@ -33,7 +33,8 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
     /// </summary>
     public void OnCommandDue()
     {
-        if (condition.Fault is null && !condition.IsFetching && condition.Isolation is null && state.Machine is ITimedStateMachine { Next: { } next })
+        if (condition.Fault is null && !condition.IsFetching && condition.Isolation is null
+            && state.Machine is ITimedStateMachine { Next: { } next })
         {
             IRaftRequest request = IsDueWithinInterval(next)
                 ? new Apply(next.Bytes) { EnqueueTimeout = TimeSpan.Zero }

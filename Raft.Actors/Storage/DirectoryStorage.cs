@@ -34,7 +34,10 @@ internal sealed class DirectoryStorage : GroupStorage
         bool isReadOnly)
         : base(group, server)
     {
-        (_settings, _databases, _directory, _lock) = (settings, databases, directory, directoryLock);
+        _settings = settings;
+        _databases = databases;
+        _directory = directory;
+        _lock = directoryLock;
         _kind = JournalDirectory.Choose(directory, settings.Journal);
         _journal = OpenJournal(directory, _kind, isReadOnly);
         _snapshots = OpenSnapshots(directory, isReadOnly);

@@ -9,13 +9,30 @@ internal static class GroupKindMarker
     public static string NameOf(GroupKind map) => map == GroupKind.FixedMap ? "map-of-fixed-partitions" : "map-of-partitions";
 
     /// <summary>Returns the kind of group stored in a directory, or null if it has neither a journal nor a marker.</summary>
-    public static GroupKind? Detect(string directory) =>
-        !Directory.Exists(directory) ? null
-        : File.Exists(Path.Combine(directory, NameOf(GroupKind.Map))) ? GroupKind.Map
-        : File.Exists(Path.Combine(directory, NameOf(GroupKind.FixedMap))) ? GroupKind.FixedMap
-        : JournalDirectory.Has(directory, JournalKind.Segments) || JournalDirectory.Has(directory, JournalKind.Sql)
-            ? GroupKind.Ordinary
-        : null;
+    public static GroupKind? Detect(string directory)
+    {
+        if (!Directory.Exists(directory))
+        {
+            return null;
+        }
+
+        if (File.Exists(Path.Combine(directory, NameOf(GroupKind.Map))))
+        {
+            return GroupKind.Map;
+        }
+
+        if (File.Exists(Path.Combine(directory, NameOf(GroupKind.FixedMap))))
+        {
+            return GroupKind.FixedMap;
+        }
+
+        if (JournalDirectory.Has(directory, JournalKind.Segments) || JournalDirectory.Has(directory, JournalKind.Sql))
+        {
+            return GroupKind.Ordinary;
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// Verifies that the server's directory holds the expected kind of group. A state machine of another kind would ignore

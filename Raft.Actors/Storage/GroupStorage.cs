@@ -37,7 +37,8 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     /// <returns>The plugins' configuration, as HOCON.</returns>
     public string SetUpPlugins(bool sharesThreads)
     {
-        var (journal, snapshots) = (RaftStorage.JournalPlugin(group), RaftStorage.SnapshotPlugin(group));
+        var journal = RaftStorage.JournalPlugin(group);
+        var snapshots = RaftStorage.SnapshotPlugin(group);
         return $$"""
             {{RaftStorage.PluginId(group, StateRootKey)}} = {{HoconText.Quote(StateRoot)}}
             {{RaftStorage.PluginId(group, UsesDatabaseKey)}} = {{(UsesDatabase ? "on" : "off")}}

@@ -23,7 +23,8 @@ internal static class JournalDirectory
     /// </exception>
     public static JournalKind Choose(string directory, JournalKind configured)
     {
-        var (hasSql, hasSegments) = (Has(directory, JournalKind.Sql), Has(directory, JournalKind.Segments));
+        var hasSql = Has(directory, JournalKind.Sql);
+        var hasSegments = Has(directory, JournalKind.Segments);
         if (hasSql && hasSegments)
         {
             throw new RaftConfigurationException(
@@ -38,7 +39,17 @@ internal static class JournalDirectory
             "raft.storage.journal", NameOf(configured),
             $"{directory} contains a journal of the other kind, which the server would ignore; set it to auto or "
             + $"{NameOf(existing)}, or convert the journal first (Raft.Host convert --to {NameOf(configured)})");
-        return configured != JournalKind.Auto ? configured : existing != JournalKind.Auto ? existing : JournalKind.Segments;
+        if (configured != JournalKind.Auto)
+        {
+            return configured;
+        }
+
+        if (existing != JournalKind.Auto)
+        {
+            return existing;
+        }
+
+        return JournalKind.Segments;
     }
 
     /// <summary>Returns whether the directory contains a journal of the given kind, or the remains of one.</summary>

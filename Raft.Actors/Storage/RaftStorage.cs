@@ -39,7 +39,8 @@ public sealed class RaftStorage : IDisposable
 
     private RaftStorage(IReadOnlyList<GroupStorage> groups, Databases databases)
     {
-        (_groups, _databases) = (groups, databases);
+        _groups = groups;
+        _databases = databases;
         var sharesThreads = groups.Count > MaxGroupsWithDedicatedThreads;
         Config = ConfigurationFactory.ParseString(string.Join('\n', groups.Select(group => group.SetUpPlugins(sharesThreads))));
         Setup = databases.Setup;

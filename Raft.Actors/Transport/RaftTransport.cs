@@ -30,7 +30,8 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
     {
         ArgumentNullException.ThrowIfNull(system);
         ArgumentNullException.ThrowIfNull(config);
-        (System, Config) = (system, config);
+        System = system;
+        Config = config;
         var identity = IdentitySettings.Create(system.Settings.Config);
         var filter = InboundFilterSettings.Create(system);
         ValidateTlsSettings(identity, filter, config.GetBoolean("enable-ssl", false));

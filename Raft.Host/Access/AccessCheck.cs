@@ -29,16 +29,22 @@ internal sealed class AccessCheck(UserList users)
         var user = hasToken ? users.FindByToken(authorization[Scheme.Length..].Trim())
             : certificate is not null ? users.FindByCertificate(certificate)
             : null;
-        return user is null
-            ? new Refusal(IsAuthenticated: false, hasToken
+        if (user is null)
+        {
+            return new Refusal(IsAuthenticated: false, hasToken
                 ? "the token does not match any user (host.http.users)"
-                : "authentication required: send Authorization: Bearer TOKEN, or a client certificate (host.http.users)")
-            : user.Role < needed
-                ? new Refusal(
-                    IsAuthenticated: true,
-                    $"'{user.Name}' has the role {RoleName(user.Role)} (host.http.users.{user.Name}.role), but this request "
-                        + $"requires {RoleName(needed)}")
-                : null;
+                : "authentication required: send Authorization: Bearer TOKEN, or a client certificate (host.http.users)");
+        }
+
+        if (user.Role < needed)
+        {
+            return new Refusal(
+                IsAuthenticated: true,
+                $"'{user.Name}' has the role {RoleName(user.Role)} (host.http.users.{user.Name}.role), but this request "
+                    + $"requires {RoleName(needed)}");
+        }
+
+        return null;
     }
 
     private static string RoleName(Role role) => role.ToString().ToLowerInvariant();

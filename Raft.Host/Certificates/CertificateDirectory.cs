@@ -28,7 +28,8 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
     /// </exception>
     public X509Certificate2 LoadOrCreateAuthority(Func<X509Certificate2> create, out bool isNew)
     {
-        var (hasKey, hasCertificate) = (File.Exists(AuthorityKey), File.Exists(AuthorityCertificate));
+        var hasKey = File.Exists(AuthorityKey);
+        var hasCertificate = File.Exists(AuthorityCertificate);
         isNew = !hasKey && !hasCertificate;
         if (isNew && File.Exists(AuthorityFile))
         {

@@ -47,7 +47,8 @@ internal static class CertificateIssuer
             new X509EnhancedKeyUsageExtension([ServerAuthentication, ClientAuthentication], critical: false));
         request.CertificateExtensions.Add(
             new X509Extension(AlternativeNames, EncodeAlternativeNames(owner, groups), critical: false));
-        var (end, last) = (now.AddDays(days), new DateTimeOffset(authority.NotAfter.ToUniversalTime()));
+        var end = now.AddDays(days);
+        var last = new DateTimeOffset(authority.NotAfter.ToUniversalTime());
         using var signed = request.Create(
             authority, now - ClockSkewAllowance, end < last ? end : last, RandomNumberGenerator.GetBytes(16));
         return signed.CopyWithPrivateKey(key);

@@ -71,9 +71,17 @@ internal sealed class AllGroupsMembershipChange(ImmutableArray<Uri> urls, TimeSp
             {
                 var (isSuccess, body) = await RequestAsync(request.Method, $"/groups/{group}/{request.Path}", cancellationToken);
                 var error = (string?)body["error"] ?? body.ToJsonString();
-                return isSuccess ? ("done", null)
-                    : isNotMemberError(error) ? (NotMemberOutcome, null)
-                    : ((string?)body["outcome"] ?? "unknown", error);
+                if (isSuccess)
+                {
+                    return ("done", null);
+                }
+
+                if (isNotMemberError(error))
+                {
+                    return (NotMemberOutcome, null);
+                }
+
+                return ((string?)body["outcome"] ?? "unknown", error);
             }
             catch (HttpRequestException failure)
             {
@@ -87,9 +95,17 @@ internal sealed class AllGroupsMembershipChange(ImmutableArray<Uri> urls, TimeSp
     private async Task<string[]> GroupsAsync(CancellationToken cancellationToken)
     {
         var (isSuccess, status) = await RequestAsync(HttpMethod.Get, "status", cancellationToken);
-        return !isSuccess ? throw new HttpRequestException($"the server failed to list its groups: {status["error"]}")
-            : status["groups"] is JsonArray groupNames ? [.. groupNames.GetValues<string>()]
-            : [(string)status["group"]!];
+        if (!isSuccess)
+        {
+            throw new HttpRequestException($"the server failed to list its groups: {status["error"]}");
+        }
+
+        if (status["groups"] is JsonArray groupNames)
+        {
+            return [.. groupNames.GetValues<string>()];
+        }
+
+        return [(string)status["group"]!];
     }
 
     private async Task<(bool IsSuccess, JsonNode Body)> RequestAsync(

@@ -67,7 +67,8 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
     {
         using var response = await SendAsync(method, path, body, cancellationToken);
         var text = await response.Content.ReadAsStringAsync(cancellationToken);
-        var (output, error) = (parsed.Output(), parsed.Error());
+        var output = parsed.Output();
+        var error = parsed.Error();
         if (!response.IsSuccessStatusCode)
         {
             await error.WriteAsync(text);

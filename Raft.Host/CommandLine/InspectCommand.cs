@@ -63,7 +63,8 @@ internal static class InspectCommand
 
     private static List<StoredEntry> SelectEntries(JournalReport report, Selection selection)
     {
-        var (first, final) = (selection.From ?? 0, selection.To ?? long.MaxValue);
+        var first = selection.From ?? 0;
+        var final = selection.To ?? long.MaxValue;
         var chosen = report.Entries.Where(entry => entry.Index >= first && entry.Index <= final).ToList();
         if (selection.Last is { } last && last < chosen.Count)
         {

@@ -67,7 +67,8 @@ internal static class InspectionFormatter
         foreach (var entry in entries)
         {
             var bytes = entry.DataBytes + entry.ExtensionBytes;
-            var (time, command) = (Time(entry) ?? "-", OneLine.Of(entry.Command ?? "-"));
+            var time = Time(entry) ?? "-";
+            var command = OneLine.Of(entry.Command ?? "-");
             Line(
                 output,
                 $"{entry.Index,10} {entry.Term,10} {Kind(entry.Kind),-13} {bytes,8} {entry.SequenceNr,8}  {time,-33}{command}");

@@ -140,7 +140,8 @@ internal static class KeyCommands
             return await ReportErrorAsync(parsed, response, cancellationToken);
         }
 
-        var (output, error) = (parsed.Output(), parsed.Error());
+        var output = parsed.Output();
+        var error = parsed.Error();
         try
         {
             using var events = new StreamReader(await response.Content.ReadAsStreamAsync(cancellationToken));

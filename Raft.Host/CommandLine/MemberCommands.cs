@@ -55,8 +55,8 @@ internal static class MemberCommands
                     throw new UsageException("--previous refers to one group's log, so it cannot be combined with --all-groups");
                 }
 
-                var (change, notMemberError) =
-                    (request(parsed), ConfigurationRules.NotAMemberMessage(parsed.GetRequiredValue(id)));
+                var change = request(parsed);
+                var notMemberError = ConfigurationRules.NotAMemberMessage(parsed.GetRequiredValue(id));
                 using var groups = new AllGroupsMembershipChange(options.UrlsOf(parsed), ServerOptions.MembershipChangeTimeout);
                 return await groups.ChangeAsync(
                     parsed,

@@ -22,7 +22,8 @@ internal static class ProgressBar
                     var bar = context.AddTask(activity, maxValue: 1);
                     return run(report =>
                     {
-                        (bar.IsIndeterminate, bar.Value) = (report.Fraction is null, report.Fraction ?? 0);
+                        bar.IsIndeterminate = report.Fraction is null;
+                        bar.Value = report.Fraction ?? 0;
                         bar.Description = report.Activity?.EscapeMarkup() ?? bar.Description;
                     });
                 });

@@ -18,12 +18,18 @@ internal static class StatusCommand
         {
             using var servers = options.ServersOf(parsed);
             var console = ConsoleOf(parsed);
-            return parsed.GetValue(options.AsJson)
-                ? await servers.SendAndPrintAsync(parsed, HttpMethod.Get, "dashboard", cancellationToken: cancellationToken)
-                : parsed.GetValue(watch)
-                    ? await WatchAsync(servers, console, cancellationToken)
-                    : await servers.SendAndPrintAsync(
-                        parsed, HttpMethod.Get, "dashboard", Show, cancellationToken: cancellationToken);
+            if (parsed.GetValue(options.AsJson))
+            {
+                return await servers.SendAndPrintAsync(parsed, HttpMethod.Get, "dashboard", cancellationToken: cancellationToken);
+            }
+
+            if (parsed.GetValue(watch))
+            {
+                return await WatchAsync(servers, console, cancellationToken);
+            }
+
+            return await servers.SendAndPrintAsync(
+                parsed, HttpMethod.Get, "dashboard", Show, cancellationToken: cancellationToken);
 
             void Show(JsonElement status) => console.Write(TableOf(status));
         });

@@ -21,14 +21,16 @@ internal static class VerifyCommand
             long?[] targets = parsed.GetValue(partition) is { } partitionId ? [partitionId]
                 : sourceServer is null ? [null, .. await PartitionsAsync(servers, cancellationToken)]
                 : [null];
-            var (results, failures) = (new JsonArray(), 0);
+            var results = new JsonArray();
+            var failures = 0;
             foreach (var target in targets)
             {
                 var path = target is null ? "verify" : $"partitions/{target}/verify";
                 var result = await RequestAsync(servers, HttpMethod.Post, path + query, cancellationToken);
                 var failure = FailureOf(result, sourceServer);
                 failures += failure is null ? 0 : 1;
-                (result["partition"], result["failure"]) = (target, failure);
+                result["partition"] = target;
+                result["failure"] = failure;
                 results.Add(result);
                 if (!parsed.GetValue(options.AsJson))
                 {
@@ -62,12 +64,23 @@ internal static class VerifyCommand
         }
 
         var unverified = replicas.Where(static replica => (string?)replica!["outcome"] != "agrees").ToList();
-        return source is not null
-                ? $"{source} was not used as the source: that requires a consistency check in which all voters take part and "
-                    + "no majority agrees, and a source that has caught up. One that is behind the log needs 'recover'"
-            : unverified.Count > 0 ? $"not verified: {string.Join(", ", unverified.Select(static replica => replica!["id"]))}"
-            : (string?)result["outcome"] == "consistent" ? null
-            : (string?)result["summary"];
+        if (source is not null)
+        {
+            return $"{source} was not used as the source: that requires a consistency check in which all voters take part and "
+                + "no majority agrees, and a source that has caught up. One that is behind the log needs 'recover'";
+        }
+
+        if (unverified.Count > 0)
+        {
+            return $"not verified: {string.Join(", ", unverified.Select(static replica => replica!["id"]))}";
+        }
+
+        if ((string?)result["outcome"] == "consistent")
+        {
+            return null;
+        }
+
+        return (string?)result["summary"];
     }
 
     private static async Task PrintAsync(TextWriter output, JsonObject result)

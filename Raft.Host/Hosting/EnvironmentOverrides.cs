@@ -173,7 +173,8 @@ internal static class EnvironmentOverrides
                 throw value.Invalid($"'{item}' is not a server's address; use n1=http://host:port,n2=…");
             }
 
-            var (id, url) = (HoconText.Quote(item[..equals]), HoconText.Quote(item[(equals + 1)..]));
+            var id = HoconText.Quote(item[..equals]);
+            var url = HoconText.Quote(item[(equals + 1)..]);
             addresses.Append(CultureInfo.InvariantCulture, $" {id} = {url},");
         }
 

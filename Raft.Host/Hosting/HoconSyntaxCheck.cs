@@ -18,7 +18,11 @@ internal sealed class HoconSyntaxCheck
     private int _line = 1;
     private int _depth;
 
-    private HoconSyntaxCheck(string text, string file) => (_text, _file) = (text, file);
+    private HoconSyntaxCheck(string text, string file)
+    {
+        _text = text;
+        _file = file;
+    }
 
     private bool IsAtEnd => _position >= _text.Length;
 
@@ -82,7 +86,8 @@ internal sealed class HoconSyntaxCheck
 
     private void ParseMember()
     {
-        var (line, start) = (_line, _position);
+        var line = _line;
+        var start = _position;
         while (!IsAtEnd && !IsSeparator() && Next is not ('\n' or '}' or ']' or '[' or ',') && !IsComment())
         {
             if (Next == '"')

@@ -261,11 +261,17 @@ internal sealed record NodeConfiguration(
     private static int Port(Config config, string setting, int fallback)
     {
         var text = config.GetString(setting, null);
-        return text is null
-            ? fallback
-            : int.TryParse(text, out var port) && port is >= 0 and <= 65535
-                ? port
-                : throw new RaftConfigurationException($"{setting} = '{text}': must be a port, 0 to 65535");
+        if (text is null)
+        {
+            return fallback;
+        }
+
+        if (int.TryParse(text, out var port) && port is >= 0 and <= 65535)
+        {
+            return port;
+        }
+
+        throw new RaftConfigurationException($"{setting} = '{text}': must be a port, 0 to 65535");
     }
 
     private static Config Resource(string name) => ConfigurationFactory.FromResource(name, typeof(NodeConfiguration).Assembly);

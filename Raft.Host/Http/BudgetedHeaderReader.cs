@@ -42,7 +42,9 @@ internal sealed class BudgetedHeaderReader(PipeReader connection, MemoryBudget b
     public override ValueTask<System.IO.Pipelines.ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         var read = connection.ReadAsync(cancellationToken);
-        return read.IsCompletedSuccessfully ? new ValueTask<System.IO.Pipelines.ReadResult>(Charge(read.Result)) : ChargeAsync(read);
+        return read.IsCompletedSuccessfully
+            ? new ValueTask<System.IO.Pipelines.ReadResult>(Charge(read.Result))
+            : ChargeAsync(read);
     }
 
     /// <inheritdoc />
@@ -71,7 +73,8 @@ internal sealed class BudgetedHeaderReader(PipeReader connection, MemoryBudget b
     public override void Complete(Exception? exception = null) => connection.Complete(exception);
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<System.IO.Pipelines.ReadResult> ChargeAsync(ValueTask<System.IO.Pipelines.ReadResult> read) => Charge(await read);
+    private async ValueTask<System.IO.Pipelines.ReadResult> ChargeAsync(ValueTask<System.IO.Pipelines.ReadResult> read) =>
+        Charge(await read);
 
     private System.IO.Pipelines.ReadResult Charge(System.IO.Pipelines.ReadResult result)
     {

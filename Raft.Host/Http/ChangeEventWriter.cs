@@ -59,7 +59,8 @@ internal sealed class ChangeEventWriter
             }
 
             WriteText(output, change.Value is null ? "\"" : "\",\"value\":\"");
-            (_part, _offset) = (Part.Value, 0);
+            _part = Part.Value;
+            _offset = 0;
         }
 
         if (change.Value is { } value)
@@ -76,7 +77,8 @@ internal sealed class ChangeEventWriter
         }
 
         WriteText(output, "}\n\n");
-        (_part, _offset) = (Part.Head, 0);
+        _part = Part.Head;
+        _offset = 0;
         return true;
     }
 

@@ -129,7 +129,8 @@ internal static class HttpApi
         ServedGroup group, ChangeFeed feed, RaftGateway gateway, HttpApiSettings settings, WebApplication application)
     {
         var quota = new SessionQuota(settings.Limits.MaxSessionsPerClient, group.SessionTimeout, TimeProvider.System);
-        var (log, stopping) = (LogOf(application.Services), application.Lifetime.ApplicationStopping);
+        var log = LogOf(application.Services);
+        var stopping = application.Lifetime.ApplicationStopping;
         return
         [
             new KeyValueEndpoints(gateway, settings, quota).Map,

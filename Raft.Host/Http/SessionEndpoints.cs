@@ -36,7 +36,8 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpApiSettings sett
     /// <exception cref="RequestRefusedException">A header is missing or is not a number.</exception>
     public static CommandSession? Read(IHeaderDictionary headers)
     {
-        var (session, sequence) = (Number(headers, SessionHeader), Number(headers, SequenceHeader));
+        var session = Number(headers, SessionHeader);
+        var sequence = Number(headers, SequenceHeader);
         var lowest = Number(headers, LowestPendingHeader);
         return (session, sequence) switch
         {

@@ -45,10 +45,20 @@ internal sealed class WatchEndpoint(
     private static RequestRefusedException Refused(int status, string reason) => new(status, reason);
 
     /// <summary>Returns the start index that the client requested, or null if it specified none.</summary>
-    private static long? From(HttpContext context, RequestTarget target) =>
-        context.Request.Headers["Last-Event-ID"] is [{ } last] ? Number(last, "Last-Event-ID") + 1
-        : target.Parameter(FromParameter) is { } from ? Number(from, FromParameter)
-        : null;
+    private static long? From(HttpContext context, RequestTarget target)
+    {
+        if (context.Request.Headers["Last-Event-ID"] is [{ } last])
+        {
+            return Number(last, "Last-Event-ID") + 1;
+        }
+
+        if (target.Parameter(FromParameter) is { } from)
+        {
+            return Number(from, FromParameter);
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// Queries the group for the index of the next change. The local feed cannot supply it, because this server may not have

@@ -98,7 +98,8 @@ internal sealed class PolicyAuthorizer
 
     private async Task<Verdict> EvaluateAsync(HttpContext context, Role role)
     {
-        var (user, verdict) = (context.User, Verdict.Unauthenticated);
+        var user = context.User;
+        var verdict = Verdict.Unauthenticated;
         foreach (var (_, _, policy) in _grants.Where(grant => grant.Role >= role))
         {
             var evaluator = context.RequestServices.GetRequiredService<IPolicyEvaluator>();

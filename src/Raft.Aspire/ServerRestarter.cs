@@ -23,7 +23,8 @@ internal sealed partial class ServerRestarter(
         var onceHealthy = new HashSet<IResource>();
         await foreach (var change in notifications.WatchAsync(stoppingToken))
         {
-            var (server, now) = (change.Resource, change.Snapshot);
+            var server = change.Resource;
+            var now = change.Snapshot;
             var state = now.State?.Text;
             if (!server.HasAnnotationOfType<RaftServerAnnotation>() || lifetime.ApplicationStopping.IsCancellationRequested)
             {

@@ -29,7 +29,8 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
 
     public HostedRuntime(RaftBuilder builder, IServiceProvider provider)
     {
-        (_builder, _provider) = (builder, provider);
+        _builder = builder;
+        _provider = provider;
         _settings = new(() => new RuntimeSettings(
             builder,
             provider.GetService<IConfiguration>(),

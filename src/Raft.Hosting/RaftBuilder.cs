@@ -269,7 +269,8 @@ public sealed class RaftBuilder
     public RaftBuilder UseApplicationActorSystem(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        (UsesApplicationActorSystem, SystemName) = (true, name);
+        UsesApplicationActorSystem = true;
+        SystemName = name;
         return this;
     }
 

@@ -28,7 +28,8 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
     internal RaftRuntime(RuntimeSettings settings, ActorSystem system)
     {
-        (Settings, ActorSystem) = (settings, system);
+        Settings = settings;
+        ActorSystem = system;
         _locks = new(() =>
         {
             var client = CreateLockClient(Builder.Locks?.Settings);
@@ -160,9 +161,17 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     {
         ArgumentNullException.ThrowIfNull(application);
         var setups = application.Settings.Setup;
-        return setups.Get<RaftRuntime>() is { HasValue: true } direct ? () => direct.Value
-            : setups.Get<HostedRuntime>() is { HasValue: true } hosted ? () => hosted.Value.Runtime
-            : null;
+        if (setups.Get<RaftRuntime>() is { HasValue: true } direct)
+        {
+            return () => direct.Value;
+        }
+
+        if (setups.Get<HostedRuntime>() is { HasValue: true } hosted)
+        {
+            return () => hosted.Value.Runtime;
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -185,18 +194,30 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     /// Returns the client for a dictionary. In a partitioned group, the whole dictionary is stored in one hash slot, so that
     /// transactions stay atomic and changes stay ordered.
     /// </summary>
-    internal RaftClient ClientOfDictionary(string name) => Builder.GroupOfDictionary(name) is { } group
-        ? Require(group).IsPartitioned ? GetPartitionClient(group).For(name) : GetClient(group)
-        : throw new InvalidOperationException($"The Raft builder has no dictionary '{name}'; call AddDictionary.");
+    internal RaftClient ClientOfDictionary(string name)
+    {
+        if (Builder.GroupOfDictionary(name) is { } group)
+        {
+            return Require(group).IsPartitioned ? GetPartitionClient(group).For(name) : GetClient(group);
+        }
+
+        throw new InvalidOperationException($"The Raft builder has no dictionary '{name}'; call AddDictionary.");
+    }
 
     /// <summary>
     /// Creates an additional lock client, which is a separate lock owner with its own time to live. The caller must stop it.
     /// </summary>
-    internal CoordinationClient CreateLockClient(CoordinationSettings? settings) => Builder.Locks is { Group: var group }
-        ? Require(group).IsPartitioned
-            ? new CoordinationClient(GetPartitionClient(group).For, settings)
-            : new CoordinationClient(GetClient(group), settings)
-        : throw new InvalidOperationException("The Raft builder has no locks; call AddLocks.");
+    internal CoordinationClient CreateLockClient(CoordinationSettings? settings)
+    {
+        if (Builder.Locks is { Group: var group })
+        {
+            return Require(group).IsPartitioned
+                ? new CoordinationClient(GetPartitionClient(group).For, settings)
+                : new CoordinationClient(GetClient(group), settings);
+        }
+
+        throw new InvalidOperationException("The Raft builder has no locks; call AddLocks.");
+    }
 
     /// <summary>Stops the lock client and the runtime's own actor system. Idempotent.</summary>
     /// <param name="releasesLocks">

@@ -140,11 +140,19 @@ internal static class RaftServices
         var candidates = all.Where(group => group.IsCustom || !all.Any(static other => other.IsCustom)).ToList();
         var matching = candidates.FindAll(group => group.IsPartitioned == isPartitioned);
         var main = runtime.Settings.Config.GetString("raft.group", string.Empty);
-        return all.Any(group => group.Name == main && group.IsPartitioned == isPartitioned) ? main
-            : (matching.Count > 0 ? matching : candidates) is [var only] ? only.Name
-            : throw new InvalidOperationException(
-                $"The host has several groups ({string.Join(", ", candidates.Select(static group => group.Name))}); select "
-                + $"one with [FromKeyedServices(…)], or set {RuntimeSettings.SectionName}:Group to the default group.");
+        if (all.Any(group => group.Name == main && group.IsPartitioned == isPartitioned))
+        {
+            return main;
+        }
+
+        if ((matching.Count > 0 ? matching : candidates) is [var only])
+        {
+            return only.Name;
+        }
+
+        throw new InvalidOperationException(
+            $"The host has several groups ({string.Join(", ", candidates.Select(static group => group.Name))}); select "
+            + $"one with [FromKeyedServices(…)], or set {RuntimeSettings.SectionName}:Group to the default group.");
     }
 
     private sealed record DictionaryName<TKey, TValue>(string Value);

@@ -237,12 +237,15 @@ internal sealed class RuntimeSettings
             return ListeningAddress.MissingSettings(Config, OwnAddress);
         }
 
-        return ListeningAddress.IsConfiguredIn(Config)
-            ? IsClientOnly ? $"{ListeningAddress.Tcp}.port = 0" : Config.Empty
-            : throw new RaftConfigurationException(IsClientOnly
-                ? $"{ListeningAddress.HostAndPort}: not set; set the address at which servers can send responses to this "
-                    + "client, such as 10.0.0.9 with port 0 for any free port"
-                : $"raft.servers has no address of server '{GroupSections.ForGroup(Config, Builder.Groups[0].Name)
-                    .GetString("raft.server-id")}' to listen at; add it, or set {ListeningAddress.HostAndPort}");
+        if (ListeningAddress.IsConfiguredIn(Config))
+        {
+            return IsClientOnly ? $"{ListeningAddress.Tcp}.port = 0" : Config.Empty;
+        }
+
+        throw new RaftConfigurationException(IsClientOnly
+            ? $"{ListeningAddress.HostAndPort}: not set; set the address at which servers can send responses to this "
+                + "client, such as 10.0.0.9 with port 0 for any free port"
+            : $"raft.servers has no address of server '{GroupSections.ForGroup(Config, Builder.Groups[0].Name)
+                .GetString("raft.server-id")}' to listen at; add it, or set {ListeningAddress.HostAndPort}");
     }
 }

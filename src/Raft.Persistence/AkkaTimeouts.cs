@@ -49,7 +49,8 @@ internal static class AkkaTimeouts
     /// <summary>Logs a warning for each Akka timeout that does not exceed the journal's own timeouts.</summary>
     public static void WarnIfTooShort(ActorSystem application, EntitySettings settings)
     {
-        var (config, needed) = (application.Settings.Config, NeededBy(settings));
+        var config = application.Settings.Config;
+        var needed = NeededBy(settings);
         foreach (var (key, _, consequence) in All)
         {
             if (Read(config, key) is { } timeout && timeout != Timeout.InfiniteTimeSpan && timeout <= needed)
@@ -65,10 +66,20 @@ internal static class AkkaTimeouts
     /// <summary>
     /// Returns an Akka timeout's effective value; null if the module that defines it, such as sharding, is not configured.
     /// </summary>
-    private static TimeSpan? Read(Config config, string key) =>
-        config.HasPath(key) ? config.GetTimeSpan(key)
-        : key == Recovery ? config.GetTimeSpan(RecoveryFallback, TimeSpan.FromSeconds(DefaultRecoverySeconds))
-        : null;
+    private static TimeSpan? Read(Config config, string key)
+    {
+        if (config.HasPath(key))
+        {
+            return config.GetTimeSpan(key);
+        }
+
+        if (key == Recovery)
+        {
+            return config.GetTimeSpan(RecoveryFallback, TimeSpan.FromSeconds(DefaultRecoverySeconds));
+        }
+
+        return null;
+    }
 
     private static TimeSpan NeededBy(EntitySettings settings) =>
         settings.WriteTimeout > settings.ReadTimeout ? settings.WriteTimeout : settings.ReadTimeout;

@@ -27,7 +27,11 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskRes
     {
     }
 
-    internal EntityLog(IEventStore store, ChangeFeed? changes = null) => (_store, _changes) = (store, changes);
+    internal EntityLog(IEventStore store, ChangeFeed? changes = null)
+    {
+        _store = store;
+        _changes = changes;
+    }
 
     /// <inheritdoc />
     /// <exception cref="InvalidDataException">The file was written by another version, or by another application.</exception>

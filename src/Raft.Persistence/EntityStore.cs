@@ -9,7 +9,11 @@ namespace Raft.Persistence;
 /// </summary>
 public sealed class EntityStore
 {
-    internal EntityStore(RaftClient client, EntityGroups groups) => (Client, Groups) = (client, groups);
+    internal EntityStore(RaftClient client, EntityGroups groups)
+    {
+        Client = client;
+        Groups = groups;
+    }
 
     /// <summary>
     /// The group's client, for administrative requests such as membership changes. With partitions, this is the client of the

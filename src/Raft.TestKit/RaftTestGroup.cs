@@ -179,7 +179,8 @@ public sealed class RaftTestGroup
             {
                 if (response is RaftFailure { Outcome: Outcome.NotDone, IsPermanent: false } and not SnapshotNotTaken)
                 {
-                    (response, target) = (null, null);
+                    response = null;
+                    target = null;
                 }
 
                 if (target is null && selectServer() is { } server)

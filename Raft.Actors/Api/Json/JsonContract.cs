@@ -90,7 +90,8 @@ internal sealed class JsonContract
     public IReadOnlyCollection<string> DiscriminatorsIn(Type type)
     {
         // Types may reference each other in a cycle.
-        var (reached, pending) = (new HashSet<Type> { type }, new Queue<Type>([type]));
+        var reached = new HashSet<Type> { type };
+        var pending = new Queue<Type>([type]);
         while (pending.TryDequeue(out var next))
         {
             foreach (var part in _parts[next].Where(reached.Add))
@@ -190,11 +191,17 @@ internal sealed class JsonContract
         }
 
         var serialized = info.Properties.Select(static property => property.AssociatedParameter?.Name).ToHashSet();
-        return info.ConstructorAttributeProvider is not ConstructorInfo constructor
-            ? "it needs one public constructor, or one with [JsonConstructor]"
-            : constructor.GetParameters().FirstOrDefault(parameter => !serialized.Contains(parameter.Name)) is { } unmatched
-                ? $"no property matches the name and type of its constructor parameter '{unmatched.Name}'"
-                : null;
+        if (info.ConstructorAttributeProvider is not ConstructorInfo constructor)
+        {
+            return "it needs one public constructor, or one with [JsonConstructor]";
+        }
+
+        if (constructor.GetParameters().FirstOrDefault(parameter => !serialized.Contains(parameter.Name)) is { } unmatched)
+        {
+            return $"no property matches the name and type of its constructor parameter '{unmatched.Name}'";
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -340,11 +347,20 @@ internal sealed class JsonContract
     /// Returns an empty value of a type. A short message may omit many properties, so immutable values are cached and the
     /// others are created as cheaply as possible.
     /// </summary>
-    private static object? GetEmptyValue(Type type, JsonSerializerOptions options) =>
-        type == typeof(string) ? string.Empty
-        : type.IsArray || type.Namespace == typeof(ImmutableArray).Namespace
-            ? ImmutableEmptyValues.GetOrAdd(type, static (type, options) => NewEmpty(type, options), options)
-            : NewEmpty(type, options);
+    private static object? GetEmptyValue(Type type, JsonSerializerOptions options)
+    {
+        if (type == typeof(string))
+        {
+            return string.Empty;
+        }
+
+        if (type.IsArray || type.Namespace == typeof(ImmutableArray).Namespace)
+        {
+            return ImmutableEmptyValues.GetOrAdd(type, static (type, options) => NewEmpty(type, options), options);
+        }
+
+        return NewEmpty(type, options);
+    }
 
     private static object? NewEmpty(Type type, JsonSerializerOptions options)
     {

@@ -32,8 +32,11 @@ internal sealed class JsonDigest
     private long _unreportedBytes;
     private byte[] _unescaped = [];
 
-    private JsonDigest(ReadOnlyMemory<byte> json, JsonShape shape) =>
-        (_json, _current) = (json, new Container(JsonShape.Opaque, isObject: false) { Next = shape });
+    private JsonDigest(ReadOnlyMemory<byte> json, JsonShape shape)
+    {
+        _json = json;
+        _current = new Container(JsonShape.Opaque, isObject: false) { Next = shape };
+    }
 
     /// <summary>
     /// Returns the name of the digest format for a type. The name changes whenever the type's JSON structure does.
@@ -117,7 +120,8 @@ internal sealed class JsonDigest
             OnToken(ref reader);
         }
 
-        (_offset, _readerState) = (_offset + (int)reader.BytesConsumed, reader.CurrentState);
+        _offset = _offset + (int)reader.BytesConsumed;
+        _readerState = reader.CurrentState;
         return true;
     }
 
@@ -214,7 +218,20 @@ internal sealed class JsonDigest
         return Hash(text);
 
         // All NaNs hash alike, because the sign of NaN depends on the CPU.
-        static long BitsOf(double number) => double.IsNaN(number) ? -1 : number == 0 ? 0 : BitConverter.DoubleToInt64Bits(number);
+        static long BitsOf(double number)
+        {
+            if (double.IsNaN(number))
+            {
+                return -1;
+            }
+
+            if (number == 0)
+            {
+                return 0;
+            }
+
+            return BitConverter.DoubleToInt64Bits(number);
+        }
     }
 
     /// <summary>

@@ -57,7 +57,12 @@ internal sealed class JsonShape
     // this set is part of the fingerprint.
     private readonly HashSet<string> _omittable = [];
 
-    private JsonShape(JsonShapeKind kind) => (Kind, Key, Element) = (kind, Opaque ?? this, Opaque ?? this);
+    private JsonShape(JsonShapeKind kind)
+    {
+        Kind = kind;
+        Key = Opaque ?? this;
+        Element = Opaque ?? this;
+    }
 
     public static JsonShape Opaque { get; } = new(JsonShapeKind.Opaque);
 

@@ -8,11 +8,24 @@ namespace Raft.Messages;
 public sealed record NotLeader(ServerId LeaderId, string? LeaderAddress) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
-    public override string Message => LeaderId.IsNone
-        ? "this node is not the leader, and no leader is known; try again after an election"
-        : string.IsNullOrEmpty(LeaderAddress)
-            ? $"this node is not the leader; the leader is {LeaderId}, but its address is not known yet: try again in a moment"
-            : $"this node is not the leader; send the request to {LeaderId} at {LeaderAddress}";
+    public override string Message
+    {
+        get
+        {
+            if (LeaderId.IsNone)
+            {
+                return "this node is not the leader, and no leader is known; try again after an election";
+            }
+
+            if (string.IsNullOrEmpty(LeaderAddress))
+            {
+                return $"this node is not the leader; the leader is {LeaderId}, but its address is not known yet: try again in "
+                    + "a moment";
+            }
+
+            return $"this node is not the leader; send the request to {LeaderId} at {LeaderAddress}";
+        }
+    }
 }
 
 /// <summary>

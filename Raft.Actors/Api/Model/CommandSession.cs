@@ -15,10 +15,26 @@ namespace Raft.Messages;
 public sealed record CommandSession(long SessionId, long Sequence, long LowestPendingSequence)
 {
     /// <summary>The reason why the numbers are invalid; null if they are valid.</summary>
-    internal string? ValidationError =>
-        SessionId <= 0 ? $"{SessionId} is not a valid session id"
-        : Sequence <= 0 ? $"the sequence number {Sequence} is not positive"
-        : LowestPendingSequence <= 0 || LowestPendingSequence > Sequence
-            ? $"the lowest pending sequence number {LowestPendingSequence} is not between 1 and {Sequence}"
-        : null;
+    internal string? ValidationError
+    {
+        get
+        {
+            if (SessionId <= 0)
+            {
+                return $"{SessionId} is not a valid session id";
+            }
+
+            if (Sequence <= 0)
+            {
+                return $"the sequence number {Sequence} is not positive";
+            }
+
+            if (LowestPendingSequence <= 0 || LowestPendingSequence > Sequence)
+            {
+                return $"the lowest pending sequence number {LowestPendingSequence} is not between 1 and {Sequence}";
+            }
+
+            return null;
+        }
+    }
 }

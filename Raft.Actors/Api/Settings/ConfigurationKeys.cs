@@ -70,7 +70,8 @@ internal static class ConfigurationKeys
             groupKeys.Items.Add(name, value);
         }
 
-        var (configured, path) = (section.GetObject(), $"{GroupSections.Path}.{GroupSections.Quoted(group)}");
+        var configured = section.GetObject();
+        var path = $"{GroupSections.Path}.{GroupSections.Quoted(group)}";
         var unknown = new List<string>();
         Collect(configured, groupKeys, path, [], unknown);
         var candidates = Paths(groupKeys, path, []).ToArray();
@@ -199,7 +200,8 @@ internal static class ConfigurationKeys
             for (var j = 1; j <= to.Length; j++)
             {
                 var replaced = diagonal + (from[i - 1] == to[j - 1] ? 0 : 1);
-                (diagonal, row[j]) = (row[j], Math.Min(Math.Min(row[j], row[j - 1]) + 1, replaced));
+                diagonal = row[j];
+                row[j] = Math.Min(Math.Min(row[j], row[j - 1]) + 1, replaced);
             }
         }
 

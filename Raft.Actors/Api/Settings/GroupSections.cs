@@ -51,12 +51,19 @@ internal static partial class GroupSections
             ServerId.IsValid(group), "raft.group", group, $"use 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -");
         var sections = Sections(config);
         var groupConfig = ConfigurationFactory.ParseString($"raft.group = {HoconText.Quote(group)}");
-        return sections.IsEmpty ? groupConfig.WithFallback(config)
-            : sections.TryGetValue(group, out var section)
-                ? groupConfig.WithFallback(WrapSection("raft", section)).WithFallback(config)
-            : throw new RaftConfigurationException(
-                $"{Path}: there is no group '{group}', only {string.Join(", ", sections.Keys.Order())}; "
-                + $"correct the name, or add {Path}.{Quoted(group)} {{}}");
+        if (sections.IsEmpty)
+        {
+            return groupConfig.WithFallback(config);
+        }
+
+        if (sections.TryGetValue(group, out var section))
+        {
+            return groupConfig.WithFallback(WrapSection("raft", section)).WithFallback(config);
+        }
+
+        throw new RaftConfigurationException(
+            $"{Path}: there is no group '{group}', only {string.Join(", ", sections.Keys.Order())}; "
+            + $"correct the name, or add {Path}.{Quoted(group)} {{}}");
     }
 
     /// <summary>Reads a group's settings, and rewrites errors to name the path at which the invalid value was set.</summary>
@@ -110,7 +117,8 @@ internal static partial class GroupSections
     /// <summary>Creates a configuration that consists of one named section.</summary>
     public static Config WrapSection(string name, HoconValue section)
     {
-        var (root, top) = (new HoconValue(), new HoconObject());
+        var root = new HoconValue();
+        var top = new HoconObject();
         top.Items.Add(name, section);
         root.Values.Add(top);
         return new Config(new HoconRoot(root));

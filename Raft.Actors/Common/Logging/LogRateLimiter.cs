@@ -28,7 +28,8 @@ internal sealed class LogRateLimiter(TimeSpan interval)
             return false;
         }
 
-        (_lastLoggedAt, _suppressed) = (now, 0);
+        _lastLoggedAt = now;
+        _suppressed = 0;
         return true;
     }
 }

@@ -84,19 +84,30 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     /// <summary>
     /// The reason why the replica is out of service because of a damaged or diverged state; null if it is not.
     /// </summary>
-    public string? IsolationReason =>
-        History.Suspension is { } suspension
-            ? $"it stays out of service after {state.Settings.Integrity.MaxRepairs} repairs within an hour: {suspension}. "
-                + "Fix the cause, then restart the server (docs/operations/troubleshooting.md, Damaged or diverged state)"
-        : Isolation is { } isolation ? $"it waits for the leader's state, because {isolation.Reason}{_repairObstacle}"
-        : null;
+    public string? IsolationReason
+    {
+        get
+        {
+            if (History.Suspension is { } suspension)
+            {
+                return $"it stays out of service after {state.Settings.Integrity.MaxRepairs} repairs within an hour: "
+                    + $"{suspension}. Fix the cause, then restart the server (docs/operations/troubleshooting.md, Damaged or "
+                    + "diverged state)";
+            }
+
+            if (Isolation is { } isolation)
+            {
+                return $"it waits for the leader's state, because {isolation.Reason}{_repairObstacle}";
+            }
+
+            return null;
+        }
+    }
 
     public IntegrityStatus Status => new()
     {
         LastCheck = LastCheck,
-        NotChecked = !state.Settings.AreChecksEnabled ? IntegrityStatus.Unchecked.NotChecked
-            : IsHashable is false ? "the state machine has no canonical snapshot (docs/guide/state-machines.md)"
-            : null,
+        NotChecked = ExplainNoChecks(),
         Problem = IsolationReason
             ?? (Damage is { } damage ? $"its state is damaged, and no other server has taken over: {damage}" : null)
             ?? StorageDamage
@@ -105,15 +116,35 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
         Repairs = History.Repairs,
     };
 
+    private string? ExplainNoChecks()
+    {
+        if (!state.Settings.AreChecksEnabled)
+        {
+            return IntegrityStatus.Unchecked.NotChecked;
+        }
+
+        if (IsHashable is false)
+        {
+            return "the state machine has no canonical snapshot (docs/guide/state-machines.md)";
+        }
+
+        return null;
+    }
+
     public ReplicaReport Report => _report is { } report && report.Build == state.Identity.Build ? report : _report = NewReport();
 
-    public void OnHashStarted(HashStarted started) => (Check, _report) = (new(started.Index, started.Source, state.Now), null);
+    public void OnHashStarted(HashStarted started)
+    {
+        Check = new(started.Index, started.Source, state.Now);
+        _report = null;
+    }
 
     public void OnHashComputed(HashComputed computed)
     {
         if (Check is { } check && check.Index == computed.Index)
         {
-            (Check, _report) = (check with { Hash = computed.Hash, EndedAt = state.Now }, null);
+            Check = check with { Hash = computed.Hash, EndedAt = state.Now };
+            _report = null;
             IsHashable = computed.IsHashable ?? IsHashable;
         }
     }
@@ -122,13 +153,16 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     {
         if (Check?.Index == cancelled.Index)
         {
-            (Check, _report) = (null, null);
+            Check = null;
+            _report = null;
         }
     }
 
     public void OnConcluded(ConsistencyCheck result)
     {
-        (LastCheck, LastCheckAt, _report) = (result, state.Now, null);
+        LastCheck = result;
+        LastCheckAt = state.Now;
+        _report = null;
         ConfirmedBuild = result.ConfirmedBuild;
 
         // Accept the result only if it lists the hash that this incarnation computed. After a restart, the log also replays
@@ -167,7 +201,11 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     /// <summary>Lets this replica's state replace those that dispute it, before the operator's choice is committed.</summary>
     public void OnChosenAsSource() => _overruledDispute = Dispute?.Index;
 
-    public void OnDamaged(string reason) => (Damage, _report) = (Damage ?? reason, null);
+    public void OnDamaged(string reason)
+    {
+        Damage = Damage ?? reason;
+        _report = null;
+    }
 
     public void OnStorageChanged(string? damage)
     {
@@ -189,7 +227,10 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
             History = History with { RecentFaults = recent, Suspension = isSuspended ? isolation.Reason : null };
         }
 
-        (Isolation, Check, _hasAttemptedRepair, _report) = (isolation, null, false, null);
+        Isolation = isolation;
+        Check = null;
+        _hasAttemptedRepair = false;
+        _report = null;
     }
 
     /// <summary>
@@ -198,11 +239,19 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     public void OnCopying()
     {
         History = History with { IsCopy = state.Settings.AreChecksEnabled };
-        (Check, _isChecked, _hasAttemptedRepair, _incarnation, _report) = (null, false, true, null, null);
+        Check = null;
+        _isChecked = false;
+        _hasAttemptedRepair = true;
+        _incarnation = null;
+        _report = null;
     }
 
     /// <summary>Records that the state was marked as a copy of another replica's before this process started.</summary>
-    public void OnCopyMarked() => (History, _report) = (History with { IsCopy = true }, null);
+    public void OnCopyMarked()
+    {
+        History = History with { IsCopy = true };
+        _report = null;
+    }
 
     public void OnRepairBlocked(string reason) => _repairObstacle = Isolation is null ? null : $" (an attempt failed: {reason})";
 
@@ -210,7 +259,9 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     {
         _repairObstacle = null;
         CountRepair();
-        (Isolation, Damage, _report) = (null, null, null);
+        Isolation = null;
+        Damage = null;
+        _report = null;
     }
 
     private void CountRepair()

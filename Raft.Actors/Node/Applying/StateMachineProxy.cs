@@ -97,14 +97,39 @@ internal sealed class StateMachineProxy(
     public bool CanCatchUpFromLog => HasState || Loading is not null || version.IsUnsupported;
 
     /// <summary>The reason why the state is missing or stalled indefinitely; null if it follows the log.</summary>
-    public string? UnavailableReason =>
-        version.IsUnsupported ? version.UnsupportedReason
-        : StoppedReason is { } stopped ? stopped
-        : HasState ? null
-        : Loading is { } snapshot ? $"it is still loading its state from the snapshot at index {snapshot.Index}"
-        : IsDurable ? "its on-disk state does not match its log; it waits for the leader's state"
-        : $"it has no state, because its snapshot is unreadable or includes a skipped entry{_loadFailure}; it waits for a "
-            + "snapshot from the leader";
+    public string? UnavailableReason
+    {
+        get
+        {
+            if (version.IsUnsupported)
+            {
+                return version.UnsupportedReason;
+            }
+
+            if (StoppedReason is { } stopped)
+            {
+                return stopped;
+            }
+
+            if (HasState)
+            {
+                return null;
+            }
+
+            if (Loading is { } snapshot)
+            {
+                return $"it is still loading its state from the snapshot at index {snapshot.Index}";
+            }
+
+            if (IsDurable)
+            {
+                return "its on-disk state does not match its log; it waits for the leader's state";
+            }
+
+            return $"it has no state, because its snapshot is unreadable or includes a skipped entry{_loadFailure}; it waits "
+                + "for a snapshot from the leader";
+        }
+    }
 
     /// <summary>Attaches the state machine actor that the node has started.</summary>
     public void Start(IActorRef actor) => _actor = actor;
@@ -191,7 +216,9 @@ internal sealed class StateMachineProxy(
             LargeUploadEndedAt = applied.Index;
         }
 
-        (LastApplied, ManualRestore, RemovalCheck) = (applied.Index, applied.Restore, applied.RemovalCheck);
+        LastApplied = applied.Index;
+        ManualRestore = applied.Restore;
+        RemovalCheck = applied.RemovalCheck;
         state.Metrics.LastApplied = applied.Index;
         state.Configurations.CompactTo(applied.Index);
     }
@@ -240,7 +267,8 @@ internal sealed class StateMachineProxy(
         }
         else
         {
-            (Loading, _withheld) = (null, (snapshot, libraryOnly));
+            Loading = null;
+            _withheld = (snapshot, libraryOnly);
         }
     }
 
@@ -261,7 +289,9 @@ internal sealed class StateMachineProxy(
             integrity.OnRepaired();
         }
 
-        (Loading, HasState, LastDispatched) = (null, true, Math.Max(LastDispatched, snapshot.Index));
+        Loading = null;
+        HasState = true;
+        LastDispatched = Math.Max(LastDispatched, snapshot.Index);
         OnApplied(new AppliedUpTo(Math.Max(LastApplied, snapshot.Index), ManualRestore));
 
         // Dispatch the entries committed during the load, unless a snapshot from the leader is replacing the log and will

@@ -30,7 +30,9 @@ internal sealed class NodeTermination(Outbox outbox)
     /// </summary>
     public void ReportFailure(NodeFailed failure, RaftFailure notDone)
     {
-        (HasFailed, _unknownOutcome, NotDone) = (true, failure.UnknownOutcome, notDone);
+        HasFailed = true;
+        _unknownOutcome = failure.UnknownOutcome;
+        NotDone = notDone;
         outbox.Tell(outbox.Supervisor, failure);
     }
 

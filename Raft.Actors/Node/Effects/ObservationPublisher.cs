@@ -22,8 +22,10 @@ internal sealed class ObservationPublisher(NodeState state, Outbox outbox)
             return;
         }
 
-        var (term, configurations) = (state.Term, state.Configurations);
-        var (index, isCommitted) = (configurations.LatestIndex, configurations.IsLatestCommitted);
+        var term = state.Term;
+        var configurations = state.Configurations;
+        var index = configurations.LatestIndex;
+        var isCommitted = configurations.IsLatestCommitted;
         if (_published.ConfigurationIndex != index || _published.IsCommitted != isCommitted)
         {
             Publish(new MembershipChanged(Group, state.Self, index, configurations.Latest, isCommitted));

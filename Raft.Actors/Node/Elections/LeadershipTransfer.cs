@@ -21,12 +21,14 @@ internal sealed class LeadershipTransfer(ServerId to, IActorRef? client, long te
     /// </summary>
     public static ServerId Choose(IEnumerable<(ServerId Server, long MatchIndex, bool IsResponsive)> voters)
     {
-        var (best, bestMatchIndex) = (default(ServerId), -1L);
+        var best = default(ServerId);
+        var bestMatchIndex = -1L;
         foreach (var (server, matchIndex, isResponsive) in voters)
         {
             if (isResponsive && matchIndex > bestMatchIndex)
             {
-                (best, bestMatchIndex) = (server, matchIndex);
+                best = server;
+                bestMatchIndex = matchIndex;
             }
         }
 

@@ -146,7 +146,8 @@ internal sealed class AppendEntriesHandler(
         {
             if (state.Term == acknowledgement.Term)
             {
-                var (sequence, matchIndex) = (acknowledgement.Sequence, acknowledgement.MatchIndex);
+                var sequence = acknowledgement.Sequence;
+                var matchIndex = acknowledgement.MatchIndex;
                 var response = CreateResponse(append, sequence, success: true, matchIndex, conflictTerm: 0, conflictIndex: 0);
                 outbox.Tell(acknowledgement.Leader, response);
                 state.CommitUpTo(acknowledgement.CommitIndex);

@@ -36,7 +36,8 @@ internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, Serving
             outbox.EndQuiescence();
         }
 
-        (_token, state.Leader.IsQuiescent) = (token, true);
+        _token = token;
+        state.Leader.IsQuiescent = true;
         outbox.BeginQuiescence(token, leader, timeout: state.Settings.HeartbeatTimeout);
     }
 

@@ -88,7 +88,8 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
 
         if (_pending.Count == 0)
         {
-            (_lastObserved, _isEarlyCheckScheduled) = ((state.Term, true), false);
+            _lastObserved = (state.Term, true);
+            _isEarlyCheckScheduled = false;
             outbox.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, CheckInterval);
         }
 
@@ -123,8 +124,12 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
             return;
         }
 
-        (_lastObserved, _leaderKnownUntil) =
-            ((state.Term, !state.Leader.Id.IsNone), _lastObserved.IsLed ? state.Now : _leaderKnownUntil);
+        if (_lastObserved.IsLed)
+        {
+            _leaderKnownUntil = state.Now;
+        }
+
+        _lastObserved = (state.Term, !state.Leader.Id.IsNone);
         if (state.KnownLeader is { } leader)
         {
             foreach (var pending in _pending.Values)
@@ -204,7 +209,8 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
         pending.ReplyTo?.Close();
         var client = ResponseRef.GetClientPath(outbox.Self, ProposalSender.NameOf(pending.Client));
         pending.ReplyTo = new ResponseRef(outbox.Self, pending, client);
-        (pending.Leader, pending.Term) = (leader.Id, state.Term);
+        pending.Leader = leader.Id;
+        pending.Term = state.Term;
         pending.Attempts++;
         if (leader.Id == state.Self)
         {

@@ -60,14 +60,30 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     }
 
     /// <summary>Returns the reason why this server cannot bootstrap with a configuration, or null if it can.</summary>
-    private string? GetBootstrapRejection(Configuration configuration) =>
-        !IsEmpty ? DescribeExistingState()
-        : !configuration.IsVoter(state.Self) ? $"server {state.Self} is not a voter in it ({configuration})"
-        : !VotingRule.CanVoteFor(state.VotedFor, CoordinatorOf(configuration))
-            ? $"server {state.Self} has already cast its bootstrap vote for {state.VotedFor}"
-        : !_planned.IsEmpty && !HasSameServers(configuration, _planned)
-            ? $"server {state.Self} is bootstrapping with different servers: {_planned}"
-        : null;
+    private string? GetBootstrapRejection(Configuration configuration)
+    {
+        if (!IsEmpty)
+        {
+            return DescribeExistingState();
+        }
+
+        if (!configuration.IsVoter(state.Self))
+        {
+            return $"server {state.Self} is not a voter in it ({configuration})";
+        }
+
+        if (!VotingRule.CanVoteFor(state.VotedFor, CoordinatorOf(configuration)))
+        {
+            return $"server {state.Self} has already cast its bootstrap vote for {state.VotedFor}";
+        }
+
+        if (!_planned.IsEmpty && !HasSameServers(configuration, _planned))
+        {
+            return $"server {state.Self} is bootstrapping with different servers: {_planned}";
+        }
+
+        return null;
+    }
 
     private string DescribeExistingState() =>
         $"server {state.Self} already has state (term {state.Term}, last entry {state.Log.LastIndex}, group "
@@ -147,12 +163,25 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     }
 
     /// <summary>The reason why the group has not bootstrapped yet; null if this server is not bootstrapping one.</summary>
-    public string? PendingReason =>
-        !IsEmpty || _planned.IsEmpty ? null
-        : CoordinatorOf(_planned) is var coordinator && coordinator != state.Self
-            ? $"{coordinator} will bootstrap the group once every initial voter is running and empty"
-        : _refusal ?? $"{string.Join(", ", _planned.Voters.Where(voter => !_votes.ContainsKey(voter)))} has not responded. "
-            + "A group bootstraps once every initial voter is running and empty";
+    public string? PendingReason
+    {
+        get
+        {
+            if (!IsEmpty || _planned.IsEmpty)
+            {
+                return null;
+            }
+
+            if (CoordinatorOf(_planned) is var coordinator && coordinator != state.Self)
+            {
+                return $"{coordinator} will bootstrap the group once every initial voter is running and empty";
+            }
+
+            return _refusal
+                ?? $"{string.Join(", ", _planned.Voters.Where(voter => !_votes.ContainsKey(voter)))} has not responded. "
+                + "A group bootstraps once every initial voter is running and empty";
+        }
+    }
 
     /// <summary>Handles a bootstrap request that another server has relayed to this server as the coordinator.</summary>
     private void OnRequestBootstrap(RequestBootstrap request)

@@ -60,7 +60,9 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
         var types = change.Types is { } progress && progress.Digest == capabilities.Digest
             ? progress
             : new CheckedTypes(capabilities.Digest, 0, null);
-        var (unsupported, index, scannedBytes) = (types.MissingType, Math.Max(types.UpTo, log.BaseIndex), 0L);
+        var unsupported = types.MissingType;
+        var index = Math.Max(types.UpTo, log.BaseIndex);
+        var scannedBytes = 0L;
         var budget = state.Now < _pausedUntil ? 0 : MaxBytesPerScan;
         while (unsupported is null && index < log.LastIndex && scannedBytes < budget)
         {
@@ -75,11 +77,17 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
         }
 
         change.Types = new CheckedTypes(capabilities.Digest, index, unsupported);
-        return unsupported is not null
-                ? $"it does not support '{unsupported}', which is in the log; upgrade it, or list the type in its raft.types"
-            : index < log.LastIndex
-                ? $"its supported types are being checked against the log: {index} of {log.LastIndex} entries"
-            : null;
+        if (unsupported is not null)
+        {
+            return $"it does not support '{unsupported}', which is in the log; upgrade it, or list the type in its raft.types";
+        }
+
+        if (index < log.LastIndex)
+        {
+            return $"its supported types are being checked against the log: {index} of {log.LastIndex} entries";
+        }
+
+        return null;
     }
 
     private static string? FirstUnsupported(IReadOnlyList<CarriedType> payloadTypes, Capabilities capabilities)

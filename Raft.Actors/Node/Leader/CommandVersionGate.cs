@@ -58,8 +58,18 @@ internal sealed class CommandVersionGate(NodeState state, Outbox outbox, StateMa
     /// <summary>
     /// Returns the version that a member's state machine supports, or null if it has not announced one recently.
     /// </summary>
-    private int? SupportedBy(ServerId server) =>
-        server == state.Self ? machine.Version.Capabilities.StateMachineVersion
-        : followers.HasRecentContact(server) ? followers.Find(server)?.Capabilities?.StateMachineVersion
-        : null;
+    private int? SupportedBy(ServerId server)
+    {
+        if (server == state.Self)
+        {
+            return machine.Version.Capabilities.StateMachineVersion;
+        }
+
+        if (followers.HasRecentContact(server))
+        {
+            return followers.Find(server)?.Capabilities?.StateMachineVersion;
+        }
+
+        return null;
+    }
 }

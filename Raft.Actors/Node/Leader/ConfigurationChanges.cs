@@ -28,16 +28,34 @@ internal sealed class ConfigurationChanges(
     /// their disks in the meantime, and could create a configuration whose majority depends on one of them (simulation seeds
     /// 731001130, 731005064).</para>
     /// </remarks>
-    public string? BlockedReason =>
-        leadership.TimeSinceQuorumContact > state.Settings.LeaderLeaseTimeout
-            ? $"the leader has had no response from a quorum for {state.Settings.LeaderLeaseTimeout.TotalSeconds:0.###} s; "
-                + "try again in a moment"
-        : !leadership.Commitment.HasCommittedInTerm
-            ? $"the leader has not committed an entry of its term {state.Term} yet; try again in a moment"
-        : !state.Configurations.IsLatestCommitted
-            ? $"the configuration change at index {state.Configurations.LatestIndex} is not committed yet"
-        : _change is { } other ? Describe(other)
-        : null;
+    public string? BlockedReason
+    {
+        get
+        {
+            if (leadership.TimeSinceQuorumContact > state.Settings.LeaderLeaseTimeout)
+            {
+                return "the leader has had no response from a quorum for "
+                    + $"{state.Settings.LeaderLeaseTimeout.TotalSeconds:0.###} s; try again in a moment";
+            }
+
+            if (!leadership.Commitment.HasCommittedInTerm)
+            {
+                return $"the leader has not committed an entry of its term {state.Term} yet; try again in a moment";
+            }
+
+            if (!state.Configurations.IsLatestCommitted)
+            {
+                return $"the configuration change at index {state.Configurations.LatestIndex} is not committed yet";
+            }
+
+            if (_change is { } other)
+            {
+                return Describe(other);
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>
     /// Returns the reason why a server that has caught up is not promoted yet, or null if there is none or the server is not
@@ -232,7 +250,8 @@ internal sealed class ConfigurationChanges(
     /// <summary>Starts a change, first probing its server if necessary.</summary>
     private void Begin(MembershipRequest request, IActorRef client, bool hasResponded)
     {
-        var (configuration, latestIndex) = (state.Configuration, state.Configurations.LatestIndex);
+        var configuration = state.Configuration;
+        var latestIndex = state.Configurations.LatestIndex;
         var step = ConfigurationRules.Step(configuration, latestIndex, request);
         if ((step.Refusal ?? (step.Next is { } result ? CheckQuorumHealth(request, result) : null)) is { } refusal)
         {
@@ -289,11 +308,21 @@ internal sealed class ConfigurationChanges(
     /// Returns the reason why a server must not be removed from the group that holds a partition map, or null. A new leader's
     /// map may be outdated until the leader has applied the first entry of its term.
     /// </summary>
-    private string? CheckRemoval(MembershipRequest request) =>
-        request is not RemoveServer { Force: false } || state.Settings.Kind == GroupKind.Ordinary
-            || !state.Configuration.Contains(request.Server) ? null
-        : machine.RemovalCheck is { } check && machine.LastApplied >= leadership.Commitment.StartIndex ? check(request.Server)
-        : "the leader has not applied the current partition map yet; try again in a moment";
+    private string? CheckRemoval(MembershipRequest request)
+    {
+        if (request is not RemoveServer { Force: false } || state.Settings.Kind == GroupKind.Ordinary
+            || !state.Configuration.Contains(request.Server))
+        {
+            return null;
+        }
+
+        if (machine.RemovalCheck is { } check && machine.LastApplied >= leadership.Commitment.StartIndex)
+        {
+            return check(request.Server);
+        }
+
+        return "the leader has not applied the current partition map yet; try again in a moment";
+    }
 
     /// <summary>
     /// Returns a rejection reason if the change would leave no healthy majority, or null if the change is safe or forced.
@@ -331,8 +360,10 @@ internal sealed class ConfigurationChanges(
     /// <summary>Probes whether the server is reachable. No other change starts in the meantime.</summary>
     private void Probe(MembershipRequest request, IActorRef client, Server server)
     {
-        var (link, settings) = (followers.LinkTo(server), state.Settings);
-        var (interval, timeout) = (settings.HeartbeatInterval, settings.Membership.ResponseTimeout);
+        var link = followers.LinkTo(server);
+        var settings = state.Settings;
+        var interval = settings.HeartbeatInterval;
+        var timeout = settings.Membership.ResponseTimeout;
         var probe = Props.Create(() => new ProbeActor(link, interval, timeout));
         _change = new PendingChange(request, client)
         {
@@ -351,16 +382,36 @@ internal sealed class ConfigurationChanges(
     /// a vote to a lost journal, create a majority that cannot apply what it commits, or force the leader to reject commands
     /// that the group uses.
     /// </summary>
-    private string? CheckPromotion(ServerId server, PendingChange change) =>
-        followers.Find(server) is not { } follower || !(follower.AcknowledgedSentAt >= (change.CaughtUpSince ??= state.Now))
-            ? "it has not responded to a heartbeat since it caught up"
-        : follower.Journal != follower.Progress?.Journal ? "it responds with a different journal than the one that caught up"
-        : follower.NotServing is { } reason ? $"it is not serving clients: {reason}"
-        : (follower.Capabilities?.StateMachineVersion ?? 0) < state.Configuration.StateMachineVersion
-            ? $"its state machine supports version {follower.Capabilities?.StateMachineVersion ?? 0}, but the group's command "
-                + $"version is {state.Configuration.StateMachineVersion}"
-        : follower.Capabilities is { } capabilities ? types.CheckLogTypes(capabilities, change)
-        : null;
+    private string? CheckPromotion(ServerId server, PendingChange change)
+    {
+        if (followers.Find(server) is not { } follower || !(follower.AcknowledgedSentAt >= (change.CaughtUpSince ??= state.Now)))
+        {
+            return "it has not responded to a heartbeat since it caught up";
+        }
+
+        if (follower.Journal != follower.Progress?.Journal)
+        {
+            return "it responds with a different journal than the one that caught up";
+        }
+
+        if (follower.NotServing is { } reason)
+        {
+            return $"it is not serving clients: {reason}";
+        }
+
+        if ((follower.Capabilities?.StateMachineVersion ?? 0) < state.Configuration.StateMachineVersion)
+        {
+            return $"its state machine supports version {follower.Capabilities?.StateMachineVersion ?? 0}, but the group's "
+                + $"command version is {state.Configuration.StateMachineVersion}";
+        }
+
+        if (follower.Capabilities is { } capabilities)
+        {
+            return types.CheckLogTypes(capabilities, change);
+        }
+
+        return null;
+    }
 
     private void Complete(IRaftReply response)
     {

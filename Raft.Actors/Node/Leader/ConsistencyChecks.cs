@@ -67,12 +67,7 @@ internal sealed class ConsistencyChecks(
     /// </summary>
     public void OnRequest(VerifyReplicas request)
     {
-        var refusal = !state.Settings.AreChecksEnabled ? "checks need raft.integrity.check-interval and snapshots on the leader"
-            : !request.Source.IsNone && !state.Configuration.IsVoter(request.Source)
-                ? $"the source {request.Source} is not a voter ({state.Configuration}), so it could not lead the repair"
-            : !request.Source.IsNone && _local.LastCheck?.Outcome != CheckOutcome.NoMajority
-                ? "a source is chosen only after a check that found no majority; verify without a source first"
-            : null;
+        var refusal = FindRefusal(request);
         if (refusal is not null)
         {
             admission.Refuse(outbox.Sender, new InvalidRequest(refusal));
@@ -95,6 +90,26 @@ internal sealed class ConsistencyChecks(
 
         var start = IntegrityFormat.Encode(new CheckStart(Scrubs: true, request.Source));
         admission.Propose(new Proposal(EntryKind.StartCheck, start, default, outbox.Sender), null);
+    }
+
+    private string? FindRefusal(VerifyReplicas request)
+    {
+        if (!state.Settings.AreChecksEnabled)
+        {
+            return "checks need raft.integrity.check-interval and snapshots on the leader";
+        }
+
+        if (!request.Source.IsNone && !state.Configuration.IsVoter(request.Source))
+        {
+            return $"the source {request.Source} is not a voter ({state.Configuration}), so it could not lead the repair";
+        }
+
+        if (!request.Source.IsNone && _local.LastCheck?.Outcome != CheckOutcome.NoMajority)
+        {
+            return "a source is chosen only after a check that found no majority; verify without a source first";
+        }
+
+        return null;
     }
 
     /// <summary>Proposes the entry at which the replicas witness a copy of the state.</summary>
@@ -160,7 +175,8 @@ internal sealed class ConsistencyChecks(
         }
         else if (_isProbing)
         {
-            (_isProbing, _notBefore) = (false, state.Now + state.Settings.Integrity.CheckInterval);
+            _isProbing = false;
+            _notBefore = state.Now + state.Settings.Integrity.CheckInterval;
         }
     }
 
@@ -194,14 +210,16 @@ internal sealed class ConsistencyChecks(
     /// <summary>Returns the index of the last entry that may have changed the state; 0 if there is none.</summary>
     private long LastCommand()
     {
-        var (log, index) = (state.Log, state.Log.LastIndex);
+        var log = state.Log;
+        var index = state.Log.LastIndex;
         while (index > Math.Max(_scannedTo, log.BaseIndex)
             && log[index].Kind is not (EntryKind.Command or EntryKind.CompleteRestore))
         {
             index--;
         }
 
-        (_lastCommand, _scannedTo) = (index > _scannedTo ? index : _lastCommand, log.LastIndex);
+        _lastCommand = index > _scannedTo ? index : _lastCommand;
+        _scannedTo = log.LastIndex;
         return _lastCommand;
     }
 
@@ -250,7 +268,8 @@ internal sealed class ConsistencyChecks(
             _local.Dispute,
             _local.ConfirmedBuild);
         state.Append(admission.NewEntry(EntryKind.CheckResult, IntegrityFormat.Encode(result)));
-        (_startedIndex, _concludedIndex) = (state.Log.LastIndex, check.Index);
+        _startedIndex = state.Log.LastIndex;
+        _concludedIndex = check.Index;
         _comparedIncarnations =
             [.. Reports.Where(report => HasReported(report, check.Index)).Select(static report => report.Incarnation)];
         _dueAt = null;

@@ -44,7 +44,8 @@ internal sealed class DiskReserveGate(NodeState state, StateMachineProxy machine
         }
 
         var voters = state.Configuration.Voters;
-        var (withRoom, full) = (0, default(DiskFull));
+        var withRoom = 0;
+        var full = default(DiskFull);
         foreach (var voter in voters)
         {
             var follower = followers.Find(voter);

@@ -19,7 +19,9 @@ internal sealed class FollowerMonitor(
     /// <summary>Publishes failed and resumed heartbeats, and the progress of snapshot transfers, to observers.</summary>
     public void OnTick()
     {
-        var (group, self, now) = (state.Settings.Group, state.Self, state.Now);
+        var group = state.Settings.Group;
+        var self = state.Self;
+        var now = state.Now;
         _failureDetector.Retain(follower => followers.Find(follower) is not null);
         foreach (var follower in followers.Members)
         {

@@ -73,11 +73,15 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
         var link = LinkTo(server);
 
         // Copy to locals first: Akka.NET compiles any computation inside the Props expression on every call.
-        var (settings, random) = (state.Settings, new Random(state.Random.Next()));
+        var settings = state.Settings;
+        var random = new Random(state.Random.Next());
         var log = new LogAdvanced(state.Log.View, state.CommitIndex, state.Log.Skips.All);
-        var (last, interval, timeout) = (log.Log.LastIndex, settings.HeartbeatInterval, settings.HeartbeatTimeout);
+        var last = log.Log.LastIndex;
+        var interval = settings.HeartbeatInterval;
+        var timeout = settings.HeartbeatTimeout;
         var replicator = Props.Create(() => new ReplicatorActor(link, settings, random, log, last));
-        var (wantsReports, trusted) = (settings.AreChecksEnabled || state.Identity.Build is not null, isTrusted);
+        var wantsReports = settings.AreChecksEnabled || state.Identity.Build is not null;
+        var trusted = isTrusted;
         var heartbeat = Props.Create(() => new HeartbeatActor(link, interval, timeout, wantsReports, trusted));
         var name = NewName(server.Id);
         var follower = new FollowerActors(

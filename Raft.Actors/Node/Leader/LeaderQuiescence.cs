@@ -52,7 +52,8 @@ internal sealed class LeaderQuiescence(
 
         if (!IsIdle || IsWaking)
         {
-            (_work, _idleSince) = (Work, state.Now);
+            _work = Work;
+            _idleSince = state.Now;
         }
         else if ((Work == _workWhileUnused || state.Now - _idleSince >= state.Settings.QuiesceAfter)
             && state.Now - leadership.ConfirmedAt <= state.Settings.LeaderLeaseTimeout
@@ -132,7 +133,9 @@ internal sealed class LeaderQuiescence(
             return;
         }
 
-        (IsQuiescent, _wokeAt, _idleSince) = (false, state.Now, state.Now);
+        IsQuiescent = false;
+        _wokeAt = state.Now;
+        _idleSince = state.Now;
         outbox.EndQuiescence();
         foreach (var follower in followers.Members)
         {
@@ -142,7 +145,8 @@ internal sealed class LeaderQuiescence(
                 continue;
             }
 
-            (follower.QuiescenceToken, follower.QuiescentUntil) = (null, state.Now);
+            follower.QuiescenceToken = null;
+            follower.QuiescentUntil = state.Now;
             outbox.Tell(follower.Heartbeat, Resume.Instance);
             outbox.Tell(follower.Replicator, Resume.Instance);
         }
@@ -195,7 +199,9 @@ internal sealed class LeaderQuiescence(
             outbox.Tell(follower.Replicator, pause);
         }
 
-        (IsQuiescent, _workWhileUnused, _idleSince) = (true, null, state.Now);
+        IsQuiescent = true;
+        _workWhileUnused = null;
+        _idleSince = state.Now;
 
         // A follower may have become unresponsive since the monitor read the clock, and no further tick would report it.
         monitor.OnTick();

@@ -19,7 +19,8 @@ internal sealed class LeaderRequestRouter(
     public bool Handle(IRaftRequest request, bool isTimed = false)
     {
         var handledBy = RequestRules.Of(request).ServedBy;
-        var (isEntry, isRead) = (handledBy == ServedBy.Log, request is Read { Consistency: not ReadConsistency.Stale });
+        var isEntry = handledBy == ServedBy.Log;
+        var isRead = request is Read { Consistency: not ReadConsistency.Stale };
         if (!isEntry && !isRead && handledBy != ServedBy.Leader)
         {
             return false;

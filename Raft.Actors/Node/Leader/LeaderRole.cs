@@ -38,7 +38,11 @@ internal sealed class LeaderRole
         RestoreRequests restores, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots,
         LogCompactor compaction, ObservationPublisher observations, DateTimeOffset wallClock)
     {
-        (_state, _outbox, _proposals, _leadershipTransfer, _machine) = (state, outbox, proposals, leadershipTransfer, machine);
+        _state = state;
+        _outbox = outbox;
+        _proposals = proposals;
+        _leadershipTransfer = leadershipTransfer;
+        _machine = machine;
         _leadership = new LeaderState(state, wallClock);
         _lastTick = state.Now;
         Followers = new Followers(state, outbox, _leadership, machine.Integrity.IsTrusted);

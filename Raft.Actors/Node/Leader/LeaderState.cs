@@ -19,7 +19,8 @@ internal sealed class LeaderState
     public LeaderState(NodeState state, DateTimeOffset wallClock)
     {
         _state = state;
-        (Term, StartedAt) = (state.Term, state.Now);
+        Term = state.Term;
+        StartedAt = state.Now;
         var log = state.Log;
         var lastTimestamp = log.LastIndex > log.BaseIndex ? log[log.LastIndex].Timestamp : 0;
         _clock = new LogClock(wallClock, lastTimestamp, state.Now);

@@ -34,12 +34,7 @@ internal sealed class LeadershipTransferInitiator(
 
         var to = request.To.IsNone ? SelectTarget() : request.To;
         var configuration = state.Configuration;
-        var reason = to.IsNone ? "no other voter has responded recently"
-            : to == state.Self ? $"{to} is already the leader"
-            : !configuration.Contains(to) ? $"server {to} is not a member ({configuration})"
-            : !configuration.IsVoter(to) ? $"server {to} is not a voter"
-            : followers.Find(to)?.Report?.IsolatedAt is not null ? $"server {to} is isolated: {followers.Find(to)!.NotServing}"
-            : null;
+        var reason = FindUnfitness(to, configuration);
         if (reason is not null)
         {
             outbox.Reply(new LeadershipTransferFailed(reason, Outcome.NotDone));
@@ -47,6 +42,36 @@ internal sealed class LeadershipTransferInitiator(
         }
 
         TransferTo(to, outbox.Sender);
+    }
+
+    private string? FindUnfitness(ServerId to, Configuration configuration)
+    {
+        if (to.IsNone)
+        {
+            return "no other voter has responded recently";
+        }
+
+        if (to == state.Self)
+        {
+            return $"{to} is already the leader";
+        }
+
+        if (!configuration.Contains(to))
+        {
+            return $"server {to} is not a member ({configuration})";
+        }
+
+        if (!configuration.IsVoter(to))
+        {
+            return $"server {to} is not a voter";
+        }
+
+        if (followers.Find(to)?.Report?.IsolatedAt is not null)
+        {
+            return $"server {to} is isolated: {followers.Find(to)!.NotServing}";
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -152,9 +177,17 @@ internal sealed class LeadershipTransferInitiator(
     private ServerId SelectReplacementIfUntrusted()
     {
         var replicating = followers.Members.Where(static follower => follower.Progress?.State == ProgressState.Replicate);
-        return machine.Integrity.IsIsolated ? SelectTargetFrom(replicating)
-            : state.Now < _nextAttemptAt ? default
-            : SelectTargetFrom(replicating.Where(IsUndamaged));
+        if (machine.Integrity.IsIsolated)
+        {
+            return SelectTargetFrom(replicating);
+        }
+
+        if (state.Now < _nextAttemptAt)
+        {
+            return default;
+        }
+
+        return SelectTargetFrom(replicating.Where(IsUndamaged));
     }
 
     private void SendTimeoutNow(Server target)

@@ -165,7 +165,8 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
             }
         }
 
-        (proposal, MayAdmitWaiting) = (null!, false);
+        proposal = null!;
+        MayAdmitWaiting = false;
         return false;
     }
 
@@ -272,7 +273,17 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     {
         var oldest = _applying.TryPeek(out var first) || _uncommitted.TryPeek(out first) ? now - first.Since : TimeSpan.Zero;
         var delay = oldest > Latencies.Last ? oldest : Latencies.Last;
-        return delay < MinRetryAfter ? MinRetryAfter : delay > MaxRetryAfter ? MaxRetryAfter : delay;
+        if (delay < MinRetryAfter)
+        {
+            return MinRetryAfter;
+        }
+
+        if (delay > MaxRetryAfter)
+        {
+            return MaxRetryAfter;
+        }
+
+        return delay;
     }
 
     private void UpdatePendingMetric()

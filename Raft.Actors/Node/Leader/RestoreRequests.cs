@@ -44,7 +44,8 @@ internal sealed class RestoreRequests(
     /// <summary>Validates and proposes one step of a restore.</summary>
     public void Propose(RestoreRequest request, AdmissionController admission, bool hasCommittedInTerm)
     {
-        var (sender, settings) = (outbox.Sender, state.Settings);
+        var sender = outbox.Sender;
+        var settings = state.Settings;
         switch (request)
         {
             case BeginRestore when machine.IsDurable:
@@ -95,9 +96,7 @@ internal sealed class RestoreRequests(
         var waiting = _awaitingCheck.FindAll(waiting => waiting.RestoreId == result.RestoreId);
         _awaitingCheck.RemoveAll(waiting => waiting.RestoreId == result.RestoreId);
         var response = result.Response
-            ?? (admission is null ? new NotLeader(state.Leader.Id, state.LeaderAddress)
-                : leadershipTransfer.IsInProgress ? leadershipTransfer.RejectionForNewRequests()
-                : null);
+            ?? FindLeadershipFailure(admission);
         foreach (var (restoreId, client) in waiting)
         {
             if (response is not null)
@@ -110,6 +109,21 @@ internal sealed class RestoreRequests(
                 ProposeStep(admission!, EntryKind.CompleteRestore, complete, client);
             }
         }
+    }
+
+    private RaftFailure? FindLeadershipFailure(AdmissionController? admission)
+    {
+        if (admission is null)
+        {
+            return new NotLeader(state.Leader.Id, state.LeaderAddress);
+        }
+
+        if (leadershipTransfer.IsInProgress)
+        {
+            return leadershipTransfer.RejectionForNewRequests();
+        }
+
+        return null;
     }
 
     /// <summary>Rejects all restore requests that are waiting for their content to be validated.</summary>

@@ -48,40 +48,76 @@ internal sealed class SkipRequests(
     private string? GetRejection(SkipEntry request)
     {
         var log = state.Log;
-        return !leadership.Commitment.HasCommittedInTerm
-                ? $"leader {state.Self} has not committed an entry of its term yet; try again in a moment"
-            : request.Index > state.CommitIndex
-                ? $"entry {request.Index} is not committed; the commit index is {state.CommitIndex}"
-            : request.Index <= machine.LastApplied
-                ? $"leader {state.Self} has already applied the entries up to {machine.LastApplied}"
-            : log.TermAt(request.Index) != request.Term
-                ? $"entry {request.Index} has term {log.TermAt(request.Index)}, not term {request.Term}"
-            : machine.StoppedAt is not { } fault
-                ? $"the state machine of leader {state.Self} has not stopped at entry {request.Index}; it has applied the "
-                    + $"entries up to {machine.LastApplied}"
-            : (fault.Index, fault.LastIndex) != (request.Index, request.Index)
-                ? $"the state machine of leader {state.Self} throws at {fault.Location}"
-            : log[request.Index].Kind is var kind && kind is not (EntryKind.Command or EntryKind.CompleteRestore)
-                ? $"entry {request.Index} is a {kind}, not a command"
-            : log.Skips.Find(request.Index, request.Term) is { } pending
-                ? $"entry {pending.At} already skips it, but is not committed yet"
-            : followers.Members
-                .Select(follower => GetFollowerRejection(follower, request))
-                .FirstOrDefault(static reason => reason is not null);
+        if (!leadership.Commitment.HasCommittedInTerm)
+        {
+            return $"leader {state.Self} has not committed an entry of its term yet; try again in a moment";
+        }
+
+        if (request.Index > state.CommitIndex)
+        {
+            return $"entry {request.Index} is not committed; the commit index is {state.CommitIndex}";
+        }
+
+        if (request.Index <= machine.LastApplied)
+        {
+            return $"leader {state.Self} has already applied the entries up to {machine.LastApplied}";
+        }
+
+        if (log.TermAt(request.Index) != request.Term)
+        {
+            return $"entry {request.Index} has term {log.TermAt(request.Index)}, not term {request.Term}";
+        }
+
+        if (machine.StoppedAt is not { } fault)
+        {
+            return $"the state machine of leader {state.Self} has not stopped at entry {request.Index}; it has applied the "
+                + $"entries up to {machine.LastApplied}";
+        }
+
+        if ((fault.Index, fault.LastIndex) != (request.Index, request.Index))
+        {
+            return $"the state machine of leader {state.Self} throws at {fault.Location}";
+        }
+
+        if (log[request.Index].Kind is var kind && kind is not (EntryKind.Command or EntryKind.CompleteRestore))
+        {
+            return $"entry {request.Index} is a {kind}, not a command";
+        }
+
+        if (log.Skips.Find(request.Index, request.Term) is { } pending)
+        {
+            return $"entry {pending.At} already skips it, but is not committed yet";
+        }
+
+        return followers.Members
+            .Select(follower => GetFollowerRejection(follower, request))
+            .FirstOrDefault(static reason => reason is not null);
     }
 
     private string? GetFollowerRejection(Replication.FollowerActors follower, SkipEntry request)
     {
         var id = follower.Server.Id;
-        return follower.Capabilities is not { } capabilities || follower.State is not { } report
-                ? $"server {id} has not announced its capabilities: is it down?"
-            : capabilities.HighestEntryKind < (byte)EntryKind.SkipEntry
-                ? $"server {id} (version {capabilities.Software}) does not support skip entries: upgrade it first"
-            : report.LastApplied >= request.Index
-                ? $"server {id} has applied entry {request.Index}: fix the servers that cannot apply it"
-            : state.Configuration.IsVoter(id) && report.StoppedAt != request.Index && follower.NotServing is null
-                ? $"server {id} has applied entries up to {report.LastApplied} and has not stopped at entry {request.Index}; "
-                    + "try again in a moment"
-            : null;
+        if (follower.Capabilities is not { } capabilities || follower.State is not { } report)
+        {
+            return $"server {id} has not announced its capabilities: is it down?";
+        }
+
+        if (capabilities.HighestEntryKind < (byte)EntryKind.SkipEntry)
+        {
+            return $"server {id} (version {capabilities.Software}) does not support skip entries: upgrade it first";
+        }
+
+        if (report.LastApplied >= request.Index)
+        {
+            return $"server {id} has applied entry {request.Index}: fix the servers that cannot apply it";
+        }
+
+        if (state.Configuration.IsVoter(id) && report.StoppedAt != request.Index && follower.NotServing is null)
+        {
+            return $"server {id} has applied entries up to {report.LastApplied} and has not stopped at entry {request.Index}; "
+                + "try again in a moment";
+        }
+
+        return null;
     }
 }

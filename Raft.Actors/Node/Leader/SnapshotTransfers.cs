@@ -142,8 +142,10 @@ internal sealed class SnapshotTransfers(
 
     private void Begin(FollowerActors follower, StoredSnapshot snapshot)
     {
-        var (store, settings) = (retained.Store, state.Settings);
-        var (link, random) = (followers.LinkTo(follower.Server), new Random(state.Random.Next()));
+        var store = retained.Store;
+        var settings = state.Settings;
+        var link = followers.LinkTo(follower.Server);
+        var random = new Random(state.Random.Next());
         var props = Props.Create(() => new SnapshotSender(link, snapshot, store, settings, random));
         follower.Transfer = new Transfer(
             outbox.Spawn(props.On(settings.Dispatcher), $"snapshot-{followers.NewName(follower.Server.Id)}"),

@@ -79,11 +79,17 @@ internal static class ConfigurationRules
         // A new voter starts as a nonvoter and is promoted after it has caught up.
         var existing = current.Find(id);
         var promotes = asVoter && existing is not { Suffrage: Suffrage.Voter };
-        return existing is null
-                ? new ConfigurationStep(current.With(new Server(id, address, Suffrage.Nonvoter)), promotes, null)
-            : existing.Address != address
-                ? new ConfigurationStep(current.With(existing with { Address = address }), promotes, null)
-            : new ConfigurationStep(null, promotes, null);
+        if (existing is null)
+        {
+            return new ConfigurationStep(current.With(new Server(id, address, Suffrage.Nonvoter)), promotes, null);
+        }
+
+        if (existing.Address != address)
+        {
+            return new ConfigurationStep(current.With(existing with { Address = address }), promotes, null);
+        }
+
+        return new ConfigurationStep(null, promotes, null);
     }
 
     private static ConfigurationStep Demote(Configuration current, ServerId id) => current.Find(id) switch
@@ -96,10 +102,20 @@ internal static class ConfigurationRules
             current.With(server with { Suffrage = Suffrage.Nonvoter, Journal = default }), false, null),
     };
 
-    private static ConfigurationStep Remove(Configuration current, ServerId id) =>
-        !current.Contains(id) ? ConfigurationStep.Refuse($"{NotAMemberMessage(id.Value)} ({current})")
-        : current.IsVoter(id) && current.Voters.Length == 1 ? ConfigurationStep.Refuse($"{id} is the last voter")
-        : new ConfigurationStep(current.Without(id), false, null);
+    private static ConfigurationStep Remove(Configuration current, ServerId id)
+    {
+        if (!current.Contains(id))
+        {
+            return ConfigurationStep.Refuse($"{NotAMemberMessage(id.Value)} ({current})");
+        }
+
+        if (current.IsVoter(id) && current.Voters.Length == 1)
+        {
+            return ConfigurationStep.Refuse($"{id} is the last voter");
+        }
+
+        return new ConfigurationStep(current.Without(id), false, null);
+    }
 }
 
 /// <summary>The result of a membership request: a new configuration, no change, or a refusal.</summary>

@@ -11,8 +11,18 @@ internal static class SingleServerBootstrap
     /// <summary>
     /// Returns a description of the setting that lets this server bootstrap a group alone, or null if there is none.
     /// </summary>
-    public static string? FindCause(RaftSettings settings) =>
-        settings.InitialConfiguration.Voters is [var alone] && alone == settings.ServerId ? "raft.servers lists only this server"
-        : settings.Discovery.BootstrapExpect == 1 ? "raft.discovery.bootstrap-expect is 1"
-        : null;
+    public static string? FindCause(RaftSettings settings)
+    {
+        if (settings.InitialConfiguration.Voters is [var alone] && alone == settings.ServerId)
+        {
+            return "raft.servers lists only this server";
+        }
+
+        if (settings.Discovery.BootstrapExpect == 1)
+        {
+            return "raft.discovery.bootstrap-expect is 1";
+        }
+
+        return null;
+    }
 }

@@ -66,7 +66,8 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
 
         if (newest.Number != _snapshotNumber)
         {
-            (_snapshotNumber, CompactableIndex) = (newest.Number, TrailingBoundary(newest.Index));
+            CompactableIndex = TrailingBoundary(newest.Index);
+            _snapshotNumber = newest.Number;
         }
         else if (_compacted >= CompactableIndex || IsNeededBy(followers))
         {

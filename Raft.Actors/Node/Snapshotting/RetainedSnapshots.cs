@@ -40,7 +40,8 @@ internal sealed class RetainedSnapshots(NodeState state, Outbox outbox)
     {
         var settings = state.Settings;
         var props = Props.Create(() => new Snapshotter(settings, store)).On(settings.StateMachineDispatcher);
-        (Store, Snapshotter) = (store, outbox.Spawn(props, "snapshots"));
+        Store = store;
+        Snapshotter = outbox.Spawn(props, "snapshots");
     }
 
     /// <summary>Replays the allocation of a snapshot number from the journal.</summary>

@@ -23,7 +23,9 @@ internal sealed class SnapshotCleaner(NodeState state, Outbox outbox, RetainedSn
         // previous incarnation may still succeed (docs/internals/testing.md) and record a snapshot as complete.
         if (state.Journal.HasWritten && IsDue(followers))
         {
-            (_highest, _recorded, _inUse) = (retained.HighestNumber, retained.Recorded, [.. InUse(followers)]);
+            _inUse = [.. InUse(followers)];
+            _highest = retained.HighestNumber;
+            _recorded = retained.Recorded;
             outbox.Tell(
                 retained.Snapshotter,
                 new SweepSnapshots([.. _recorded.Select(static recorded => recorded.Number), .. _inUse], _highest));

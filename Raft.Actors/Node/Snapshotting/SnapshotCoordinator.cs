@@ -222,20 +222,51 @@ internal sealed class SnapshotCoordinator(
         }
     }
 
-    private string? GetRejection() =>
-        !state.Settings.Snapshots.IsEnabled ? "no snapshot store is configured; set raft.snapshots.plugin"
-        : Pending is { IsReceived: true } ? SnapshotNotTaken.Receiving
-        : Pending is not null ? SnapshotNotTaken.InProgress
-        : !machine.HasState ? "the state machine is still waiting for its state"
-        : machine.FaultDescription is { } stopped ? stopped
-        : state.Log.Skips.SpansIndex(machine.LastApplied) ? "an entry is being skipped"
-        : machine.LastApplied <= retained.NewestIndex ? SnapshotNotTaken.UpToDate
-        : null;
+    private string? GetRejection()
+    {
+        if (!state.Settings.Snapshots.IsEnabled)
+        {
+            return "no snapshot store is configured; set raft.snapshots.plugin";
+        }
+
+        if (Pending is { IsReceived: true })
+        {
+            return SnapshotNotTaken.Receiving;
+        }
+
+        if (Pending is not null)
+        {
+            return SnapshotNotTaken.InProgress;
+        }
+
+        if (!machine.HasState)
+        {
+            return "the state machine is still waiting for its state";
+        }
+
+        if (machine.FaultDescription is { } stopped)
+        {
+            return stopped;
+        }
+
+        if (state.Log.Skips.SpansIndex(machine.LastApplied))
+        {
+            return "an entry is being skipped";
+        }
+
+        if (machine.LastApplied <= retained.NewestIndex)
+        {
+            return SnapshotNotTaken.UpToDate;
+        }
+
+        return null;
+    }
 
     private void BeginTaking()
     {
         var number = Begin(first: null);
-        (_startedAt, _startedAtIndex) = (state.Now, machine.LastApplied);
+        _startedAt = state.Now;
+        _startedAtIndex = machine.LastApplied;
         state.Journal.WhenDurable(() =>
         {
             if (Pending?.Number == number)
@@ -321,7 +352,8 @@ internal sealed class SnapshotCoordinator(
 
     private void OnTaken(StoredSnapshot snapshot)
     {
-        var (index, bytes) = (snapshot.Index, snapshot.Content.Bytes);
+        var index = snapshot.Index;
+        var bytes = snapshot.Content.Bytes;
         PauseEarlySnapshots();
         outbox.Logger.Info("{Server} took a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
         observations.PublishSnapshotProgress(SnapshotActivity.Taken, default, index, bytes, bytes);

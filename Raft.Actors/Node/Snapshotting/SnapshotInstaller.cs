@@ -79,15 +79,40 @@ internal sealed class SnapshotInstaller(
     private bool AlreadyCovers(SnapshotDescriptor content) =>
         machine.CanCatchUpFromLog && (content.Index <= state.CommitIndex || state.Log.TermAt(content.Index) == content.Term);
 
-    private string? GetRejection(SnapshotDescriptor content) =>
-        !state.Settings.Snapshots.IsEnabled ? "this server has no snapshot store"
-        : content.Configuration.Voters.IsEmpty || content.ConfigurationIndex > content.Index ? "its configuration is invalid"
-        : content.Index is < 1 or > EntryRules.MaxIndex ? $"its index {content.Index} is invalid"
-        : content.Term < 1 || content.Term > state.Term
-            ? $"its last entry has term {content.Term}, but the leader's term is {state.Term}"
-        : content.Index < state.Log.BaseIndex ? "it is older than the start of the log, which would leave a gap"
-        : content.Index < machine.Integrity.Isolation?.Index ? "it is older than the state that it would repair"
-        : null;
+    private string? GetRejection(SnapshotDescriptor content)
+    {
+        if (!state.Settings.Snapshots.IsEnabled)
+        {
+            return "this server has no snapshot store";
+        }
+
+        if (content.Configuration.Voters.IsEmpty || content.ConfigurationIndex > content.Index)
+        {
+            return "its configuration is invalid";
+        }
+
+        if (content.Index is < 1 or > EntryRules.MaxIndex)
+        {
+            return $"its index {content.Index} is invalid";
+        }
+
+        if (content.Term < 1 || content.Term > state.Term)
+        {
+            return $"its last entry has term {content.Term}, but the leader's term is {state.Term}";
+        }
+
+        if (content.Index < state.Log.BaseIndex)
+        {
+            return "it is older than the start of the log, which would leave a gap";
+        }
+
+        if (content.Index < machine.Integrity.Isolation?.Index)
+        {
+            return "it is older than the state that it would repair";
+        }
+
+        return null;
+    }
 
     /// <summary>Rejects a snapshot, and logs the reason at a limited rate.</summary>
     public void Refuse(InstallSnapshot install, IActorRef leader, string? shortage = null)
@@ -232,7 +257,8 @@ internal sealed class SnapshotInstaller(
     /// <summary>Acknowledges a durably installed snapshot to the leader, and loads it into the state machine.</summary>
     private void OnInstalled(StoredSnapshot snapshot)
     {
-        var (index, bytes) = (snapshot.Index, snapshot.Content.Bytes);
+        var index = snapshot.Index;
+        var bytes = snapshot.Content.Bytes;
         outbox.Logger.Info("{Server} installed a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
         var (message, leader, _) = _latest;
         if (state.Term == message.Header.Term)

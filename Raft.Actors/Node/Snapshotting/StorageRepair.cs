@@ -107,7 +107,9 @@ internal sealed class StorageRepair(
 
     private IActorRef StartScrubber()
     {
-        var (settings, store, keys) = (state.Settings, retained.Store, retained.Keys);
+        var settings = state.Settings;
+        var store = retained.Store;
+        var keys = retained.Keys;
         var props = Props.Create(() => new StorageScrubber(settings, store, keys));
         return outbox.Spawn(props.On(DiskWorkers.Dispatcher), "scrubber");
     }

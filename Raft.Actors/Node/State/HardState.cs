@@ -34,7 +34,11 @@ internal sealed class HardState
     }
 
     /// <summary>Sets the current term and vote.</summary>
-    public void Set(long term, ServerId votedFor) => (Term, VotedFor) = (term, votedFor);
+    public void Set(long term, ServerId votedFor)
+    {
+        Term = term;
+        VotedFor = votedFor;
+    }
 
     /// <summary>Records that a term is durable.</summary>
     public void MarkDurable(long term) => DurableTerm = term;

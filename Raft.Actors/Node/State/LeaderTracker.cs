@@ -28,11 +28,20 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
     /// <summary>Sets the current leader.</summary>
     /// <param name="leader">The leader; none if it is unknown.</param>
     /// <param name="observedAddress">The address that its messages came from; null if it is unknown.</param>
-    public void Set(ServerId leader, string? observedAddress = null) =>
-        (Id, ObservedAddress, IsQuiescent, _firstContact) = (leader, observedAddress, false, null);
+    public void Set(ServerId leader, string? observedAddress = null)
+    {
+        Id = leader;
+        ObservedAddress = observedAddress;
+        IsQuiescent = false;
+        _firstContact = null;
+    }
 
     /// <summary>Records contact with the leader.</summary>
-    public void RecordContact(TimeSpan now) => (_firstContact, LastContact) = (_firstContact ?? now, now);
+    public void RecordContact(TimeSpan now)
+    {
+        _firstContact = _firstContact ?? now;
+        LastContact = now;
+    }
 
     /// <summary>
     /// Returns the time since the last leader contact: zero while quiescent, and null if there was none in this incarnation.

@@ -28,8 +28,12 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
     /// <summary>The hash of the state machine's name; 0 without a <see cref="Build"/>.</summary>
     public ulong StateMachine { get; private set; }
 
-    public void OnStateMachineCreated(ServerBuild build) =>
-        (Build, StateMachine, _cached) = (build, Capabilities.Hash(Encoding.UTF8.GetBytes(build.StateMachine)), null);
+    public void OnStateMachineCreated(ServerBuild build)
+    {
+        Build = build;
+        StateMachine = Capabilities.Hash(Encoding.UTF8.GetBytes(build.StateMachine));
+        _cached = null;
+    }
 
     /// <summary>Replays the journal identity and the group identity from a journal event.</summary>
     /// <exception cref="InvalidOperationException">The journal contained different identities earlier.</exception>
@@ -42,7 +46,8 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
                 + JournalDamage.Remedy);
         }
 
-        (Journal, Group) = (journal, group);
+        Journal = journal;
+        Group = group;
     }
 
     /// <summary>Generates the identity of a new journal, and records it as the first event.</summary>

@@ -20,7 +20,10 @@ internal sealed class NodeState
         RaftSettings settings, ServerMetrics metrics, Func<TimeSpan> clock, Random random,
         Func<(long Free, long Total)?>? measureDisk = null)
     {
-        (Settings, Metrics, _clock, Random) = (settings, metrics, clock, random);
+        Settings = settings;
+        Metrics = metrics;
+        _clock = clock;
+        Random = random;
         Journal = new JournalQueue(settings.Journal.MaxEntriesPerEvent, settings.Journal.MaxBytesPerEvent, metrics);
         Identity = new NodeIdentity(Journal, settings.Kind);
         Leader = new LeaderTracker(startedAt: Now);
@@ -195,7 +198,8 @@ internal sealed class NodeState
     /// </summary>
     public bool TryTakeCommitted(out long previousCommitIndex)
     {
-        (var taken, _previousCommitIndex) = (_previousCommitIndex, null);
+        var taken = _previousCommitIndex;
+        _previousCommitIndex = null;
         previousCommitIndex = taken ?? CommitIndex;
         return taken is not null;
     }

@@ -17,14 +17,25 @@ internal sealed class SafetyStatus
     public string? Contradiction { get; private set; }
 
     /// <summary>A description of the violation for clients and operators; null if there is none.</summary>
-    public string? NotServing =>
-        Violation is { } broken
-            ? $"it is excluded from its group because the group's safety is broken: {broken}. It stays excluded until an "
-                + "operator readmits it (Raft.Host readmit)"
-        : Contradiction is { } contradiction
-            ? $"it waits for its leader to agree with its committed entries: {contradiction}. Either the leader's message was "
-                + "forged, or the group's safety is broken"
-        : null;
+    public string? NotServing
+    {
+        get
+        {
+            if (Violation is { } broken)
+            {
+                return $"it is excluded from its group because the group's safety is broken: {broken}. It stays excluded until "
+                    + "an operator readmits it (Raft.Host readmit)";
+            }
+
+            if (Contradiction is { } contradiction)
+            {
+                return $"it waits for its leader to agree with its committed entries: {contradiction}. Either the leader's "
+                    + "message was forged, or the group's safety is broken";
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>Records a safety violation.</summary>
     public void RecordViolation(string reason) => Violation = reason;

@@ -13,7 +13,8 @@ internal sealed class DeadLetterRouter : MinimalActorRef, IExtension
 
     private DeadLetterRouter(ExtendedActorSystem system)
     {
-        (Provider, Path) = (system.Provider, system.Provider.RootPath / "raft-dead-letters");
+        Provider = system.Provider;
+        Path = system.Provider.RootPath / "raft-dead-letters";
         system.EventStream.Subscribe(this, typeof(DeadLetter));
     }
 

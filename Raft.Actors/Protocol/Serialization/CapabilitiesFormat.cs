@@ -81,7 +81,8 @@ internal static class CapabilitiesFormat
 
     public static IPeerMessage ReadResponseFields(ref WireReader reader, IPeerMessage message)
     {
-        var (digest, capabilities) = (reader.Hash(), reader.Bool() ? Read(ref reader) : null);
+        var digest = reader.Hash();
+        var capabilities = reader.Bool() ? Read(ref reader) : null;
         var response = (HeartbeatResponse)message with { CapabilitiesDigest = digest, Capabilities = capabilities };
         if (reader.Remaining == 0)
         {
@@ -106,7 +107,8 @@ internal static class CapabilitiesFormat
 
     private static Capabilities Read(ref WireReader reader)
     {
-        var (software, highest) = (reader.Text(), reader.Byte());
+        var software = reader.Text();
+        var highest = reader.Byte();
         return new Capabilities(software, highest, reader.Hashes(Capabilities.MaxTypes, "types"));
     }
 }

@@ -113,7 +113,8 @@ internal static class IntegrityFormat
 
     public static void Write(ref WireWriter writer, RaftStatus status)
     {
-        var (block, integrity) = (writer.BeginBlock(), status.Integrity);
+        var block = writer.BeginBlock();
+        var integrity = status.Integrity;
         Write(ref writer, status.Build);
         foreach (var follower in status.Followers.IsDefault ? [] : status.Followers)
         {
@@ -136,7 +137,8 @@ internal static class IntegrityFormat
     public static RaftStatus ReadInto(RaftStatus status, ref WireReader message)
     {
         var reader = new WireReader(message.Block());
-        var (build, followers) = (ReadBuild(ref reader), status.Followers.ToArray());
+        var build = ReadBuild(ref reader);
+        var followers = status.Followers.ToArray();
         for (var i = 0; i < followers.Length; i++)
         {
             followers[i] = followers[i] with { Build = ReadBuild(ref reader) };
@@ -178,7 +180,8 @@ internal static class IntegrityFormat
 
     public static ConsistencyCheck ReadCheck(ref WireReader reader)
     {
-        var (index, outcome) = (reader.Index(), (CheckOutcome)reader.Choice((byte)CheckOutcome.Damaged, "check outcome"));
+        var index = reader.Index();
+        var outcome = (CheckOutcome)reader.Choice((byte)CheckOutcome.Damaged, "check outcome");
         var replicas = new ReplicaCheck[reader.Count(MinimumReplicaSize)];
         for (var i = 0; i < replicas.Length; i++)
         {

@@ -13,7 +13,8 @@ internal static class MembershipFormat
 
     public static AddVoter AddVoter(ref Fields f, AddVoter? m)
     {
-        var (server, previous) = (f.Server(m?.Server), f.Index(m?.PreviousIndex));
+        var server = f.Server(m?.Server);
+        var previous = f.Index(m?.PreviousIndex);
         return new(server, f.Text(m?.Address))
         {
             PreviousIndex = previous,
@@ -24,7 +25,8 @@ internal static class MembershipFormat
 
     public static AddNonvoter AddNonvoter(ref Fields f, AddNonvoter? m)
     {
-        var (server, previous) = (f.Server(m?.Server), f.Index(m?.PreviousIndex));
+        var server = f.Server(m?.Server);
+        var previous = f.Index(m?.PreviousIndex);
         return new(server, f.Text(m?.Address)) { PreviousIndex = previous, Force = f.LastFlag(m?.Force) };
     }
 

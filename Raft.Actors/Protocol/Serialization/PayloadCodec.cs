@@ -73,10 +73,20 @@ internal sealed class PayloadCodec
     /// Returns the types needed to deserialize a payload, including types that this codec does not allow; empty if the
     /// payload is not an object.
     /// </summary>
-    internal IReadOnlyList<CarriedType> TypesIn(EncodedPayload payload) =>
-        !payload.IsObject ? []
-        : Find(payload.Format) is { } format ? format.TypesIn(payload.Bytes.Span)
-        : [AnyIn(payload.Format)];
+    internal IReadOnlyList<CarriedType> TypesIn(EncodedPayload payload)
+    {
+        if (!payload.IsObject)
+        {
+            return [];
+        }
+
+        if (Find(payload.Format) is { } format)
+        {
+            return format.TypesIn(payload.Bytes.Span);
+        }
+
+        return [AnyIn(payload.Format)];
+    }
 
     /// <summary>Returns whether a payload is an application's object that has not been serialized, and so may change.</summary>
     public static bool IsLiveObject(object? value) => value is not (null or byte[] or ReadOnlyMemory<byte> or Memory<byte>

@@ -31,7 +31,11 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
     }
 
     internal RaftMessageSerializer(ExtendedActorSystem system, PayloadCodec codec)
-        : base(system) => (Codec, _malformed) = (codec, new MalformedMessageLog(system));
+        : base(system)
+    {
+        Codec = codec;
+        _malformed = new MalformedMessageLog(system);
+    }
 
     /// <inheritdoc />
     public override int Identifier => FixedIdentifier;

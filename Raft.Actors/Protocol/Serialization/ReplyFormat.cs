@@ -165,7 +165,8 @@ internal static class ReplyFormat
             return status;
         }
 
-        var (software, followers) = (details.Text(), status.Followers.ToArray());
+        var software = details.Text();
+        var followers = status.Followers.ToArray();
         for (var i = 0; i < followers.Length; i++)
         {
             followers[i] = followers[i] with { Software = details.OptionalText(), UnsupportedTypeCount = details.Int() };

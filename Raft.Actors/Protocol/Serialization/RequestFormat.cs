@@ -89,7 +89,8 @@ internal static class RequestFormat
         }
 
         var consistency = (ReadConsistency)reader.Choice((byte)ReadConsistency.Bounded, "read consistency");
-        var (maxStaleness, timeout) = (reader.Duration(), reader.Duration());
+        var maxStaleness = reader.Duration();
+        var timeout = reader.Duration();
         return codec.Decode(payload) is { } query
             ? new Read(query, consistency) { MaxStaleness = maxStaleness, Timeout = timeout }
             : new UnreadableRequest("the query is null");

@@ -16,7 +16,9 @@ internal static class SessionFormat
 
     public static CommandSession ReadSession(ref WireReader reader)
     {
-        var (id, sequence, distance) = (reader.Index(), reader.Index(), reader.Signed());
+        var id = reader.Index();
+        var sequence = reader.Index();
+        var distance = reader.Signed();
         return new CommandSession(id, sequence, sequence - distance);
     }
 

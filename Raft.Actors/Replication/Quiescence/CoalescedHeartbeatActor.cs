@@ -85,7 +85,8 @@ internal sealed class CoalescedHeartbeatActor(Func<Address, IActorRef> resolve) 
         registrations.Add(registration);
         if (!(_interval <= registration.Interval))
         {
-            (_interval, _lastTick) = (registration.Interval, Now);
+            _interval = registration.Interval;
+            _lastTick = Now;
             Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, registration.Interval);
         }
     }

@@ -29,7 +29,8 @@ internal sealed class QuiescenceTokenSet
             return false;
         }
 
-        (_digest, _isInSync) = (_digest + registration.Token, false);
+        _digest = _digest + registration.Token;
+        _isInSync = false;
         _minTimeout = registration.Timeout < _minTimeout ? registration.Timeout : _minTimeout;
         return true;
     }
@@ -38,7 +39,8 @@ internal sealed class QuiescenceTokenSet
     public void Remove(ulong token)
     {
         _entries.Remove(token);
-        (_digest, _isInSync) = (_digest - token, false);
+        _digest = _digest - token;
+        _isInSync = false;
     }
 
     /// <summary>Creates the next coalesced heartbeat for the remote process. The set must not be empty.</summary>
@@ -53,7 +55,8 @@ internal sealed class QuiescenceTokenSet
     {
         if (coalescedHeartbeat.Digest == _digest)
         {
-            (_allRenewedAt, _isInSync) = (now, true);
+            _allRenewedAt = now;
+            _isInSync = true;
             return;
         }
 
@@ -61,7 +64,8 @@ internal sealed class QuiescenceTokenSet
         {
             if (_entries.TryGetValue(token, out var entry))
             {
-                (entry.RenewedAt, _isInSync) = (now, false);
+                entry.RenewedAt = now;
+                _isInSync = false;
             }
         }
     }

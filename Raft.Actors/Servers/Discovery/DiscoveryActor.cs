@@ -166,10 +166,12 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     {
         if (status.Role == RaftRole.Leader && (_status?.Role != RaftRole.Leader || _leaderTerm != status.Term))
         {
-            (_leaderSince, _leaderTerm) = (Now, status.Term);
+            _leaderSince = Now;
+            _leaderTerm = status.Term;
         }
 
-        (_status, _statusAt) = (status, Now);
+        _status = status;
+        _statusAt = Now;
     }
 
     private void OnConfiguration(ConfigurationInfo configuration)
@@ -214,7 +216,8 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         var plan = BootstrapPlan.Create(Settings.BootstrapExpect, _view, discovered);
         if (!Equals(plan.Configuration, _plan.Configuration))
         {
-            (_planSince, _retryBootstrapAt) = (now, TimeSpan.Zero);
+            _planSince = now;
+            _retryBootstrapAt = TimeSpan.Zero;
             _bootstrapVotes.Clear();
         }
 

@@ -23,7 +23,8 @@ internal static class LostMajority
         var configuration = status.Configuration;
         var voters = discovered.Where(server => configuration.IsVoter(server.Id))
             .ToLookup(static server => server.Configuration.IsEmpty);
-        var (empty, intact) = (voters[true].ToArray(), voters[false].ToArray());
+        var empty = voters[true].ToArray();
+        var intact = voters[false].ToArray();
         if (empty.Length == 0
             || intact.Length == 0
             || intact.Length >= configuration.QuorumSize
@@ -32,7 +33,8 @@ internal static class LostMajority
             return null;
         }
 
-        var (lost, survivors) = (Names(empty), Names(intact));
+        var lost = Names(empty);
+        var survivors = Names(intact);
         var servers = string.Join(',', intact.Select(static server => $"{server.Id}@{HostOf(server)}"));
         var adds = string.Join(", then ", empty.Select(static server => $"'member add {server.Id} {HostOf(server)}'"));
         return $"no leader can be elected: {lost} restarted with an empty disk and cannot vote, and {survivors} alone "

@@ -92,12 +92,44 @@ public sealed record JournalReport
     /// <summary>
     /// The index of the last entry, or of the newest snapshot if there are no entries; 0 if there is neither.
     /// </summary>
-    public long LastIndex => !Entries.IsEmpty ? Entries[^1].Index : Snapshots.IsEmpty ? 0 : Snapshots[0].Index;
+    public long LastIndex
+    {
+        get
+        {
+            if (!Entries.IsEmpty)
+            {
+                return Entries[^1].Index;
+            }
+
+            if (Snapshots.IsEmpty)
+            {
+                return 0;
+            }
+
+            return Snapshots[0].Index;
+        }
+    }
 
     /// <summary>
     /// The term of the last entry, or of the newest snapshot if there are no entries; 0 if there is neither.
     /// </summary>
-    public long LastTerm => !Entries.IsEmpty ? Entries[^1].Term : Snapshots.IsEmpty ? 0 : Snapshots[0].Content.Term;
+    public long LastTerm
+    {
+        get
+        {
+            if (!Entries.IsEmpty)
+            {
+                return Entries[^1].Term;
+            }
+
+            if (Snapshots.IsEmpty)
+            {
+                return 0;
+            }
+
+            return Snapshots[0].Content.Term;
+        }
+    }
 
     /// <summary>The latest configuration, committed or not; <see langword="null"/> if there is none.</summary>
     public StoredConfiguration? Configuration => Configurations.IsEmpty ? null : Configurations[^1];

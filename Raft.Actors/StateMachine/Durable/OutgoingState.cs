@@ -65,7 +65,8 @@ internal sealed class OutgoingState(
     private StateChunk Next()
     {
         _frames ??= SnapshotFrames.Write(BookmarkBlocks(), [], view.Blocks()).GetEnumerator();
-        var (bytes, length) = (GC.AllocateUninitializedArray<byte>(chunkBytes), 0);
+        var bytes = GC.AllocateUninitializedArray<byte>(chunkBytes);
+        var length = 0;
         var dueAt = clock() + MaxFillTime;
         while (length < bytes.Length && !_isAtEnd && (length == 0 || clock() < dueAt))
         {

@@ -74,7 +74,8 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
 
     public string QuarantineState(ReplicaMarks marks)
     {
-        var (state, quarantine) = (new DirectoryInfo(Path.Combine(directory, StateName)), CreateQuarantine());
+        var state = new DirectoryInfo(Path.Combine(directory, StateName));
+        var quarantine = CreateQuarantine();
         var target = Path.Combine(quarantine, StateName);
         if (state.LinkTarget is { } linked)
         {

@@ -125,7 +125,8 @@ internal sealed class SessionTable(PayloadCodec codec)
     {
         if (entry.Term != _term)
         {
-            (_term, _timestamp) = (entry.Term, entry.Timestamp);
+            _term = entry.Term;
+            _timestamp = entry.Timestamp;
         }
         else if (entry.Timestamp > _timestamp)
         {
@@ -358,10 +359,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         Touch(session, Math.Min(request.LowestPendingSequence, request.Sequence));
         if (retained is not null)
         {
-            return SessionVerdict.Reply(retained.IsSkipped ? new CommandSkipped(retained.Index)
-                : retained.Result is { } result
-                ? new Applied(retained.Index, retained.Term, result)
-                : new ResultNotRetained(request.SessionId, request.Sequence, Outcome.Done));
+            return SessionVerdict.Reply(RepeatResponse(request, retained));
         }
 
         if (request.Sequence < session.LowestPendingSequence)
@@ -386,6 +384,21 @@ internal sealed class SessionTable(PayloadCodec codec)
         session.Begin(request.Sequence);
         _pending++;
         return SessionVerdict.Apply;
+    }
+
+    private static IRaftReply RepeatResponse(CommandSession request, RetainedResult retained)
+    {
+        if (retained.IsSkipped)
+        {
+            return new CommandSkipped(retained.Index);
+        }
+
+        if (retained.Result is { } result)
+        {
+            return new Applied(retained.Index, retained.Term, result);
+        }
+
+        return new ResultNotRetained(request.SessionId, request.Sequence, Outcome.Done);
     }
 
     /// <summary>
@@ -426,9 +439,17 @@ internal sealed class SessionTable(PayloadCodec codec)
         try
         {
             var encoded = codec.Encode(result);
-            return encoded.Length > _limits.MaxResultBytes ? null
-                : encoded.Format == PayloadFormat.Bytes ? encoded with { Bytes = encoded.Bytes.ToArray() }
-                : encoded;
+            if (encoded.Length > _limits.MaxResultBytes)
+            {
+                return null;
+            }
+
+            if (encoded.Format == PayloadFormat.Bytes)
+            {
+                return encoded with { Bytes = encoded.Bytes.ToArray() };
+            }
+
+            return encoded;
         }
         catch (PayloadException)
         {

@@ -118,7 +118,10 @@ public sealed class ChangeFeed(long maxBytes)
             }
 
             _changes.Clear();
-            (_first, _bytes, _last, _compactedIndex) = (0, 0, index, index);
+            _first = 0;
+            _bytes = 0;
+            _last = index;
+            _compactedIndex = index;
             Wake();
         }
     }
@@ -156,7 +159,9 @@ public sealed class ChangeFeed(long maxBytes)
             var bytes = 0;
             for (var position = first; position < _changes.Count;)
             {
-                var (index, before, scanned) = (_changes[position].Index, taken.Count, position - first);
+                var index = _changes[position].Index;
+                var before = taken.Count;
+                var scanned = position - first;
                 for (; position < _changes.Count && _changes[position].Index == index; position++)
                 {
                     if (_changes[position].Key.Span.StartsWith(prefix))
@@ -204,7 +209,8 @@ public sealed class ChangeFeed(long maxBytes)
 
     private int Find(long from)
     {
-        var (low, high) = (_first, _changes.Count);
+        var low = _first;
+        var high = _changes.Count;
         while (low < high)
         {
             var middle = (low + high) / 2;
@@ -228,8 +234,10 @@ public sealed class ChangeFeed(long maxBytes)
 
     private void Wake()
     {
-        var (waiters, callbacks) = (_more, _onMore);
-        (_more, _onMore) = (CreateCompletionSource(), null);
+        var waiters = _more;
+        var callbacks = _onMore;
+        _more = CreateCompletionSource();
+        _onMore = null;
         waiters.SetResult();
         callbacks?.Invoke();
     }

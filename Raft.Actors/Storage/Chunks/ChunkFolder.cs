@@ -45,10 +45,20 @@ internal sealed class ChunkFolder(string path)
     }
 
     /// <summary>Returns the highest stored sequence number at or below the given one, or null if there is none.</summary>
-    public long? FindAtOrBelow(long sequenceNr) =>
-        File.Exists(FileOf(sequenceNr)) ? sequenceNr
-        : Directory.Exists(path) ? SequenceNrs().Where(found => found <= sequenceNr).Select(static found => (long?)found).Max()
-        : null;
+    public long? FindAtOrBelow(long sequenceNr)
+    {
+        if (File.Exists(FileOf(sequenceNr)))
+        {
+            return sequenceNr;
+        }
+
+        if (Directory.Exists(path))
+        {
+            return SequenceNrs().Where(found => found <= sequenceNr).Select(static found => (long?)found).Max();
+        }
+
+        return null;
+    }
 
     /// <summary>Reads a chunk and verifies its checksum.</summary>
     /// <exception cref="MalformedMessageException">The file is damaged.</exception>

@@ -30,7 +30,9 @@ internal sealed class ConfirmedMark : IDisposable
 
     private ConfirmedMark(string path, string persistenceId, long last)
     {
-        (_path, _persistenceId, _last) = (path, persistenceId, last);
+        _path = path;
+        _persistenceId = persistenceId;
+        _last = last;
         var slot = Encode(last);
         AtomicFile.Replace(path, _ => [.. slot, .. slot], isDurable: true);
         _file = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);

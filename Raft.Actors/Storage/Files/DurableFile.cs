@@ -18,14 +18,27 @@ internal static class DurableFile
     /// </exception>
     public static void Sync(SafeFileHandle file, string path)
     {
-        var succeeded = OperatingSystem.IsWindows() ? FlushFileBuffers(file)
-            : OperatingSystem.IsMacOS() ? fcntl(file, FullSync) == 0
-            : fdatasync(file) == 0;
+        var succeeded = TrySync(file);
         if (!succeeded)
         {
             var error = new Win32Exception(Marshal.GetLastPInvokeError());
             throw new IOException($"{path} cannot be synced: {error.Message}", error);
         }
+    }
+
+    private static bool TrySync(SafeFileHandle file)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return FlushFileBuffers(file);
+        }
+
+        if (OperatingSystem.IsMacOS())
+        {
+            return fcntl(file, FullSync) == 0;
+        }
+
+        return fdatasync(file) == 0;
     }
 
     [DllImport("libc", SetLastError = true)]

@@ -53,7 +53,23 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     /// <summary>
     /// The sequence number of the write after which all events added so far are durable; 0 if they already are.
     /// </summary>
-    public long AwaitedWrite => HasQueuedEvents ? _writesStarted + 1 : IsWriting ? _writesStarted : 0;
+    public long AwaitedWrite
+    {
+        get
+        {
+            if (HasQueuedEvents)
+            {
+                return _writesStarted + 1;
+            }
+
+            if (IsWriting)
+            {
+                return _writesStarted;
+            }
+
+            return 0;
+        }
+    }
 
     /// <summary>The amount of pending work, including the write in flight.</summary>
     public JournalQueueSize Size => new(
@@ -153,8 +169,10 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
         events = _queued.DrainToImmutable();
         (_afterInFlight, _afterQueued) = (_afterQueued, _afterInFlight);
         _inFlightEnd = _queuedEnd;
-        (_entriesInFlight, _queuedEntries) = (_queuedEntries, 0);
-        (_othersInFlight, _queuedOthers) = (_queuedOthers, 0);
+        _entriesInFlight = _queuedEntries;
+        _queuedEntries = 0;
+        _othersInFlight = _queuedOthers;
+        _queuedOthers = 0;
         _eventsInFlight = events.Length;
         _startedAt = now;
         _writesStarted++;
@@ -173,7 +191,8 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     {
         IsWriting = false;
         metrics?.RecordJournalWrite(_startedAt, _entriesInFlight);
-        (_entriesInFlight, _othersInFlight) = (0, 0);
+        _entriesInFlight = 0;
+        _othersInFlight = 0;
         if (_inFlightEnd.Truncations == _truncations)
         {
             DurableIndex = Math.Max(DurableIndex, _inFlightEnd.Index);

@@ -59,10 +59,20 @@ internal sealed class LogView
     }
 
     /// <summary>Returns the term at an index, or null if the index is neither in the log nor the base index.</summary>
-    public long? TermAt(long index) =>
-        index == BaseIndex ? BaseTerm
-        : index > BaseIndex && index <= LastIndex ? this[index].Term
-        : null;
+    public long? TermAt(long index)
+    {
+        if (index == BaseIndex)
+        {
+            return BaseTerm;
+        }
+
+        if (index > BaseIndex && index <= LastIndex)
+        {
+            return this[index].Term;
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// Returns the entries from an index, within both limits. The first entry is always included, so that an entry larger

@@ -21,8 +21,14 @@ internal sealed class Segment : IDisposable
 
     private Segment(string path, long ordinal, SafeFileHandle file, SegmentHeader header, SegmentScan scan)
     {
-        (Path, Ordinal, _file, Header, _index) = (path, ordinal, file, header, scan.Index);
-        (LastSequenceNr, DeletedTo, End) = (scan.LastSequenceNr, scan.DeletedTo, scan.End);
+        Path = path;
+        Ordinal = ordinal;
+        _file = file;
+        Header = header;
+        _index = scan.Index;
+        LastSequenceNr = scan.LastSequenceNr;
+        DeletedTo = scan.DeletedTo;
+        End = scan.End;
         _allocatedTo = RandomAccess.GetLength(file);
     }
 
@@ -188,7 +194,8 @@ internal sealed class Segment : IDisposable
         }
 
         End += records.Length;
-        (LastSequenceNr, DeletedTo) = (lastSequenceNr, deletedTo);
+        LastSequenceNr = lastSequenceNr;
+        DeletedTo = deletedTo;
     }
 
     /// <summary>

@@ -30,7 +30,8 @@ internal sealed record SegmentExtent(string Path, SegmentHeader Header, long End
             throw new InvalidDataException("its header is invalid");
         }
 
-        var (reported, next) = (0L, Header.FirstSequenceNr);
+        var reported = 0L;
+        var next = Header.FirstSequenceNr;
         while (file.Position < End)
         {
             next = VerifyRecord(file, next);

@@ -52,7 +52,8 @@ internal sealed class SegmentFiles(string directory, string persistenceId, long 
     public void Write(long deletedTo, IEnumerable<JournalRow> rows)
     {
         using var log = SegmentedLog.Create(directory, persistenceId, segmentSize, deletedTo);
-        var (bodies, bytes) = (new List<EventBody>(), 0L);
+        var bodies = new List<EventBody>();
+        var bytes = 0L;
         foreach (var row in rows)
         {
             bodies.Add(EventCodec.WriteRow(row));

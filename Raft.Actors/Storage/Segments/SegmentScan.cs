@@ -19,7 +19,9 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
     /// <param name="from">The offset of the first record.</param>
     public static SegmentScan Of(ReadOnlySpan<byte> bytes, SegmentHeader header, int from)
     {
-        var (last, deletedTo, position) = (header.FirstSequenceNr - 1, header.DeletedTo, from);
+        var last = header.FirstSequenceNr - 1;
+        var deletedTo = header.DeletedTo;
+        var position = from;
         var index = new List<SegmentIndexEntry>();
         while (TryReadIntact(bytes[position..], out var record)
             && (record.Kind == SegmentRecordKind.Deletion || record.SequenceNr == last + 1))

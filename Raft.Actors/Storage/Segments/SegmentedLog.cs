@@ -30,7 +30,9 @@ internal sealed class SegmentedLog : IDisposable
 
     private SegmentedLog(string directory, string persistenceId, long segmentSize)
     {
-        (_directory, _persistenceId, _segmentSize) = (directory, persistenceId, segmentSize);
+        _directory = directory;
+        _persistenceId = persistenceId;
+        _segmentSize = segmentSize;
     }
 
     /// <summary>The highest sequence number, including deleted events, or 0 if no event was ever written.</summary>
@@ -379,7 +381,8 @@ internal sealed class SegmentedLog : IDisposable
             throw;
         }
 
-        (LastSequenceNr, DeletedTo) = (lastSequenceNr, deletedTo);
+        LastSequenceNr = lastSequenceNr;
+        DeletedTo = deletedTo;
     }
 
     private void Roll()

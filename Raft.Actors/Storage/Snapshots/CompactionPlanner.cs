@@ -57,7 +57,8 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     /// <param name="discardsLog">Whether the snapshot supersedes all entries written before the event.</param>
     public void AddCompleted(long sequenceNr, long index, bool discardsLog = false)
     {
-        (CompletedSequenceNr, _completedIndex) = (sequenceNr, index);
+        CompletedSequenceNr = sequenceNr;
+        _completedIndex = index;
         _isLogCovered = discardsLog || _lastIndex <= index;
         if (discardsLog)
         {
@@ -91,10 +92,20 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     /// no event is deletable. If the latest snapshot covered the whole log, every event before its completion event is
     /// deletable.
     /// </summary>
-    public long MaxDeletable() =>
-        _isLogCovered ? CompletedSequenceNr - 1
-        : CountDeletableSlices(_completedIndex) is > 0 and var deletable ? _slices[deletable - 1].LastSequenceNr
-        : 0;
+    public long MaxDeletable()
+    {
+        if (_isLogCovered)
+        {
+            return CompletedSequenceNr - 1;
+        }
+
+        if (CountDeletableSlices(_completedIndex) is > 0 and var deletable)
+        {
+            return _slices[deletable - 1].LastSequenceNr;
+        }
+
+        return 0;
+    }
 
     /// <summary>Records that the journal deleted the events up to a sequence number.</summary>
     public void OnDeleted(long sequenceNr)
@@ -121,7 +132,8 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
         _eventsPerSlice *= 2;
         for (var i = 0; i < _slices.Count / 2; i++)
         {
-            var (earlier, later) = (_slices[2 * i], _slices[(2 * i) + 1]);
+            var earlier = _slices[2 * i];
+            var later = _slices[(2 * i) + 1];
             _slices[i] = new Slice(
                 later.LastSequenceNr, Math.Max(earlier.LastIndex, later.LastIndex), earlier.Events + later.Events);
         }

@@ -14,7 +14,8 @@ internal sealed class EarlySnapshotLimiter
     /// <summary>Starts a turn and returns its token, or returns null during another turn.</summary>
     public long? TryAcquire(TimeSpan now)
     {
-        var (current, next) = (Volatile.Read(ref _busyUntil), (now + MaxTurn).Ticks);
+        var current = Volatile.Read(ref _busyUntil);
+        var next = (now + MaxTurn).Ticks;
         return now.Ticks >= current && Interlocked.CompareExchange(ref _busyUntil, next, current) == current ? next : null;
     }
 

@@ -23,7 +23,8 @@ internal static class HeldEntries
             return index;
         }
 
-        var (lowestRetainable, bytes) = (index, 0L);
+        var lowestRetainable = index;
+        var bytes = 0L;
         while (lowestRetainable > neededIndexes[0] && (bytes += sizeOf(lowestRetainable)) <= limit)
         {
             lowestRetainable--;

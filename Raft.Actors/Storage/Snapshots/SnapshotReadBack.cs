@@ -21,7 +21,9 @@ internal sealed class SnapshotReadBack : UntypedActor
 
     public SnapshotReadBack(StoredSnapshot snapshot, IActorRef store, SnapshotKeys keys)
     {
-        (_snapshot, _store, _keys) = (snapshot, store, keys);
+        _snapshot = snapshot;
+        _store = store;
+        _keys = keys;
         _reader = new ChunkReader(snapshot);
     }
 

@@ -163,7 +163,8 @@ internal sealed class Snapshotter : UntypedActor
     private void ReadBack(StoredSnapshot snapshot)
     {
         Reset();
-        var (store, keys) = (_store, _keys);
+        var store = _store;
+        var keys = _keys;
         var props = Props.Create(() => new SnapshotReadBack(snapshot, store, keys)).On(_settings.Dispatcher);
         _readBack = (snapshot.Number, Context.ActorOf(props, $"read-back-{snapshot.Number}"));
     }

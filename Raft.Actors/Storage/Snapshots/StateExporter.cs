@@ -79,7 +79,9 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
     private ExportChunk ReadAfter(ExportChunk sent)
     {
         _frames ??= SnapshotFrames.Write([], [], view.Blocks()).GetEnumerator();
-        var (bytes, length, isLast) = (GC.AllocateUninitializedArray<byte>(chunkBytes), 0, false);
+        var bytes = GC.AllocateUninitializedArray<byte>(chunkBytes);
+        var length = 0;
+        var isLast = false;
         var clock = Context.System.Scheduler;
         var dueAt = clock.HighResMonotonicClock + MaxFillTime;
         while (length < bytes.Length && !isLast && (length == 0 || clock.HighResMonotonicClock < dueAt))

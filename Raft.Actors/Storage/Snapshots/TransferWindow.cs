@@ -45,10 +45,20 @@ internal sealed class TransferWindow(long total, int maxChunkBytes, int maxInFli
     /// <summary>Returns the reason why a response is invalid, or null if it is plausible.</summary>
     /// <param name="sequence">The sequence number that the response echoes.</param>
     /// <param name="offset">The offset that the follower acknowledges.</param>
-    public string? ValidateResponse(long sequence, long offset) =>
-        sequence <= 0 || sequence > _sequence ? $"it acknowledges chunk {sequence}, but only {_sequence} were sent"
-        : offset < 0 || offset > total ? $"it acknowledges {offset} bytes, but the snapshot has {total}"
-        : null;
+    public string? ValidateResponse(long sequence, long offset)
+    {
+        if (sequence <= 0 || sequence > _sequence)
+        {
+            return $"it acknowledges chunk {sequence}, but only {_sequence} were sent";
+        }
+
+        if (offset < 0 || offset > total)
+        {
+            return $"it acknowledges {offset} bytes, but the snapshot has {total}";
+        }
+
+        return null;
+    }
 
     /// <summary>Processes the offset that the follower acknowledged.</summary>
     /// <returns>Whether there is something to send, because the follower made progress or needs a retransmission.</returns>

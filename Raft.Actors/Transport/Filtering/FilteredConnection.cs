@@ -24,7 +24,9 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
     public FilteredConnection(InboundFilter filter, AssociationHandle connection, bool isOutgoing)
         : base(connection.LocalAddress, connection.RemoteAddress)
     {
-        (_filter, _connection, _isOutgoing) = (filter, connection, isOutgoing);
+        _filter = filter;
+        _connection = connection;
+        _isOutgoing = isOutgoing;
         _peer = filter.GetPeerIdentity(connection);
         System = InboundFilter.ToActorSystemAddress(connection.RemoteAddress);
         _ = ReadHandlerSource.Task.ContinueWith(

@@ -37,7 +37,8 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
         parts = default;
         var reader = new ProtobufReader(frame);
         ReadOnlySpan<byte> payload = default, instruction = default;
-        var (hasPayload, hasInstruction) = (false, false);
+        var hasPayload = false;
+        var hasInstruction = false;
         while (reader.Next())
         {
             switch (reader.Field)
@@ -55,11 +56,27 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
             }
         }
 
-        return reader.IsMalformed || hasPayload == hasInstruction ? new FrameRejection(FrameRejectionKind.Malformed)
-            : hasPayload ? CheckContainer(payload, peer, out parts)
-            : !ControlFrameRules.TryRead(instruction, out var host, out var port)
-                ? new FrameRejection(FrameRejectionKind.Malformed)
-            : peer is null || host.IsEmpty ? null : identityRules?.CheckHandshake(peer, host, port);
+        if (reader.IsMalformed || hasPayload == hasInstruction)
+        {
+            return new FrameRejection(FrameRejectionKind.Malformed);
+        }
+
+        if (hasPayload)
+        {
+            return CheckContainer(payload, peer, out parts);
+        }
+
+        if (!ControlFrameRules.TryRead(instruction, out var host, out var port))
+        {
+            return new FrameRejection(FrameRejectionKind.Malformed);
+        }
+
+        if (peer is null || host.IsEmpty)
+        {
+            return null;
+        }
+
+        return identityRules?.CheckHandshake(peer, host, port);
     }
 
     private FrameRejection? CheckContainer(ReadOnlySpan<byte> container, CertificateIdentity? peer, out PeerFrame parts)
@@ -67,7 +84,8 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
         parts = default;
         var reader = new ProtobufReader(container);
         ReadOnlySpan<byte> envelope = default, ack = default;
-        var (hasEnvelope, hasAck) = (false, false);
+        var hasEnvelope = false;
+        var hasAck = false;
         while (reader.Next())
         {
             switch (reader.Field)
@@ -83,9 +101,22 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
             }
         }
 
-        return reader.IsMalformed ? new FrameRejection(FrameRejectionKind.Malformed)
-            : hasAck && !settings.AllowsSystemMessages && !IsEmptyAck(ack) ? new FrameRejection(FrameRejectionKind.SystemMessage)
-            : hasEnvelope ? CheckEnvelope(envelope, hasAck, peer, out parts) : null;
+        if (reader.IsMalformed)
+        {
+            return new FrameRejection(FrameRejectionKind.Malformed);
+        }
+
+        if (hasAck && !settings.AllowsSystemMessages && !IsEmptyAck(ack))
+        {
+            return new FrameRejection(FrameRejectionKind.SystemMessage);
+        }
+
+        if (hasEnvelope)
+        {
+            return CheckEnvelope(envelope, hasAck, peer, out parts);
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -95,7 +126,8 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
     private static bool IsEmptyAck(ReadOnlySpan<byte> ack)
     {
         var reader = new ProtobufReader(ack);
-        var (received, hasNacks) = (0UL, false);
+        var received = 0UL;
+        var hasNacks = false;
         while (reader.Next())
         {
             if (reader.Field == 1)
@@ -117,7 +149,9 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
         parts = default;
         var reader = new ProtobufReader(envelope);
         ReadOnlySpan<byte> recipient = default, payload = default, sender = default;
-        var (hasRecipient, hasPayload, sequence) = (false, false, 0UL);
+        var hasRecipient = false;
+        var hasPayload = false;
+        var sequence = 0UL;
         while (reader.Next())
         {
             switch (reader.Field)
@@ -192,9 +226,16 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
             }
         }
 
-        return reader.IsMalformed ? new FrameRejection(FrameRejectionKind.Malformed)
-            : path.Length > PayloadRules.MaxPathBytes
-                ? new FrameRejection(FrameRejectionKind.TooLong, Text: FrameRejection.Sanitize(path))
-            : null;
+        if (reader.IsMalformed)
+        {
+            return new FrameRejection(FrameRejectionKind.Malformed);
+        }
+
+        if (path.Length > PayloadRules.MaxPathBytes)
+        {
+            return new FrameRejection(FrameRejectionKind.TooLong, Text: FrameRejection.Sanitize(path));
+        }
+
+        return null;
     }
 }

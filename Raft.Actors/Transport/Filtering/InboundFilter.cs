@@ -30,7 +30,9 @@ internal sealed class InboundFilter
     /// <param name="maxFrame">The transport's maximum frame size in bytes.</param>
     public InboundFilter(ActorSystem system, InboundFilterSettings settings, IdentityRules identityRules, long maxFrame)
     {
-        (_system, _identityRules, MaxFrame) = ((ExtendedActorSystem)system, identityRules, maxFrame);
+        _system = (ExtendedActorSystem)system;
+        _identityRules = identityRules;
+        MaxFrame = maxFrame;
         FastPath = FastPathConnections.Of(system);
         _rules = new FrameRules(settings, identityRules);
         _log = Akka.Event.Logging.GetLogger(system, "inbound-filter");

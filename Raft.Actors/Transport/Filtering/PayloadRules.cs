@@ -156,7 +156,10 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
         var reader = new ProtobufReader(message);
         ReadOnlySpan<byte> payload = default;
         Span<char> path = stackalloc char[MaxPathBytes];
-        var (hasPayload, isPlain, length, count) = (false, true, 0, 0);
+        var hasPayload = false;
+        var isPlain = true;
+        var length = 0;
+        var count = 0;
         while (reader.Next())
         {
             switch (reader.Field)

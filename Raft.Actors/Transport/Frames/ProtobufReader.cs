@@ -44,7 +44,9 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
             return Fail();
         }
 
-        (Field, WireType, Number) = ((int)(tag >> 3), (int)(tag & 7), 0);
+        Field = (int)(tag >> 3);
+        WireType = (int)(tag & 7);
+        Number = 0;
         Bytes = default;
         return WireType switch
         {

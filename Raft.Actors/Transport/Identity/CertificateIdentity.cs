@@ -15,8 +15,12 @@ internal sealed class CertificateIdentity
     private readonly X509Certificate2? _certificate;
 
     private CertificateIdentity(
-        X509Certificate2? certificate, ImmutableArray<PrincipalName> servers, ImmutableArray<PrincipalName> clients) =>
-        (_certificate, Servers, Clients) = (certificate, servers, clients);
+        X509Certificate2? certificate, ImmutableArray<PrincipalName> servers, ImmutableArray<PrincipalName> clients)
+    {
+        _certificate = certificate;
+        Servers = servers;
+        Clients = clients;
+    }
 
     /// <summary>The identity of a peer that presented no certificate.</summary>
     public static CertificateIdentity Anonymous { get; } = new(null, [], []);
@@ -38,7 +42,8 @@ internal sealed class CertificateIdentity
         // Copy the certificate, because the original is disposed with the connection.
         var copy = X509CertificateLoader.LoadCertificate(certificate.RawDataMemory.Span);
         var uris = ReadUris(copy);
-        var (servers, clients) = (ImmutableArray.CreateBuilder<PrincipalName>(), ImmutableArray.CreateBuilder<PrincipalName>());
+        var servers = ImmutableArray.CreateBuilder<PrincipalName>();
+        var clients = ImmutableArray.CreateBuilder<PrincipalName>();
         foreach (var uri in uris)
         {
             if (CertificateUri.TryParse(uri, out var group, out var name, out var isServer))

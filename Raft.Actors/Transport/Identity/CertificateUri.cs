@@ -22,14 +22,18 @@ internal static class CertificateUri
     /// <summary>Parses a server or client URI strictly. Returns false for any other URI.</summary>
     internal static bool TryParse(string text, out string group, out string name, out bool isServer)
     {
-        (group, name, isServer) = (string.Empty, string.Empty, false);
+        group = string.Empty;
+        name = string.Empty;
+        isServer = false;
         string[] parts = text.StartsWith(Scheme, StringComparison.Ordinal) ? text[Scheme.Length..].Split('/') : [];
         if (parts is not [_, "server" or "client", _] || !ServerId.IsValid(parts[0]) || !ServerId.IsValid(parts[2]))
         {
             return false;
         }
 
-        (group, name, isServer) = (parts[0], parts[2], parts[1] == "server");
+        group = parts[0];
+        name = parts[2];
+        isServer = parts[1] == "server";
         return true;
     }
 }

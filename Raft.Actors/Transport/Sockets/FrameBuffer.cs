@@ -80,7 +80,8 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
             }
 
             payload = UnsafeByteOperations.UnsafeWrap(large.AsMemory(0, _largeLength));
-            (_large, _largestReceived) = (null, Math.Max(_largestReceived, _largeLength));
+            _large = null;
+            _largestReceived = Math.Max(_largestReceived, _largeLength);
             return true;
         }
 
@@ -133,9 +134,11 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
     private void BeginLarge(int length, int available)
     {
         _large = GC.AllocateUninitializedArray<byte>(Math.Min(length, Math.Max(InitialLargeFrameSize, _largestReceived)));
-        (_largeLength, _largeEnd) = (length, available);
+        _largeLength = length;
+        _largeEnd = available;
         _bytes.AsSpan(_start + HeaderSize, available).CopyTo(_large);
-        (_start, _end) = (0, 0);
+        _start = 0;
+        _end = 0;
     }
 
     private void EnsureFreeSpace()
@@ -162,6 +165,8 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
         var needsFullSize = _end == _bytes.Length || buffered > InitialSize / 2;
         var bytes = needsFullSize && _bytes.Length < FullSize ? new byte[FullSize] : _bytes;
         _bytes.AsSpan(_start, buffered).CopyTo(bytes);
-        (_bytes, _start, _end) = (bytes, 0, buffered);
+        _bytes = bytes;
+        _start = 0;
+        _end = buffered;
     }
 }

@@ -82,7 +82,8 @@ internal sealed class SendQueue(long maxBytes, bool littleEndian)
 
             if (!_full.TryDequeue(out _inFlight))
             {
-                (_inFlight, _filling) = (_filling, default);
+                _inFlight = _filling;
+                _filling = default;
             }
 
             bytes = _inFlight;

@@ -46,7 +46,10 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
         : base(local, remote)
     {
         IsOutgoing = isOutgoing;
-        (_transport, _settings, _socket, _stream) = (transport, transport.Settings, socket, stream);
+        _transport = transport;
+        _settings = transport.Settings;
+        _socket = socket;
+        _stream = stream;
         _sendQueue = new SendQueue(_settings.MaxQueuedBytes, _settings.LittleEndian);
         _frames = new FrameBuffer(isOutgoing ? _settings.MaxFrame : MaxHandshakeFrame, _settings.LittleEndian);
 

@@ -10,8 +10,20 @@ internal sealed class SocketFactory(SocketSettings settings)
     /// <summary>Formats a host for an Akka address, with IPv6 addresses in brackets.</summary>
     /// <param name="ip">The socket's IP address.</param>
     /// <param name="host">The host name to use instead; null or empty to use the IP address.</param>
-    public static string FormatHost(IPAddress ip, string? host) =>
-        string.IsNullOrEmpty(host) ? FormatAddress(ip) : IPAddress.TryParse(host, out var number) ? FormatAddress(number) : host;
+    public static string FormatHost(IPAddress ip, string? host)
+    {
+        if (string.IsNullOrEmpty(host))
+        {
+            return FormatAddress(ip);
+        }
+
+        if (IPAddress.TryParse(host, out var number))
+        {
+            return FormatAddress(number);
+        }
+
+        return host;
+    }
 
     /// <summary>
     /// Creates an unbound server socket. By default, .NET lets it bind a port whose old connections still linger in the

@@ -61,7 +61,8 @@ public sealed class SocketTransport : Akka.Remote.Transport.Transport
     {
         ArgumentNullException.ThrowIfNull(system);
         ArgumentNullException.ThrowIfNull(config);
-        (System, Config) = (system, config);
+        System = system;
+        Config = config;
         var isSecure = config.GetBoolean("enable-ssl", false);
         _log = Akka.Event.Logging.GetLogger(system, isSecure ? "tls" : "tcp");
         Settings = SocketSettings.Create(system, config);

@@ -50,7 +50,9 @@ internal sealed class LocalCertificate : IDisposable
         CertificateFile? file, (SslStreamCertificateContext Context, byte[] ReadBytes) read, ILoggingAdapter log,
         TimeProvider time)
     {
-        (_file, _log, _time) = (file, log, time);
+        _file = file;
+        _log = log;
+        _time = time;
         (_current, _bytes) = read;
         WarnIfExpiring();
         _timer = time.CreateTimer(static state => ((LocalCertificate)state!).Refresh(), this, PollInterval, PollInterval);
@@ -125,7 +127,10 @@ internal sealed class LocalCertificate : IDisposable
             }
 
             _current = next;
-            (_bytes, _unreadable, _notValid, _nextWarning) = (bytes, [], [], DateTimeOffset.MinValue);
+            _bytes = bytes;
+            _unreadable = [];
+            _notValid = [];
+            _nextWarning = DateTimeOffset.MinValue;
             var certificate = _current.TargetCertificate;
             _log.Info(
                 "reloaded the certificate from {Path} ({Subject}, valid until {ExpiresAt}); new connections will use it",
@@ -153,11 +158,19 @@ internal sealed class LocalCertificate : IDisposable
     /// </summary>
     private string? GetValidityError(SslStreamCertificateContext context)
     {
-        var (now, certificate) = (_time.GetUtcNow(), context.TargetCertificate);
-        return certificate.NotAfter < now ? $"expired at {CertificateProblem.FormatTime(certificate.NotAfter)}: replace it"
-            : certificate.NotBefore > now
-                ? $"is not valid before {CertificateProblem.FormatTime(certificate.NotBefore)}; it will be used from then on"
-            : null;
+        var now = _time.GetUtcNow();
+        var certificate = context.TargetCertificate;
+        if (certificate.NotAfter < now)
+        {
+            return $"expired at {CertificateProblem.FormatTime(certificate.NotAfter)}: replace it";
+        }
+
+        if (certificate.NotBefore > now)
+        {
+            return $"is not valid before {CertificateProblem.FormatTime(certificate.NotBefore)}; it will be used from then on";
+        }
+
+        return null;
     }
 
     private void WarnIfExpiring()

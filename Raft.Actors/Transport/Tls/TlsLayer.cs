@@ -19,7 +19,8 @@ internal sealed class TlsLayer : IDisposable
     /// <exception cref="ConfigurationException">A setting or file is invalid; the message names it.</exception>
     public TlsLayer(ActorSystem system, Config config, IPeerPolicy? policy, ILoggingAdapter log)
     {
-        (_policy, _log) = (policy, log);
+        _policy = policy;
+        _log = log;
         Settings = TlsSettings.Create(system, config, policy);
         _certificate = TlsSettings.LoadCertificate(system, config, log);
         try

@@ -28,7 +28,9 @@ internal sealed class TrustedAuthorities : IDisposable
     /// <exception cref="ConfigurationException">A file cannot be loaded; the message gives the reason.</exception>
     public TrustedAuthorities(string setting, ImmutableArray<string> files, ILoggingAdapter log, TimeProvider time)
     {
-        (_setting, _files, _log) = (setting, files, log);
+        _setting = setting;
+        _files = files;
+        _log = log;
         _pem = ReadFiles(setting, files);
         _current = Parse(setting, files, _pem);
         _timer = time.CreateTimer(

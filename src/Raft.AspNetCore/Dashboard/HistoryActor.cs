@@ -31,7 +31,9 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
     /// <param name="time">The clock.</param>
     public HistoryActor(string group, ServerId self, IActorRef raft, TimeProvider time)
     {
-        (_group, _self, _raft) = (group, self, raft);
+        _group = group;
+        _self = self;
+        _raft = raft;
         Receive<Tick>(_ =>
         {
             _history = _history.Record(time.GetUtcNow());
@@ -93,7 +95,8 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
 
         if (status.Role == RaftRole.Leader && status.Term >= (_history.Own?.Term ?? 0))
         {
-            (_history, _lastLeaderStatusAt) = (_history with { Leader = status }, now);
+            _history = _history with { Leader = status };
+            _lastLeaderStatusAt = now;
         }
 
         RespondToAll();

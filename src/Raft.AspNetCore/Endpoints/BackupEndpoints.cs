@@ -91,7 +91,8 @@ internal sealed class BackupEndpoints(BackupClient client, EndpointSettings sett
             limit.MaxRequestBodySize = null;
         }
 
-        var (body, aborted) = (context.Request.Body, context.RequestAborted);
+        var body = context.Request.Body;
+        var aborted = context.RequestAborted;
         (int Status, object Body) response;
         try
         {

@@ -74,7 +74,8 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             return;
         }
 
-        var (own, leader) = (groupHistory.Own, groupHistory.Leader);
+        var own = groupHistory.Own;
+        var leader = groupHistory.Leader;
         var latest = leader ?? own;
         var disk = Remote is not null ? null : health.GetDiskSpace();
         context.Response.Headers.CacheControl = "no-store";

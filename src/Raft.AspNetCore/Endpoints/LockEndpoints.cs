@@ -27,17 +27,22 @@ internal sealed class LockEndpoints
     private readonly Func<HttpContext, Deadline, ICoordinationGroup> _groupOf;
     private readonly EndpointSettings _settings;
 
-    public LockEndpoints(RaftGateway gateway, EndpointSettings settings) => (_groupOf, _settings) =
-        ((context, deadline) => new LockGroup(gateway, context.Connection.RemoteIpAddress, deadline), settings);
+    public LockEndpoints(RaftGateway gateway, EndpointSettings settings)
+    {
+        _groupOf = (context, deadline) => new LockGroup(gateway, context.Connection.RemoteIpAddress, deadline);
+        _settings = settings;
+    }
 
     /// <summary>
     /// Creates endpoints for locks in a partitioned group. Each request is routed to the same key slot that the .NET client
     /// uses for the lock's name.
     /// </summary>
-    public LockEndpoints(PartitionClient partitions, EndpointSettings settings) => (_groupOf, _settings) = (
-        (context, deadline) => new PartitionedLockGroup(
-            partitions.For(CoordinationClient.PartitionKeyOf(LockRequest.ParseName(Target(context)))), deadline),
-        settings);
+    public LockEndpoints(PartitionClient partitions, EndpointSettings settings)
+    {
+        _groupOf = (context, deadline) => new PartitionedLockGroup(
+            partitions.For(CoordinationClient.PartitionKeyOf(LockRequest.ParseName(Target(context)))), deadline);
+        _settings = settings;
+    }
 
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, LockEndpoints> resolve)
     {
@@ -107,7 +112,9 @@ internal sealed class LockEndpoints
     private async Task AcquireAsync(HttpContext context, ICoordinationGroup group)
     {
         var request = LockRequest.Read(Target(context), NewOwner, "owner", "ttl-ms", "wait-ms", "permits", "value");
-        var (owner, incarnation, isHeld) = (request.Claim.Owner, 0L, false);
+        var owner = request.Claim.Owner;
+        var incarnation = 0L;
+        var isHeld = false;
         try
         {
             // The queue position expires quickly, because the client may never retry.
@@ -137,7 +144,9 @@ internal sealed class LockEndpoints
     /// <returns>Whether the response granted the lock.</returns>
     private async Task<bool> AcquireAsync(HttpContext context, ICoordinationGroup group, LockRequest request, long incarnation)
     {
-        var (name, claim, aborted) = (request.Name, request.Claim, context.RequestAborted);
+        var name = request.Name;
+        var claim = request.Claim;
+        var aborted = context.RequestAborted;
         var acquire = new Acquire(
             name, claim.Owner, claim.Ticket, request.Wait > TimeSpan.Zero, request.Permits, incarnation, request.TimeToLive);
 

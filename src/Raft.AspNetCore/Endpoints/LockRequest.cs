@@ -76,10 +76,19 @@ internal sealed record LockRequest(
         target.Parameter(name) is { } text ? Uri.UnescapeDataString(text) : null;
 
     private static T Number<T>(RequestTarget target, string name, T defaultValue)
-        where T : INumber<T> => target.Parameter(name) is not { } text
-        ? defaultValue
-        : T.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            ? number
-            : throw new RequestRefusedException(
-                StatusCodes.Status400BadRequest, $"{name} '{RequestTarget.Truncate(text)}' must be a non-negative integer");
+        where T : INumber<T>
+    {
+        if (target.Parameter(name) is not { } text)
+        {
+            return defaultValue;
+        }
+
+        if (T.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+        {
+            return number;
+        }
+
+        throw new RequestRefusedException(
+            StatusCodes.Status400BadRequest, $"{name} '{RequestTarget.Truncate(text)}' must be a non-negative integer");
+    }
 }

@@ -43,9 +43,20 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
 
     private static RequestRefusedException Refused(string reason) => new(StatusCodes.Status400BadRequest, reason);
 
-    private static long Previous(RequestTarget target) => target.Parameter("previous") is not { } text ? 0
-        : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var index) ? index
-        : throw Refused($"previous '{RequestTarget.Truncate(text)}' is not the index of a configuration");
+    private static long Previous(RequestTarget target)
+    {
+        if (target.Parameter("previous") is not { } text)
+        {
+            return 0;
+        }
+
+        if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var index))
+        {
+            return index;
+        }
+
+        throw Refused($"previous '{RequestTarget.Truncate(text)}' is not the index of a configuration");
+    }
 
     private static bool Force(RequestTarget target) => target.Parameter("force") switch
     {
@@ -137,7 +148,8 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
         RequireOwnMembership();
         var target = Target(context);
         target.AllowOnly("previous");
-        var (id, previous) = (Id(context), Previous(target));
+        var id = Id(context);
+        var previous = Previous(target);
         var deadline = Deadline.After(ChangeTimeout);
         var response = await gateway.AskLocalAsync(new GetConfiguration(), deadline, context.RequestAborted);
         if (response is not GatewayResponse.Replied { Reply: ConfigurationInfo info })

@@ -113,7 +113,8 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
 
     private Task RecoverAsync(HttpContext context)
     {
-        var (id, server) = (ParsePartitionId(IdOf(context), "the path"), Allow(context, "from").Parameter("from"));
+        var id = ParsePartitionId(IdOf(context), "the path");
+        var server = Allow(context, "from").Parameter("from");
         return RespondAsync(
             context, client.RecoverAsync(id, server, context.RequestAborted),
             map => new { map.Generation, RecoveringFrom = map.Find(id)!.Wanted[0] });

@@ -39,10 +39,23 @@ internal static class SettingsEndpoint
     }
 
     // Akka's HOCON types cannot print objects inside lists, and an empty list is neither an object, an array nor a string.
-    private static string FormatValue(HoconValue value) =>
-        value.IsObject() ? $"{{ {string.Join(", ", value.GetObject().Items.SelectMany(
-            static item => Lines(item.Key, item.Value)))} }}"
-        : value.IsArray() ? $"[{string.Join(", ", value.GetArray().Select(FormatValue))}]"
-        : value.IsString() ? value.ToString()
-        : "[]";
+    private static string FormatValue(HoconValue value)
+    {
+        if (value.IsObject())
+        {
+            return $"{{ {string.Join(", ", value.GetObject().Items.SelectMany(static item => Lines(item.Key, item.Value)))} }}";
+        }
+
+        if (value.IsArray())
+        {
+            return $"[{string.Join(", ", value.GetArray().Select(FormatValue))}]";
+        }
+
+        if (value.IsString())
+        {
+            return value.ToString();
+        }
+
+        return "[]";
+    }
 }

@@ -41,7 +41,8 @@ internal sealed record RemoteReplica(IActorRef Actor, RaftStatus Status, Immutab
 
         // The map names this server shortly before its replica starts.
         var others = partition.Replicas.Remove(self.Value);
-        var (addresses, names) = (map.AddressesOf(others), string.Join(", ", others));
+        var addresses = map.AddressesOf(others);
+        var names = string.Join(", ", others);
         var refusal = $"the request concerns one replica, and {missing}; send it to one of {names}";
         RemoteReplica? best = null;
         await foreach (var probe in Task.WhenEach(addresses.Select(ProbeAsync)))

@@ -27,9 +27,23 @@ internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<st
     /// The encoded key after <c>/kv/</c> or <c>/kv?key=</c>, or null if there is none. The query parameter also supports keys
     /// that a path cannot carry: Kestrel rejects a zero byte, and clients normalize <c>/../</c>.
     /// </summary>
-    public string? Key => Path.StartsWith(KeyPathPrefix, StringComparison.Ordinal) ? Path[KeyPathPrefix.Length..]
-        : Path == "/kv" ? Parameters.FirstOrDefault(static parameter => parameter.Key == KeyParameter).Value
-        : null;
+    public string? Key
+    {
+        get
+        {
+            if (Path.StartsWith(KeyPathPrefix, StringComparison.Ordinal))
+            {
+                return Path[KeyPathPrefix.Length..];
+            }
+
+            if (Path == "/kv")
+            {
+                return Parameters.FirstOrDefault(static parameter => parameter.Key == KeyParameter).Value;
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>Parses a raw request target.</summary>
     /// <exception cref="RequestRefusedException">The target has too many parameters.</exception>

@@ -12,7 +12,8 @@ internal sealed class HeldLease
 
     public HeldLease(HeldResource resource, Action<Exception?>? onLost)
     {
-        (_resource, _onLost) = (resource, onLost);
+        _resource = resource;
+        _onLost = onLost;
         _registration = resource.Lost.Register(() => Interlocked.Exchange(ref _onLost, null)?.Invoke(
             new LeaseException(
                 $"Lease '{resource.Name}' was lost: the group was unreachable for too long, or this process was paused")));

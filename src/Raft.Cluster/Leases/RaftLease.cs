@@ -41,7 +41,11 @@ public sealed class RaftLease : Lease
         _arbiter = DowningArbiter.CreateFor(settings, system, _client);
 
     internal RaftLease(LeaseSettings settings, Func<CoordinationClient> client, TimeProvider time)
-        : base(settings) => (_client, _time) = (client, time);
+        : base(settings)
+    {
+        _client = client;
+        _time = time;
+    }
 
     /// <summary>
     /// The fencing token of the current grant, or <see langword="null"/> if the lease is not held. It is higher than that of

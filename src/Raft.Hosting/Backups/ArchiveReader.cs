@@ -93,7 +93,8 @@ internal sealed class ArchiveReader(Stream input)
 
         var start = Bytes;
         var prefix = await FillAsync(ArchiveRecords.PrefixBytes, cancellationToken).ConfigureAwait(false);
-        var (kind, length) = ((RecordKind)prefix.Span[0], BinaryPrimitives.ReadInt32LittleEndian(prefix.Span[1..]));
+        var kind = (RecordKind)prefix.Span[0];
+        var length = BinaryPrimitives.ReadInt32LittleEndian(prefix.Span[1..]);
         if (length is < 0 or > ArchiveFormat.MaxPayloadBytes)
         {
             throw Damaged(start);

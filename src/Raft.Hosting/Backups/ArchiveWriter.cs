@@ -71,7 +71,8 @@ internal sealed class ArchiveWriter(Stream output)
         if (Sync is not null && Bytes - _synced >= BytesPerSync)
         {
             await _syncing.ConfigureAwait(false);
-            (_synced, _syncing) = (Bytes, Task.Run(Sync, CancellationToken.None));
+            _synced = Bytes;
+            _syncing = Task.Run(Sync, CancellationToken.None);
         }
     }
 }

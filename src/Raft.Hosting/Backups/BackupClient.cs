@@ -193,11 +193,20 @@ public sealed class BackupClient
     }
 
     private static ImmutableArray<T> Select<T>(
-        ImmutableArray<T> all, Func<T, string> nameOf, BackupOptions options, string owner) =>
-        options.Groups.Except(all.Select(nameOf)).FirstOrDefault() is { } unknown
-            ? throw new BackupException($"the {owner} has no group '{unknown}', only {string.Join(", ", all.Select(nameOf))}")
-            : all.IsEmpty ? throw new BackupException($"the {owner} has no groups")
-            : all.RemoveAll(group => options.Groups.Count > 0 && !options.Groups.Contains(nameOf(group)));
+        ImmutableArray<T> all, Func<T, string> nameOf, BackupOptions options, string owner)
+    {
+        if (options.Groups.Except(all.Select(nameOf)).FirstOrDefault() is { } unknown)
+        {
+            throw new BackupException($"the {owner} has no group '{unknown}', only {string.Join(", ", all.Select(nameOf))}");
+        }
+
+        if (all.IsEmpty)
+        {
+            throw new BackupException($"the {owner} has no groups");
+        }
+
+        return all.RemoveAll(group => options.Groups.Count > 0 && !options.Groups.Contains(nameOf(group)));
+    }
 
     /// <summary>Returns the archive's groups that are to be restored, under the names of their targets.</summary>
     private static ImmutableArray<BackupGroup> SelectSources(BackupManifest manifest, RestoreOptions options)

@@ -31,7 +31,8 @@ internal sealed class BackupRun(
     /// <summary>Writes one group.</summary>
     public async Task<BackupGroup> WriteAsync(GroupBackup group)
     {
-        (_group, Fraction) = ((_group.Position + 1, group.Name), 0);
+        _group = (_group.Position + 1, group.Name);
+        Fraction = 0;
         _parts.Clear();
         _unconfirmed = null;
         await ReportAsync(group.Name).ConfigureAwait(false);
@@ -123,7 +124,8 @@ internal sealed class BackupRun(
     /// <exception cref="BackupException">The attempts have failed.</exception>
     public async Task RetryAsync(Func<int, Task> attempt)
     {
-        var (failingSince, parts) = (0L, -1);
+        var failingSince = 0L;
+        var parts = -1;
         for (var attempts = 0; ; attempts++)
         {
             try
@@ -133,7 +135,8 @@ internal sealed class BackupRun(
             }
             catch (RaftRequestException failure)
             {
-                (failingSince, parts) = (parts == _parts.Count ? failingSince : time.GetTimestamp(), _parts.Count);
+                failingSince = parts == _parts.Count ? failingSince : time.GetTimestamp();
+                parts = _parts.Count;
                 if (failure.IsPermanent || time.GetElapsedTime(failingSince) >= options.RetryTimeout)
                 {
                     throw new BackupException(

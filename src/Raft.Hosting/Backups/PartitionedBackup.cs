@@ -71,7 +71,8 @@ internal sealed class PartitionedBackup(ActorSystem system, string name, Func<Pa
     private static async Task WriteSlotsAsync(StateExport export, BackupRun run, SortedSet<int> missing)
     {
         var parts = new List<BackupPart>();
-        var (hasSlot, followsMarker) = (false, false);
+        var hasSlot = false;
+        var followsMarker = false;
         await foreach (var block in export.BlocksAsync(run.CancellationToken).ConfigureAwait(false))
         {
             var head = followsMarker ? default((int Slot, SlotClock? Clock)?) : SlotImage.Read(block.Span);

@@ -117,9 +117,17 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
                 ? "its partitions have not been bootstrapped; see 'raftctl partitions'"
                 : null;
         }).ConfigureAwait(false);
-        return Options.Partition is not { } partition ? (map, parts)
-            : map.Owners.Contains(partition) ? (map, parts.RemoveAll(part => map.Owners[part.Slot!.Value] != partition))
-            : throw new BackupException($"no partition {partition} has slots; see 'raftctl partitions'");
+        if (Options.Partition is not { } partition)
+        {
+            return (map, parts);
+        }
+
+        if (map.Owners.Contains(partition))
+        {
+            return (map, parts.RemoveAll(part => map.Owners[part.Slot!.Value] != partition));
+        }
+
+        throw new BackupException($"no partition {partition} has slots; see 'raftctl partitions'");
     }
 
     public async ValueTask DisposeAsync()

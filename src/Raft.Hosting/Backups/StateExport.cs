@@ -57,7 +57,8 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
         var leader = await client.RequestAsync<LeaderInfo>(new GetLeader(), null, cancellationToken).ConfigureAwait(false);
         var members = await client.RequestAsync<ConfigurationInfo>(new GetConfiguration(), null, cancellationToken)
             .ConfigureAwait(false);
-        var (group, extension) = (client.Settings.Group, RaftExtension.Get(system));
+        var group = client.Settings.Group;
+        var extension = RaftExtension.Get(system);
         var local = extension.Servers.Find(started => started.Settings.Group == group)
             ?? extension.DynamicServers.GetValueOrDefault(group);
         var replicas = members.Configuration.Servers
@@ -113,13 +114,16 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
     /// <summary>Enumerates the state machine's blocks. Each is valid until the next one is requested.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> BlocksAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var (frames, offset, checksum) = (new FrameReader(), 0L, 0u);
+        var frames = new FrameReader();
+        var offset = 0L;
+        var checksum = 0u;
         for (var next = ReadAsync(offset, cancellationToken); next is not null;)
         {
             var response = await next.ConfigureAwait(false);
             var chunk = response as ExportChunk ?? throw new RaftRequestException((RaftFailure)response);
             var bytes = chunk.Bytes;
-            (offset, checksum) = (offset + bytes.Length, Crc32C.Continue(checksum, bytes.Span));
+            offset = offset + bytes.Length;
+            checksum = Crc32C.Continue(checksum, bytes.Span);
             if (checksum != chunk.Checksum)
             {
                 throw new RaftRequestException(new SnapshotNotFound($"the chunk before byte {offset} was damaged in transit"));

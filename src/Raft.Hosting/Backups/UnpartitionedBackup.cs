@@ -11,7 +11,8 @@ internal sealed class UnpartitionedBackup(ActorSystem system, string name, Func<
     /// <summary>Creates the backup of a group that has a server in this process, but no client.</summary>
     public static UnpartitionedBackup Of(StartedServer server)
     {
-        var (system, group) = (server.System, server.Settings.Group);
+        var system = server.System;
+        var group = server.Settings.Group;
         var settings = new RaftClientSettings
         {
             Group = group,

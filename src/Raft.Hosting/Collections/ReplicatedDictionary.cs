@@ -32,8 +32,10 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     public ReplicatedDictionary(RaftClient client, string name)
     {
         ArgumentNullException.ThrowIfNull(client);
-        (_store, _format) = (new KeyValueClient(client), new DictionaryFormat<TKey, TValue>(name));
-        (_updates, _timeout) = (UpdateQueues.Of(client), client.Settings.Timeout);
+        _store = new KeyValueClient(client);
+        _format = new DictionaryFormat<TKey, TValue>(name);
+        _updates = UpdateQueues.Of(client);
+        _timeout = client.Settings.Timeout;
     }
 
     /// <inheritdoc />

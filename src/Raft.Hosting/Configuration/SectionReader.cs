@@ -232,7 +232,8 @@ internal sealed partial class SectionReader(
     /// <summary>Returns the Akka.Remote settings for this server's advertised address and its bind address.</summary>
     private Config ListenSettings(Config config)
     {
-        var (advertised, listening) = (ReadAddress("Address"), ReadAddress("Listen"));
+        var advertised = ReadAddress("Address");
+        var listening = ReadAddress("Listen");
         if ((listening ?? advertised) is not { } bindAddress)
         {
             return Config.Empty;

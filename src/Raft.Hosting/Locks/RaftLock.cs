@@ -59,7 +59,8 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
     private async Task<IDistributedSynchronizationHandle?> TryAcquireCoreAsync(
         TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var (started, resource) = (client.Time.GetTimestamp(), name.Length > 0 ? name : HashedName());
+        var started = client.Time.GetTimestamp();
+        var resource = name.Length > 0 ? name : HashedName();
         HeldResource? held;
         try
         {
@@ -87,7 +88,8 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
     private async Task<HeldResource?> AcquireShardedAsync(
         int shardSize, Func<TimeSpan> remaining, CancellationToken cancellationToken)
     {
-        var (prefix, wait) = (HashedName(), TimeSpan.Zero);
+        var prefix = HashedName();
+        var wait = TimeSpan.Zero;
         do
         {
             try

@@ -61,7 +61,8 @@ internal sealed class ApplicationLog : Setup
     {
         public Forwarder()
         {
-            var (log, warnings) = (Context.System.Settings.Setup.Get<ApplicationLog>().Value, new RemoteWarnings());
+            var log = Context.System.Settings.Setup.Get<ApplicationLog>().Value;
+            var warnings = new RemoteWarnings();
             Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
             Receive<LogEvent>(logged =>
             {

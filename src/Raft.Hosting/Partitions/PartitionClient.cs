@@ -21,7 +21,9 @@ public sealed partial class PartitionClient
 
     private PartitionClient(ActorSystem system, RaftClient router, GroupAccess groups)
     {
-        (_system, MapGroup, _groups) = (system, router, groups);
+        _system = system;
+        MapGroup = router;
+        _groups = groups;
         _slots = [.. Enumerable.Range(0, Slots.Count).Select(ClientOf)];
     }
 
@@ -148,7 +150,8 @@ public sealed partial class PartitionClient
 
     internal static PartitionClient Start(ActorSystem system, RaftClientSettings settings, string actorName)
     {
-        var (groups, codec) = (GroupsOf(system, settings), RaftSerialization.CodecOf(system));
+        var groups = GroupsOf(system, settings);
+        var codec = RaftSerialization.CodecOf(system);
         var props = Props.Create(() => new RouterActor(groups, codec)).On(system.Settings.Config.GetString("raft.dispatcher"));
         return new(system, new RaftClient(system.ActorOf(props, actorName), settings), groups);
     }

@@ -118,10 +118,12 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
         var export = await StateExport.OpenAsync(system, partition?.Client ?? client, Everything, attempt, run)
             .ConfigureAwait(false);
         await run.BeginPartAsync(export, slot).ConfigureAwait(false);
-        var (events, lastOffset) = (0L, 0L);
+        var events = 0L;
+        var lastOffset = 0L;
         await foreach (var items in BackupItems.ReadAsync(WriteBlocksAsync()).ConfigureAwait(false))
         {
-            (events, lastOffset) = (events + items.Events.Length, items.EndPosition);
+            events = events + items.Events.Length;
+            lastOffset = items.EndPosition;
         }
 
         await run.CompleteAsync(export, run.Current with { Events = events, LastOffset = lastOffset }).ConfigureAwait(false);

@@ -56,7 +56,8 @@ internal sealed class EntityRestore(EntityClient group, Guid backup, Cancellatio
     /// <summary>Sends the items that the group does not have yet.</summary>
     public async Task RunAsync(IAsyncEnumerable<RestoreItems> commands)
     {
-        var (begun, window) = (await BeginAsync().ConfigureAwait(false), new UploadWindow(CommandsInFlight));
+        var begun = await BeginAsync().ConfigureAwait(false);
+        var window = new UploadWindow(CommandsInFlight);
         await foreach (var whole in commands.ConfigureAwait(false))
         {
             var isRestored = begun.IsComplete || (whole.EndPosition < 0 && whole.After + whole.Count <= begun.Items);

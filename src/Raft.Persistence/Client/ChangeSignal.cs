@@ -112,7 +112,8 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
 
             if (_nextIndex == 0)
             {
-                (_untrackedUpTo, _nextIndex) = (index, index + 1);
+                _untrackedUpTo = index;
+                _nextIndex = index + 1;
             }
 
             StartPolls();
@@ -262,7 +263,11 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         {
             WakeAll(0);
             Array.Clear(_changedAt);
-            (_untrackedUpTo, _nextIndex, _highestRead, _newestRead, _hasDiverged) = (0, 0, 0, default, false);
+            _untrackedUpTo = 0;
+            _nextIndex = 0;
+            _highestRead = 0;
+            _newestRead = default;
+            _hasDiverged = false;
             _generation++;
         }
     }

@@ -39,7 +39,9 @@ internal sealed class EntityClient
         Name = Slots is null ? $"'{settings.Group}'" : $"'{settings.Group}' (partition {partitionIndex + 1})";
         Metrics = new EntityMetrics(settings.Group);
         Changes = new ChangeSignal(servers, ProbeAsync, 5 * settings.ResendAfter);
-        (_client, _clock, _ownServer) = (client, clock, ownServer);
+        _client = client;
+        _clock = clock;
+        _ownServer = ownServer;
     }
 
     public EntitySettings Settings { get; }

@@ -20,7 +20,8 @@ internal sealed class EntitySettings
 
         // The partition count is part of the name, because servers with different counts must never form one group: some
         // would acknowledge events that they do not store.
-        (Group, Partitions) = (GroupOf(name, partitions), partitions);
+        Group = GroupOf(name, partitions);
+        Partitions = partitions;
         HasServer = !config.GetBoolean("raft.client-only");
         WriteTimeout = Duration("write-timeout");
         ReadTimeout = Duration("read-timeout");

@@ -11,8 +11,11 @@ internal sealed class WaitingBytes(EntityGroups groups)
     private long _total;
 
     /// <summary>Adds bytes to the count of the group at an index; a negative value subtracts.</summary>
-    public void Add(int groupIndex, long bytes) =>
-        (_byGroup[groupIndex], _total) = (_byGroup[groupIndex] + bytes, _total + bytes);
+    public void Add(int groupIndex, long bytes)
+    {
+        _byGroup[groupIndex] = _byGroup[groupIndex] + bytes;
+        _total = _total + bytes;
+    }
 
     public long Of(int groupIndex) => _byGroup[groupIndex];
 

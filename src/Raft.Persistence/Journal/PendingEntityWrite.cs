@@ -29,7 +29,10 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
     public PendingEntityWrite(
         WriteMessages request, Func<IPersistentRepresentation, EventData> encode, int maxSize, TimeSpan arrival)
     {
-        (Actor, Instance, Arrival, _maxSize) = (request.PersistentActor, request.ActorInstanceId, arrival, maxSize);
+        Actor = request.PersistentActor;
+        Instance = request.ActorInstanceId;
+        Arrival = arrival;
+        _maxSize = maxSize;
         _envelopes = request.Messages as IReadOnlyList<IPersistentEnvelope> ?? [.. request.Messages];
         for (var index = 0; index < _envelopes.Count; index++)
         {
@@ -42,7 +45,8 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
             {
                 // Persistent actors always set a writer ID. Two tools that set none must not be treated as the same writer.
                 _writer = EventOf(atom, 0).WriterGuid is { Length: > 0 } writer ? writer : Guid.NewGuid().ToString();
-                (Entity, FirstNumber) = (atom.PersistenceId, Math.Max(1, atom.LowestSequenceNr));
+                Entity = atom.PersistenceId;
+                FirstNumber = Math.Max(1, atom.LowestSequenceNr);
                 _headerSize = EntityWrite.SizeWithoutEvents(Entity, _writer);
             }
 
@@ -85,7 +89,9 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
     public bool NextChunk()
     {
         After = Chunk?.Events[^1].Number ?? After;
-        (_storedCount, ChunkSize, Outcome) = (_chunkEnd, _headerSize, Outcome.NotDone);
+        _storedCount = _chunkEnd;
+        ChunkSize = _headerSize;
+        Outcome = Outcome.NotDone;
         while (_chunkEnd < _atomicWrites.Count && ChunkSize + _atomicWrites[_chunkEnd].Size <= _maxSize)
         {
             ChunkSize += _atomicWrites[_chunkEnd++].Size;

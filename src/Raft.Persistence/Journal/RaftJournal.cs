@@ -81,7 +81,8 @@ internal sealed class RaftJournal : WriteJournalBase
 
     private async Task RecoverAsync(ReplayMessages replay)
     {
-        var (actor, startedAt) = (replay.PersistentActor, _groups.Now);
+        var actor = replay.PersistentActor;
+        var startedAt = _groups.Now;
         try
         {
             // Wait for the previous incarnation's writes. If one were applied after the read, the group would refuse the new
@@ -158,7 +159,8 @@ internal sealed class RaftJournal : WriteJournalBase
 
     private async Task DeleteAsync(DeleteMessagesTo delete)
     {
-        var (entity, deadline) = (delete.PersistenceId, _groups.Now + _groups.Settings.WriteTimeout);
+        var entity = delete.PersistenceId;
+        var deadline = _groups.Now + _groups.Settings.WriteTimeout;
         try
         {
             await AwaitWritesAsync(entity).ConfigureAwait(false);

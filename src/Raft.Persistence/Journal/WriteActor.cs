@@ -147,7 +147,9 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
     private List<PendingEntityWrite> DequeueBatch(Queue<PendingEntityWrite> ready)
     {
-        var (writes, remainingBytes, now) = (new List<PendingEntityWrite>(), _settings.MaxWriteBytes, groups.Now);
+        var writes = new List<PendingEntityWrite>();
+        var remainingBytes = _settings.MaxWriteBytes;
+        var now = groups.Now;
         while (ready.TryPeek(out var write) && write.ChunkSize <= remainingBytes)
         {
             ready.Dequeue();

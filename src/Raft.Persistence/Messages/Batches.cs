@@ -6,7 +6,8 @@ internal static class Batches
     /// <summary>Returns batches of at most the given size in bytes. A larger item gets a batch of its own.</summary>
     public static IEnumerable<ImmutableArray<T>> InBatches<T>(this IEnumerable<T> items, int maxBytes, Func<T, int> sizeOf)
     {
-        var (batch, bytes) = (ImmutableArray.CreateBuilder<T>(), 0);
+        var batch = ImmutableArray.CreateBuilder<T>();
+        var bytes = 0;
         foreach (var item in items)
         {
             var size = sizeOf(item);

@@ -290,7 +290,8 @@ internal static class EntityCodec
 
     private static EntityResult ReadResultBody(ref WireReader reader) => reader.Byte() switch
     {
-        78 => new VersionedResult(new(reader.Index(), reader.Index(), reader.Index()), ReadPlainResult(reader.Byte(), ref reader)),
+        78 =>
+            new VersionedResult(new(reader.Index(), reader.Index(), reader.Index()), ReadPlainResult(reader.Byte(), ref reader)),
         var kind => ReadPlainResult(kind, ref reader),
     };
 

@@ -75,10 +75,20 @@ internal static class EntityLimits
         ?? (save.Part >= save.Header.Parts ? $"a snapshot of {save.Header.Parts} parts has no part {save.Part}" : null)
         ?? (save.Bytes.Length > MaxItemBytes ? $"a part has {save.Bytes.Length} bytes; the limit is {MaxItemBytes}" : null);
 
-    private static string? ProblemOf(string fieldName, string text, int limit) =>
-        text.Length > limit ? $"a {fieldName} has {text.Length} characters; the limit is {limit}"
-        : HasLoneSurrogate(text) ? $"a {fieldName} holds half of a surrogate pair, which UTF-8 cannot store"
-        : null;
+    private static string? ProblemOf(string fieldName, string text, int limit)
+    {
+        if (text.Length > limit)
+        {
+            return $"a {fieldName} has {text.Length} characters; the limit is {limit}";
+        }
+
+        if (HasLoneSurrogate(text))
+        {
+            return $"a {fieldName} holds half of a surrogate pair, which UTF-8 cannot store";
+        }
+
+        return null;
+    }
 
     // UTF-8 replaces lone surrogates, so two different IDs could be encoded as the same bytes.
     private static bool HasLoneSurrogate(ReadOnlySpan<char> text)

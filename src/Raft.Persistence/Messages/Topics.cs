@@ -55,7 +55,8 @@ internal static class Topics
             }
         }
 
-        var (key, index) = (new byte[2 * topics.Count], 0);
+        var key = new byte[2 * topics.Count];
+        var index = 0;
         foreach (var topic in topics)
         {
             BinaryPrimitives.WriteUInt16LittleEndian(key.AsSpan(2 * index++), (ushort)topic);

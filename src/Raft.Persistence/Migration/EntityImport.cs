@@ -54,10 +54,17 @@ internal sealed class EntityImport(
             result = await CopyPageAsync(state.Highest, highest).ConfigureAwait(false);
         }
 
-        return result is WrittenSinceImport written
-            ? (written.ImportedTo < highest ? ImportOutcome.Conflict : ImportOutcome.WrittenOn)
-            : result == first && !_hasCopiedSnapshot ? ImportOutcome.Unchanged
-            : ImportOutcome.Copied;
+        if (result is WrittenSinceImport written)
+        {
+            return (written.ImportedTo < highest ? ImportOutcome.Conflict : ImportOutcome.WrittenOn);
+        }
+
+        if (result == first && !_hasCopiedSnapshot)
+        {
+            return ImportOutcome.Unchanged;
+        }
+
+        return ImportOutcome.Copied;
     }
 
     private async Task<EntityResult> CopyPageAsync(long after, long highest)
@@ -84,7 +91,8 @@ internal sealed class EntityImport(
 
     private async Task<WrittenSinceImport?> CopySnapshotsAsync(long revision)
     {
-        var (to, writer) = (long.MaxValue, new SnapshotWriter(group, entity, isImport: true, cancellationToken));
+        var to = long.MaxValue;
+        var writer = new SnapshotWriter(group, entity, isImport: true, cancellationToken);
         while (await source.LoadAsync(entity, to, cancellationToken).ConfigureAwait(false) is var (header, bytes))
         {
             to = header.Number - 1;
@@ -94,7 +102,8 @@ internal sealed class EntityImport(
                 switch (await writer.TrySaveAsync(header, bytes, revision).ConfigureAwait(false))
                 {
                     case SnapshotsChanged changed:
-                        (revision, _hasCopiedSnapshot) = (changed.Revision, true);
+                        revision = changed.Revision;
+                        _hasCopiedSnapshot = true;
                         tracker.AddSnapshot();
                         break;
                     case RevisionOutdated outdated:

@@ -103,7 +103,8 @@ internal sealed class EntityVerification(
 
     private bool IsCopy(StoredEvent original, StoredEvent copy)
     {
-        var (expected, actual) = (original.Data, copy.Data);
+        var expected = original.Data;
+        var actual = copy.Data;
         return original.Writer == copy.Writer
             && expected with { Payload = actual.Payload, Tags = actual.Tags } == actual
             && expected.Tags.SequenceEqual(actual.Tags)
@@ -112,10 +113,12 @@ internal sealed class EntityVerification(
 
     private async Task<string?> CompareSnapshotsAsync()
     {
-        var (to, newest) = (long.MaxValue, -1L);
+        var to = long.MaxValue;
+        var newest = -1L;
         while (await source.LoadAsync(entity, to, cancellationToken).ConfigureAwait(false) is var (header, bytes))
         {
-            (to, newest) = (header.Number - 1, Math.Max(newest, header.Number));
+            to = header.Number - 1;
+            newest = Math.Max(newest, header.Number);
             var same = SnapshotRange.All with { MinNumber = header.Number, MaxNumber = header.Number };
             var loading = new SnapshotClient(group).LoadAsync(entity, same).WaitAsync(cancellationToken);
             if (await loading.ConfigureAwait(false) is not var (copy, copied)

@@ -25,7 +25,9 @@ internal sealed class ImportRun
     public ImportRun(
         ActorSystem application, IEnumerable<ImportSource> sources, ImportOptions options, CancellationToken cancellationToken)
     {
-        (_application, _options, _cancellationToken) = (application, options, cancellationToken);
+        _application = application;
+        _options = options;
+        _cancellationToken = cancellationToken;
         _sources = [.. sources.Select(source => new OpenSource(source, source.Open(application, options.Timeout)))];
         _target = RaftPersistence.Get(application).Groups;
         _logger = Logging.GetLogger(application, typeof(JournalImport));

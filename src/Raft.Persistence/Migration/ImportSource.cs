@@ -10,8 +10,12 @@ public sealed class ImportSource
     private ImportSource(
         Func<ActorSystem, TimeSpan, IEntitySource> open,
         Func<string, bool>? includes = null,
-        ImmutableList<StoredProjection>? projections = null) =>
-        (Open, Includes, Projections) = (open, includes ?? (static _ => true), projections ?? []);
+        ImmutableList<StoredProjection>? projections = null)
+    {
+        Open = open;
+        Includes = includes ?? (static _ => true);
+        Projections = projections ?? [];
+    }
 
     /// <summary>Creates the source's reader, given the application and the timeout of a request.</summary>
     internal Func<ActorSystem, TimeSpan, IEntitySource> Open { get; }

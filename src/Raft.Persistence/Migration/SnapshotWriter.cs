@@ -47,7 +47,8 @@ internal sealed class SnapshotWriter(EntityClient group, string entity, bool isI
         {
             await Task.Delay(delay, cancellationToken).ConfigureAwait(false);
             var state = await group.ReadAsync<EntityState>(new ReadEntity(entity), null, cancellationToken).ConfigureAwait(false);
-            (before, revision) = (revision, state.Revision);
+            before = revision;
+            revision = state.Revision;
         }
         while (revision != before);
         return new RevisionOutdated(revision);

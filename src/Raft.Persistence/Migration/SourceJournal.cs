@@ -35,7 +35,11 @@ internal sealed class SourceJournal : IEntitySource
                 $"{bindings} is not empty. Move the adapters to AddPersistence, or each event would be adapted twice.");
         }
 
-        (_system, Name, SnapshotStore, _timeout, _catalog) = (system, journal, snapshotStore, timeout, catalog);
+        _system = system;
+        Name = journal;
+        SnapshotStore = snapshotStore;
+        _timeout = timeout;
+        _catalog = catalog;
         _events = SerializerOf(system, journal, RaftPersistence.JournalPlugin);
         _snapshots = snapshotStore is null ? _events : SerializerOf(system, snapshotStore, RaftPersistence.SnapshotPlugin);
     }

@@ -19,7 +19,9 @@ internal sealed class SqlCatalog : IJournalCatalog
 
     public SqlCatalog(ActorSystem system, string journal, string? snapshotStore, TimeSpan timeout)
     {
-        (_system, _journal, _timeout) = (system, new SqlPlugin(system, journal, "Journal"), timeout);
+        _system = system;
+        _journal = new SqlPlugin(system, journal, "Journal");
+        _timeout = timeout;
         List<SqlTable> tables = [new(_journal, SqlRows.JournalRow)];
 
         // In this mode, the journal also reads the highest sequence numbers that the legacy SQL plugins left after deletions.

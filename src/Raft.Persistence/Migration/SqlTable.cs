@@ -31,7 +31,8 @@ internal sealed class SqlPlugin
                 + $"{nameof(ImportSource)}.{nameof(ImportSource.Journal)}.");
         }
 
-        (Id, _assembly) = (id, type.Assembly);
+        Id = id;
+        _assembly = type.Assembly;
         var defaults = TypeOf("SqlPersistence").GetField($"Default{kind}Configuration")?.GetValue(null) as Config;
         Config = section.WithFallback(defaults ?? throw Unsupported($"Default{kind}Configuration"));
         if (string.IsNullOrEmpty(Config.GetString("connection-string")))

@@ -40,7 +40,8 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
     public async IAsyncEnumerable<ImmutableArray<StoredEvent>> EventsAsync(
         string? tag, Offset? offset, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        var (after, to) = (Math.Max(0, (offset as Sequence)?.Value ?? 0), long.MaxValue);
+        var after = Math.Max(0, (offset as Sequence)?.Value ?? 0);
+        var to = long.MaxValue;
         if (offset is FromEnd last)
         {
             var end = await ReadAsync<EntityStatistics>(new ReadStatistics(), cancellationToken).ConfigureAwait(false);
@@ -51,7 +52,8 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
                 start = await ReadAsync<StartFound>(find, cancellationToken).ConfigureAwait(false);
             }
 
-            (after, to) = (start.After, isLive ? to : end.LastPosition);
+            after = start.After;
+            to = isLive ? to : end.LastPosition;
         }
 
         do
@@ -61,7 +63,8 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
             RequireOwnOffset(after, page.LastPosition);
             yield return page.Events;
 
-            (after, to) = (page.Reached, isLive ? to : Math.Min(to, page.LastPosition));
+            after = page.Reached;
+            to = isLive ? to : Math.Min(to, page.LastPosition);
             if (isLive && after >= page.LastPosition)
             {
                 var topic = tag is null ? Topics.Any : Topics.Of(tag);

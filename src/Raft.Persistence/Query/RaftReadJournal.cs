@@ -51,14 +51,21 @@ public sealed class RaftReadJournal :
 
     internal RaftReadJournal(ActorSystem system, Config config)
     {
-        (_groups, _logger) = (RaftPersistence.Get(system).Groups, Logging.GetLogger(system, typeof(RaftReadJournal)));
+        _groups = RaftPersistence.Get(system).Groups;
+        _logger = Logging.GetLogger(system, typeof(RaftReadJournal));
         _payloads = new EntityPayloadSerializer(system);
         _adapters = Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(config.GetString("write-plugin"));
         _singleGroup = _groups.Partitions is null ? _groups.All[0] : null;
     }
 
-    private RaftReadJournal(RaftReadJournal all, EntityClient only) =>
-        (_groups, _logger, _payloads, _adapters, _singleGroup) = (all._groups, all._logger, all._payloads, all._adapters, only);
+    private RaftReadJournal(RaftReadJournal all, EntityClient only)
+    {
+        _groups = all._groups;
+        _logger = all._logger;
+        _payloads = all._payloads;
+        _adapters = all._adapters;
+        _singleGroup = only;
+    }
 
     /// <summary>Creates one read journal per partition, so that projections can process partitions in parallel.</summary>
     /// <returns>
@@ -149,12 +156,21 @@ public sealed class RaftReadJournal :
             page => page.SelectMany(EnvelopesOf));
     }
 
-    private Source<EventEnvelope, NotUsed> Events(bool isLive, string? tag, Offset? offset) =>
-        _singleGroup is null ? EventsOfPartitions(isLive, tag, PositionsOf(offset))
-        : offset is null or NoOffset or Sequence or FromEnd
-            ? SourceOf(() => ReaderOf(_singleGroup, isLive).EventsAsync(tag, offset), page => page.SelectMany(EnvelopesOf))
-        : throw new ArgumentException(
+    private Source<EventEnvelope, NotUsed> Events(bool isLive, string? tag, Offset? offset)
+    {
+        if (_singleGroup is null)
+        {
+            return EventsOfPartitions(isLive, tag, PositionsOf(offset));
+        }
+
+        if (offset is null or NoOffset or Sequence or FromEnd)
+        {
+            return SourceOf(() => ReaderOf(_singleGroup, isLive).EventsAsync(tag, offset), page => page.SelectMany(EnvelopesOf));
+        }
+
+        throw new ArgumentException(
             $"The offset is a {offset.GetType().Name}; use NoOffset, Sequence or FromEnd.", nameof(offset));
+    }
 
     private IReadOnlyList<long> PositionsOf(Offset? offset) => offset switch
     {

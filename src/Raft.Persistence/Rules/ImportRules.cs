@@ -45,7 +45,8 @@ internal static class ImportRules
 
     private static string? Validate(ImportEvents import)
     {
-        var (problem, number) = (EntityLimits.ProblemOfEntity(import.Entity), import.After);
+        var problem = EntityLimits.ProblemOfEntity(import.Entity);
+        var number = import.After;
         foreach (var stored in import.Events)
         {
             problem ??= stored.Entity == import.Entity ? EntityLimits.ProblemOf(stored, number) : "an event is another entity's";

@@ -28,7 +28,8 @@ internal static class QueryRules
     {
         _ when rows.Totals.IsRestoring => RestoreRules.Unfinished,
         ReadVersioned read =>
-            new VersionedResult(new(rows.Totals.Gaps.End, rows.Totals.LastPosition, rows.Totals.Changes), Execute(rows, read.Query)),
+            new VersionedResult(
+                new(rows.Totals.Gaps.End, rows.Totals.LastPosition, rows.Totals.Changes), Execute(rows, read.Query)),
         ReadEntity read => rows.HeadOf(read.Entity).ToState(),
         ReadHistory read => rows.HeadOf(read.Entity) is { } head ? History(rows, head, read) : new HistoryPage(0, 0, [], false),
         FindSnapshot { Range: var range } find =>
@@ -61,7 +62,8 @@ internal static class QueryRules
     private static HistoryPage History(IEventRows rows, EntityHead head, ReadHistory read)
     {
         var page = new Page<StoredEvent>(read.MaxBytes);
-        var (after, to) = (Math.Max(head.DeletedTo, Math.Max(read.From, 1) - 1), Math.Min(head.Highest, read.To));
+        var after = Math.Max(head.DeletedTo, Math.Max(read.From, 1) - 1);
+        var to = Math.Min(head.Highest, read.To);
         while (after < to && page.Count < read.MaxCount)
         {
             // The events between two entries of the sparse index (a stretch) are always read together. End a half-full page
@@ -121,7 +123,8 @@ internal static class QueryRules
             return new StartFound(Math.Min(find.To, rows.Totals.LastPosition), 0);
         }
 
-        var (missing, scanned) = (find.Count, 0);
+        var missing = find.Count;
+        var scanned = 0;
         foreach (var (position, isDeleted) in rows.PositionsDescending(find.Tag, find.To))
         {
             missing -= isDeleted ? 0 : 1;

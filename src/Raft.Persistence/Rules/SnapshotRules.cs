@@ -65,9 +65,17 @@ internal static class SnapshotRules
     private static EntityResult? CheckRevision(EntityHead? head, SnapshotChange change)
     {
         var revision = head?.Revision ?? 0;
-        return revision == change.Revision ? null
-            : revision - 1 == change.Revision && head?.LastChange == change.Change ? new SnapshotsChanged(revision)
-            : new RevisionOutdated(revision);
+        if (revision == change.Revision)
+        {
+            return null;
+        }
+
+        if (revision - 1 == change.Revision && head?.LastChange == change.Change)
+        {
+            return new SnapshotsChanged(revision);
+        }
+
+        return new RevisionOutdated(revision);
     }
 
     private static void Remove(IEventStore store, EntityHead head, SnapshotRange range)

@@ -78,7 +78,9 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
     private void OnSave(SaveSnapshot save)
     {
-        var (entity, number, deadline) = (save.Metadata.PersistenceId, save.Metadata.SequenceNr, Deadline);
+        var entity = save.Metadata.PersistenceId;
+        var number = save.Metadata.SequenceNr;
+        var deadline = Deadline;
         var time = save.Metadata.Timestamp == default ? Context.System.Scheduler.Now.UtcDateTime : save.Metadata.Timestamp;
         try
         {
@@ -120,7 +122,8 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
     private void OnDelete(object request, string entity, SnapshotRange range, object success, Func<Exception, object> failure)
     {
-        var (deadline, eventStream) = (Deadline, _publishes ? Context.System.EventStream : null);
+        var deadline = Deadline;
+        var eventStream = _publishes ? Context.System.EventStream : null;
         Enqueue(new Work(entity, Sender, DeleteAsync, failure));
 
         async Task<object> DeleteAsync()

@@ -26,7 +26,8 @@ internal static class RowHash
 
     public static ulong Of(EventRow row)
     {
-        var (data, tags) = (row.Data, 0L);
+        var data = row.Data;
+        var tags = 0L;
         foreach (var tag in data.Tags)
         {
             tags = (long)Combine(tags, Hash(tag));

@@ -99,7 +99,8 @@ internal sealed class IncomingEvents(IEventStore store) : IStateMachineRestore
 
     private void Begin(TransferBegin begin)
     {
-        (_begin, _needsRollback) = (begin, true);
+        _begin = begin;
+        _needsRollback = true;
         if (begin.From == default)
         {
             store.Clear();

@@ -20,7 +20,8 @@ internal sealed class OutgoingEvents(EventView view, StateMark from) : ICanonica
 
     public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks()
     {
-        var (hash, terms) = (0UL, 0L);
+        var hash = 0UL;
+        var terms = 0L;
         foreach (var term in view.Rows.HashTerms())
         {
             hash += term;

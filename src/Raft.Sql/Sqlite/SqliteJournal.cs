@@ -22,7 +22,10 @@ internal sealed class SqliteJournal : IJournalFiles
 
     public SqliteJournal(string directory, string persistenceId, bool isReadOnly, SqlPlugins plugins)
     {
-        (_directory, _persistenceId, _isReadOnly, _plugins) = (directory, persistenceId, isReadOnly, plugins);
+        _directory = directory;
+        _persistenceId = persistenceId;
+        _isReadOnly = isReadOnly;
+        _plugins = plugins;
         _database = new SqliteDatabase(Path.Combine(directory, JournalDirectory.DatabaseFileName));
     }
 

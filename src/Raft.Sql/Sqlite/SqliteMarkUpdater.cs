@@ -22,7 +22,8 @@ internal sealed class SqliteMarkUpdater : IDisposable
 
     private SqliteMarkUpdater(SqliteConnection connection, string directory, string persistenceId)
     {
-        (_connection, _persistenceId) = (connection, persistenceId);
+        _connection = connection;
+        _persistenceId = persistenceId;
         _mark = ConfirmedMark.Create(directory, persistenceId, SqliteJournalCheck.LastSequenceNr(connection, persistenceId));
         _timer = new Timer(_ => UpdateMark(isLast: false), null, Interval, Timeout.InfiniteTimeSpan);
     }

@@ -11,7 +11,11 @@ internal sealed class SqliteReadOnlyFile : IDisposable
 {
     private readonly DirectoryInfo? _copy;
 
-    private SqliteReadOnlyFile(SqliteConnection connection, DirectoryInfo? copy) => (Connection, _copy) = (connection, copy);
+    private SqliteReadOnlyFile(SqliteConnection connection, DirectoryInfo? copy)
+    {
+        Connection = connection;
+        _copy = copy;
+    }
 
     public SqliteConnection Connection { get; }
 

@@ -52,7 +52,9 @@ internal static class WriteAheadLogCheck
         }
 
         var frame = new byte[FrameHeaderBytes + pageBytes];
-        var (number, firstDamagedFrame, isCommitted) = (0L, 0L, false);
+        var number = 0L;
+        var firstDamagedFrame = 0L;
+        var isCommitted = false;
         while (file.ReadAtLeast(frame, frame.Length, throwOnEndOfStream: false) == frame.Length)
         {
             number++;

@@ -98,7 +98,8 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
                     return failure;
                 }
 
-                (instance, restoredAt) = (restored, index);
+                instance = restored;
+                restoredAt = index;
             }
         }
 
@@ -128,7 +129,9 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
 
     private SortedDictionary<int, CanonicalHash?> HashesOf(IReadOnlyList<object> commands, bool restores)
     {
-        var (random, instance, hashes) = (new Random(commands.Count), subject.Start(), new SortedDictionary<int, CanonicalHash?>());
+        var random = new Random(commands.Count);
+        var instance = subject.Start();
+        var hashes = new SortedDictionary<int, CanonicalHash?>();
         for (var index = 1; index <= commands.Count; index++)
         {
             instance.Apply(index, commands[index - 1]);
@@ -143,8 +146,10 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
                 continue;
             }
 
-            var (blocks, next) = (instance.TakeSnapshot(index, static () => { }), index + 1);
-            var (hashed, fresh) = (subject.StartEmpty(), subject.StartEmpty());
+            var blocks = instance.TakeSnapshot(index, static () => { });
+            var next = index + 1;
+            var hashed = subject.StartEmpty();
+            var fresh = subject.StartEmpty();
             hashed.Restore(blocks, index);
             fresh.Restore(blocks, index);
             hashes[index] = hashed.Hash(index, next > commands.Count ? null : () => hashed.Apply(next, commands[next - 1]));

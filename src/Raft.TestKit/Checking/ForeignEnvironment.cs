@@ -16,7 +16,8 @@ internal static class ForeignEnvironment
         ExceptionDispatchInfo? failure = null;
         var thread = new Thread(() =>
         {
-            (CultureInfo.CurrentCulture, CultureInfo.CurrentUICulture) = (Foreign, Foreign);
+            CultureInfo.CurrentCulture = Foreign;
+            CultureInfo.CurrentUICulture = Foreign;
             try
             {
                 result = run();
@@ -47,7 +48,8 @@ internal static class ForeignEnvironment
         {
             // The process runs in invariant globalization mode.
             var foreign = (CultureInfo)CultureInfo.InvariantCulture.Clone();
-            (foreign.NumberFormat.NumberDecimalSeparator, foreign.NumberFormat.NumberGroupSeparator) = (",", ".");
+            foreign.NumberFormat.NumberDecimalSeparator = ",";
+            foreign.NumberFormat.NumberGroupSeparator = ".";
             foreign.DateTimeFormat.ShortDatePattern = "dd.MM.yyyy";
             return foreign;
         }

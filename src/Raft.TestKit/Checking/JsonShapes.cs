@@ -40,10 +40,20 @@ internal sealed class JsonShapes
     }
 
     /// <summary>Returns a sample's shape: its property paths without their values.</summary>
-    public static string ShapeOf(string line) =>
-        IsEnumeration(line) ? line
-        : Parse(line) is var (name, json) ? string.Join(' ', PropertyPaths(name, json).Distinct())
-        : line;
+    public static string ShapeOf(string line)
+    {
+        if (IsEnumeration(line))
+        {
+            return line;
+        }
+
+        if (Parse(line) is var (name, json))
+        {
+            return string.Join(' ', PropertyPaths(name, json).Distinct());
+        }
+
+        return line;
+    }
 
     /// <summary>
     /// Returns the paths of the properties whose values do not survive a round trip through the current release.
@@ -51,10 +61,19 @@ internal sealed class JsonShapes
     /// <param name="path">The path of the object.</param>
     /// <param name="before">The object as an earlier release wrote it.</param>
     /// <param name="now">The object as the current release writes it after reading it.</param>
-    public static IEnumerable<string> FindChangedProperties(string path, JsonElement before, JsonElement? now) =>
-        before.ValueKind == JsonValueKind.Null ? []
-        : now is not { } kept || kept.ValueKind != before.ValueKind ? [path]
-        : before.ValueKind switch
+    public static IEnumerable<string> FindChangedProperties(string path, JsonElement before, JsonElement? now)
+    {
+        if (before.ValueKind == JsonValueKind.Null)
+        {
+            return [];
+        }
+
+        if (now is not { } kept || kept.ValueKind != before.ValueKind)
+        {
+            return [path];
+        }
+
+        return before.ValueKind switch
         {
             JsonValueKind.Object => DeclaredProperties(before).SelectMany(property =>
                 kept.TryGetProperty(property.Name, out var same)
@@ -64,6 +83,7 @@ internal sealed class JsonShapes
                 path, element, index < kept.GetArrayLength() ? kept[index] : null)),
             _ => JsonElement.DeepEquals(before, kept) || IsSameInstant(before, kept) ? [] : [path],
         };
+    }
 
     /// <summary>Returns the paths of the non-nullable properties that are null in an object.</summary>
     public IEnumerable<string> FindUnexpectedNulls(string path, object value)

@@ -18,7 +18,8 @@ internal sealed class GroupFaults
 
     public GroupFaults(SimulatedWorld world, SimulatedGroup group)
     {
-        (_world, _group) = (world, group);
+        _world = world;
+        _group = group;
         _random = SeededRandom.Stream(world.Seed, "faults");
         ScheduleNextFault();
     }

@@ -58,7 +58,9 @@ internal sealed class SimulatedGroup
     /// </summary>
     public SimulatedGroup(SimulatedWorld world, GroupPlan plan, Func<SimulatedServer, IStateMachine> factory)
     {
-        (_world, _plan, _factory) = (world, plan, factory);
+        _world = world;
+        _plan = plan;
+        _factory = factory;
         _codec = RaftSerialization.CodecOf(world.System);
         Network = new SimulatedNetwork(world) { Faults = plan.Network, OnSend = static (_, _, _) => { }, Crash = Kill };
         Servers = [.. Enumerable.Range(1, plan.Servers + plan.Spares).Select(number => NewServer(new ServerId($"n{number}")))];

@@ -28,7 +28,11 @@ internal sealed class RecordedClients
     public RecordedClients(
         SimulatedWorld world, SimulatedGroup group, AppliedLog log, Func<object> next, IReadOnlyList<object> queries)
     {
-        (_world, _group, _log, _next, _queries) = (world, group, log, next, queries);
+        _world = world;
+        _group = group;
+        _log = log;
+        _next = next;
+        _queries = queries;
         _random = SeededRandom.Stream(world.Seed, "clients");
         for (var client = 0; client < 3; client++)
         {

@@ -22,8 +22,20 @@ internal sealed class DurableLog
     public EntryIdentity this[long index] => _entries[(int)index - 1];
 
     /// <summary>Returns the term of the entry at an index, or null if there is no such entry.</summary>
-    public long? TermAt(long index) =>
-        index == 0 ? 0 : index > 0 && index <= _entries.Count ? _entries[(int)index - 1].Term : null;
+    public long? TermAt(long index)
+    {
+        if (index == 0)
+        {
+            return 0;
+        }
+
+        if (index > 0 && index <= _entries.Count)
+        {
+            return _entries[(int)index - 1].Term;
+        }
+
+        return null;
+    }
 
     /// <summary>Returns the candidate that the server voted for in a term.</summary>
     public ServerId VoteIn(long term) => _votes.GetValueOrDefault(term);

@@ -139,17 +139,28 @@ internal sealed class SimulatedDisk
 
         if (_random.Chance(Faults.FailRate))
         {
-            return _random.Chance(0.5)
-                ? SimulatedWriteOutcome.Fails
-                : WritesMayComeLate && _random.Chance(0.5) ? SimulatedWriteOutcome.FailsAndIsWrittenLate
-                : SimulatedWriteOutcome.FailsButIsWritten;
+            if (_random.Chance(0.5))
+            {
+                return SimulatedWriteOutcome.Fails;
+            }
+
+            if (WritesMayComeLate && _random.Chance(0.5))
+            {
+                return SimulatedWriteOutcome.FailsAndIsWrittenLate;
+            }
+
+            return SimulatedWriteOutcome.FailsButIsWritten;
         }
 
         return _random.Chance(Faults.RejectRate) ? SimulatedWriteOutcome.IsRejected : SimulatedWriteOutcome.Succeeds;
     }
 
     /// <summary>Stalls the journal and the snapshot store until the given virtual time.</summary>
-    public void Stall(long until) => (StalledUntil, Snapshots.StalledUntil) = (until, until);
+    public void Stall(long until)
+    {
+        StalledUntil = until;
+        Snapshots.StalledUntil = until;
+    }
 
     /// <summary>Returns a random response latency that is independent of the disk's speed.</summary>
     public TimeSpan DrawDelay() => _random.Between(TimeSpan.FromMicroseconds(20), TimeSpan.FromMilliseconds(2));
@@ -383,13 +394,22 @@ internal sealed class SimulatedDisk
         }
     }
 
-    private static string Text(IJournalEvent change) => change is EntriesAppended appended
-        ? $"entries {appended.FirstIndex} to {appended.LastIndex}, terms {appended.Entries[0].Term} to "
-            + $"{appended.Entries[^1].Term}"
-        : change is SnapshotCompleted completed
-            ? $"snapshot {completed.Newest.Number} of {completed.Newest.Index}/{completed.Newest.Content.Term}"
-            + (completed.DiscardsLog ? ", discards the log" : string.Empty)
-        : change.ToString()!;
+    private static string Text(IJournalEvent change)
+    {
+        if (change is EntriesAppended appended)
+        {
+            return $"entries {appended.FirstIndex} to {appended.LastIndex}, terms {appended.Entries[0].Term} to "
+                + $"{appended.Entries[^1].Term}";
+        }
+
+        if (change is SnapshotCompleted completed)
+        {
+            return $"snapshot {completed.Newest.Number} of {completed.Newest.Index}/{completed.Newest.Content.Term}"
+                + (completed.DiscardsLog ? ", discards the log" : string.Empty);
+        }
+
+        return change.ToString()!;
+    }
 
     private IJournalEvent Decode(Row row)
     {

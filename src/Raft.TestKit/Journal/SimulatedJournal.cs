@@ -136,7 +136,8 @@ internal sealed class SimulatedJournal : WriteJournalBase
         }
 
         var disk = _disks.Of(incarnation);
-        var (node, self) = (delete.PersistentActor, Self);
+        var node = delete.PersistentActor;
+        var self = Self;
         if (disk.DrawOutcome() == SimulatedWriteOutcome.Succeeds)
         {
             var doneIn = disk.Delete(incarnation, delete.ToSequenceNr) + disk.DrawDelay();

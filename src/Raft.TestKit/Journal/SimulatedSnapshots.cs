@@ -56,7 +56,8 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
     /// <summary>Discards all stored chunks, and all further writes until the server restarts.</summary>
     public void Unlink()
     {
-        (IsUnlinked, WasDamaged) = (true, true);
+        IsUnlinked = true;
+        WasDamaged = true;
         _rows.Clear();
     }
 
@@ -167,7 +168,8 @@ internal sealed class SimulatedSnapshotStore : UntypedActor
         Incarnation incarnation, SimulatedDisk disk, Action change, object success, Func<Exception, object> failure)
     {
         var snapshots = disk.Snapshots;
-        var (sender, self) = (Sender, Self);
+        var sender = Sender;
+        var self = Self;
         if (disk.IsFailing || snapshots.Random.Chance(disk.Faults.FailRate))
         {
             // The change is reported as failed, but may have been applied.
@@ -197,7 +199,8 @@ internal sealed class SimulatedSnapshotStore : UntypedActor
 
     private void Load(Incarnation incarnation, SimulatedDisk disk, LoadSnapshot load)
     {
-        var (sender, self) = (Sender, Self);
+        var sender = Sender;
+        var self = Self;
         _world.Schedule(
             disk.DrawDelay() + new TimeSpan(Math.Max(0, disk.Snapshots.StalledUntil - _world.Now)),
             incarnation,

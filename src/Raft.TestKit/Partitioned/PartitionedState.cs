@@ -31,7 +31,9 @@ internal sealed class PartitionedState
     /// <param name="newSlot">Creates the application's state machine for one key slot.</param>
     public PartitionedState(SimulatedWorld world, PartitionPlan plan, Func<SeededRandom, IStateMachine> newSlot)
     {
-        (World, Plan, _newSlot) = (world, plan, newSlot);
+        World = world;
+        Plan = plan;
+        _newSlot = newSlot;
         _random = SeededRandom.Stream(world.Seed, "partitioned");
         Processes =
         [
@@ -121,7 +123,8 @@ internal sealed class PartitionedState
     /// </summary>
     public Action<object, Action<object>> StartClient()
     {
-        var (groups, codec) = (GroupsFrom(default), RaftSerialization.CodecOf(World.System));
+        var groups = GroupsFrom(default);
+        var codec = RaftSerialization.CodecOf(World.System);
         var router = Spawn("router", Props.Create(() => new RouterActor(groups, codec))).Actor;
         return (request, onResponse) =>
             router.Tell(request, new CallbackActorRef(World, router.Path, (response, _) => onResponse(response)));
@@ -184,7 +187,8 @@ internal sealed class PartitionedState
     public CallbackActorRef Connect(ServerId from, int partition, string address)
     {
         var to = GroupOf(partition).Servers.Find(one => one.Address == address)!;
-        var (network, path) = (NetworkOf(partition), new RootActorPath(to.AkkaAddress));
+        var network = NetworkOf(partition);
+        var path = new RootActorPath(to.AkkaAddress);
         return new CallbackActorRef(World, path, (request, sender) =>
         {
             var replyTo = new ClientRef(World, network, "client", response =>

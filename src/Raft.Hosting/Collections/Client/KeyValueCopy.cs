@@ -36,7 +36,8 @@ internal sealed class KeyValueCopy
                 .Select(static entry => new KeyChange(entry.Version, entry.Key, entry.Value)),
             .. _entries.Where(old => !newer._entries.Contains(old)).Select(old => new KeyChange(newer.Index, old.Key, null)),
         ];
-        (_entries, Index) = (newer._entries, newer.Index);
+        _entries = newer._entries;
+        Index = newer.Index;
         return changes;
     }
 }

@@ -47,7 +47,8 @@ internal sealed partial class DictionaryWatchService(
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        var (store, copy) = (new KeyValueClient(client), new KeyValueCopy());
+        var store = new KeyValueClient(client);
+        var copy = new KeyValueCopy();
         var prefix = new DictionaryFormat<string, string>(name).Prefix;
         while (true)
         {

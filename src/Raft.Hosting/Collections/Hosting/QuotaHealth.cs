@@ -30,13 +30,26 @@ internal sealed class QuotaHealth(IReadOnlyList<string> dictionaries, long heapB
         return string.Join("; ", problems.OfType<string>()) is { Length: > 0 } all ? all : null;
     }
 
-    private string? Describe(string group, QuotaLevel? level) =>
-        level is null ? null
-        : !level.IsKnown ? $"the usage of '{group}' is unknown, because its replica has not loaded its state"
-        : 100 * (Int128)level.UsedBytes / level.QuotaBytes is var percent && percent >= WarningPercent
-            ? $"{NameOf(level.Slot)}{level.UsedBytes} bytes of the quota of {level.QuotaBytes} are in use ({percent}%); remove "
-                + "data, or raise the quota if every server has the memory (docs/guide/collections.md, Quota)"
-            : null;
+    private string? Describe(string group, QuotaLevel? level)
+    {
+        if (level is null)
+        {
+            return null;
+        }
+
+        if (!level.IsKnown)
+        {
+            return $"the usage of '{group}' is unknown, because its replica has not loaded its state";
+        }
+
+        if (100 * (Int128)level.UsedBytes / level.QuotaBytes is var percent && percent >= WarningPercent)
+        {
+            return $"{NameOf(level.Slot)}{level.UsedBytes} bytes of the quota of {level.QuotaBytes} are in use ({percent}%); "
+                + "remove data, or raise the quota if every server has the memory (docs/guide/collections.md, Quota)";
+        }
+
+        return null;
+    }
 
     /// <summary>Each hash slot has its own quota, so nothing but this check limits their sum.</summary>
     private string? DescribeSum(IReadOnlyList<(string Group, QuotaLevel? Quota)> replicas) =>
@@ -46,8 +59,18 @@ internal sealed class QuotaHealth(IReadOnlyList<string> dictionaries, long heapB
                 + "data, add servers or add memory"
             : null;
 
-    private string? NameOf(int? slot) =>
-        slot is null ? null
-        : dictionaries.FirstOrDefault(name => Slots.Of(name) == slot) is { } dictionary ? $"dictionary '{dictionary}': "
-        : $"hash slot {slot}: ";
+    private string? NameOf(int? slot)
+    {
+        if (slot is null)
+        {
+            return null;
+        }
+
+        if (dictionaries.FirstOrDefault(name => Slots.Of(name) == slot) is { } dictionary)
+        {
+            return $"dictionary '{dictionary}': ";
+        }
+
+        return $"hash slot {slot}: ";
+    }
 }

@@ -53,6 +53,16 @@ internal static class KeyValueList
         var position = entries.IndexOf(KeyValueEntry.Probe(startsAfter ? after : prefix));
 
         // If the key does not exist, IndexOf returns the complement of the position that it would have.
-        return position < 0 ? ~position : startsAfter ? position + 1 : position;
+        if (position < 0)
+        {
+            return ~position;
+        }
+
+        if (startsAfter)
+        {
+            return position + 1;
+        }
+
+        return position;
     }
 }

@@ -70,9 +70,13 @@ public sealed class CoordinationClient : IAsyncDisposable
     }
 
     internal CoordinationClient(
-        IEnumerable<ICoordinationGroup> groups, CoordinationSettings settings, TimeProvider time, Func<string> newName) =>
-        (_registrations, _settings, _time, _newName) =
-            ([.. groups.Select(static group => new OwnerRegistration(group))], settings.Validate(), time, newName);
+        IEnumerable<ICoordinationGroup> groups, CoordinationSettings settings, TimeProvider time, Func<string> newName)
+    {
+        _registrations = [.. groups.Select(static group => new OwnerRegistration(group))];
+        _settings = settings.Validate();
+        _time = time;
+        _newName = newName;
+    }
 
     internal TimeProvider Time => _time;
 
@@ -108,7 +112,9 @@ public sealed class CoordinationClient : IAsyncDisposable
         var startedAt = _time.GetTimestamp();
         var bucket = BucketOf(name);
         var queue = new WaitQueuePoller(bucket.Group, _time, _settings.PollInterval);
-        var (incarnation, claim, isUnresolved) = ((OwnerIncarnation?)null, new Claim(name, 0), true);
+        var incarnation = (OwnerIncarnation?)null;
+        var claim = new Claim(name, 0);
+        var isUnresolved = true;
         try
         {
             while (true)

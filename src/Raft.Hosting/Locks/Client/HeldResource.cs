@@ -11,8 +11,14 @@ public sealed class HeldResource : IAsyncDisposable
     private readonly Claim _claim;
     private int _isReleased;
 
-    internal HeldResource(CoordinationClient client, OwnerIncarnation incarnation, string name, Claim claim, long token) =>
-        (_client, _incarnation, Name, _claim, Token) = (client, incarnation, name, claim, token);
+    internal HeldResource(CoordinationClient client, OwnerIncarnation incarnation, string name, Claim claim, long token)
+    {
+        _client = client;
+        _incarnation = incarnation;
+        Name = name;
+        _claim = claim;
+        Token = token;
+    }
 
     /// <summary>The resource's name.</summary>
     public string Name { get; }

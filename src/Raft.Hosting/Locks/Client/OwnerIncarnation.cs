@@ -19,7 +19,12 @@ internal sealed class OwnerIncarnation : IAsyncDisposable
     private OwnerIncarnation(
         ICoordinationGroup group, CoordinationSettings settings, TimeProvider time, string name, long number, long sent)
     {
-        (_group, _settings, _time, Name, Number, _lastRenewalSentAt) = (group, settings, time, name, number, sent);
+        _group = group;
+        _settings = settings;
+        _time = time;
+        Name = name;
+        Number = number;
+        _lastRenewalSentAt = sent;
 
         // The timer only notifies waiters. IsExpired reads the clock, so it is correct even if the timer fires late.
         _expired = new CancellationTokenSource(Remaining, time);

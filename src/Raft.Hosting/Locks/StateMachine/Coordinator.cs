@@ -113,8 +113,11 @@ public sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObs
         get => new(_now, _logTime, _lastToken, _owners.All, _resources, _counters);
         set
         {
-            (_now, _logTime, _lastToken) = (value.Now, value.LogTime, value.LastToken);
-            (_resources, _counters) = (value.Resources, value.Counters);
+            _now = value.Now;
+            _logTime = value.LogTime;
+            _lastToken = value.LastToken;
+            _resources = value.Resources;
+            _counters = value.Counters;
             _owners = new OwnerTable(value.Owners);
             _usedBytes = CoordinationQuota.SizeOf(value);
         }

@@ -61,7 +61,8 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
                 RefreshOnce();
                 break;
             case Tick.SendWaiting:
-                (var calls, _waiting) = (_waiting, []);
+                var calls = _waiting;
+                _waiting = [];
                 calls.ForEach(Send);
                 break;
             case Watch watch:
@@ -250,7 +251,8 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
 
     private void OnRefreshed(string? failure)
     {
-        (_isRefreshing, _mapFailure) = (false, failure);
+        _isRefreshing = false;
+        _mapFailure = failure;
         Timers.StartSingleTimer(Tick.Refresh, Tick.Refresh, RefreshInterval);
     }
 

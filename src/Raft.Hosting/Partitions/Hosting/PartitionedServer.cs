@@ -38,7 +38,9 @@ internal sealed class PartitionedServer
 
     private PartitionedServer(Config config, string name, int partitions, GroupKind kind, ReplicaFactory newReplica)
     {
-        (_settings, _partitions, _newReplica) = (RaftSettings.Create(config, name) with { Kind = kind }, partitions, newReplica);
+        _settings = RaftSettings.Create(config, name) with { Kind = kind };
+        _partitions = partitions;
+        _newReplica = newReplica;
         _placement = GroupSections.Read(config, name, PartitionSettings.Read);
         RaftSettings.Check(name.Length <= MaxNameLength, nameof(name), name, $"use at most {MaxNameLength} characters");
         RaftSettings.Check(
@@ -73,7 +75,8 @@ internal sealed class PartitionedServer
     public void Start(ActorSystem system, ImmutableArray<string> contacts)
     {
         RaftExtension.Get(system).Start(_settings, static () => new MapMachine());
-        var (name, codec) = (_settings.Group, RaftSerialization.CodecOf(system));
+        var name = _settings.Group;
+        var codec = RaftSerialization.CodecOf(system);
         var health = new ReplicaHealth(system, _settings);
         var checks = AdditionalHealthChecks.Of(system).All;
         checks[(name, HealthCheckKind.Ready)] = health.FindReadinessProblemAsync;

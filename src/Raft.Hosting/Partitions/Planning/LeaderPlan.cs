@@ -28,7 +28,9 @@ internal sealed class LeaderPlan
 
     private LeaderPlan(PartitionMap map, Survey survey, TimeSpan minLeadership)
     {
-        (_map, _survey, _minLeadership) = (map, survey, minLeadership);
+        _map = map;
+        _survey = survey;
+        _minLeadership = minLeadership;
         var used = map.Partitions.Where(partition => !map.IsUnused(partition.Id));
         _unmoved = [.. used.Select(partition => survey.LeaderOf(partition.Id)).OfType<Leadership>()];
         foreach (var server in map.Servers.Where(one => !IsDraining(one.Id) && survey.IsUp(one.Id) && !survey.IsSlow(one.Id)))

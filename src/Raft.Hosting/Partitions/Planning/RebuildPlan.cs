@@ -16,7 +16,8 @@ internal sealed class RebuildPlan
     /// <param name="claims">The responses of the partitions that have a leader.</param>
     public RebuildPlan(PartitionMap map, IReadOnlyDictionary<int, Ownership> claims)
     {
-        (_map, _claims) = (map, claims);
+        _map = map;
+        _claims = claims;
 
         // A partition that took over a slot, by a move or a reset, has concluded a later move than the previous owner. Fixed
         // partitions know no moves, but a reset gives them a higher ID.

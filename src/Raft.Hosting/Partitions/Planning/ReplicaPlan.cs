@@ -60,18 +60,39 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
             .OrderBy(member => (member.IsVoter, survey.IsRunning(partition.Id, member.Id))).FirstOrDefault();
         var missing = partition.Wanted.Select(id => new Member(id, map.FindServer(id)!.Address, IsVoter: true))
             .Except(members.All).MaxBy(member => survey.IsRunning(partition.Id, member.Id));
-        return spare is not null && (missing is null || !spare.IsVoter || spare.Address == missing.Address)
-            ? new RemoveServer(new ServerId(spare.Id)) { PreviousIndex = members.Index }
-            : missing is not null ? new AddVoter(new ServerId(missing.Id), missing.Address) { PreviousIndex = members.Index }
-            : null;
+        if (spare is not null && (missing is null || !spare.IsVoter || spare.Address == missing.Address))
+        {
+            return new RemoveServer(new ServerId(spare.Id)) { PreviousIndex = members.Index };
+        }
+
+        if (missing is not null)
+        {
+            return new AddVoter(new ServerId(missing.Id), missing.Address) { PreviousIndex = members.Index };
+        }
+
+        return null;
     }
 
     /// <summary>Describes a replica that should leave its server but cannot; null if the partition has none.</summary>
-    public string? FindBlockedEviction(Partition partition) =>
-        partition.Wanted.Select(GetEvictionReason).FirstOrDefault(static reason => reason is not null) is not { } reason ? null
-        : survey.LeaderOf(partition.Id) is null ? $"waiting for a leader to move a replica: {reason}"
-        : Repair(partition) is null ? $"waiting for another server to take a replica: {reason}"
-        : null;
+    public string? FindBlockedEviction(Partition partition)
+    {
+        if (partition.Wanted.Select(GetEvictionReason).FirstOrDefault(static reason => reason is not null) is not { } reason)
+        {
+            return null;
+        }
+
+        if (survey.LeaderOf(partition.Id) is null)
+        {
+            return $"waiting for a leader to move a replica: {reason}";
+        }
+
+        if (Repair(partition) is null)
+        {
+            return $"waiting for another server to take a replica: {reason}";
+        }
+
+        return null;
+    }
 
     private string? GetEvictionReason(string id) => map.FindServer(id) switch
     {

@@ -39,7 +39,9 @@ internal sealed class Survey(TimeSpan startedAt)
             .Select(static report => report.Key.Server)
             .Distinct()
             .ToDictionary(static server => server, server => _slowRounds.GetValueOrDefault(server) + 1);
-        (_lastRound, _currentRound, _now) = (_currentRound, [], now);
+        _lastRound = _currentRound;
+        _currentRound = [];
+        _now = now;
         foreach (var server in map.Servers.Where(server => IsUp(server.Id)))
         {
             _lastSeen[server.Id] = now;

@@ -72,22 +72,64 @@ internal static class SurveyReport
         }
     }
 
-    private static string? PlanOf(PartitionMap map, Partition partition, ReplicaPlan replicas) =>
-        map.NeedsRebuild && !partition.IsRecovering
-            ? "waiting for 'partitions rebuild': the servers have replicas of a lost map"
-        : partition.IsRecovering ? $"recover from the replica on {partition.Wanted[0]}"
-        : map.IsUnused(partition.Id) ? "retire"
-        : partition.Replicas.IsEmpty && replicas.PlanInitialPlacement(partition) is null
-            ? "bootstrap, once enough servers are up and in use"
-        : !partition.IsBootstrapped ? "bootstrap"
-        : partition.Replicas.RemoveRange(partition.Wanted) is [_, ..] spare ? $"remove replicas from {string.Join(", ", spare)}"
-        : replicas.FindBlockedEviction(partition);
+    private static string? PlanOf(PartitionMap map, Partition partition, ReplicaPlan replicas)
+    {
+        if (map.NeedsRebuild && !partition.IsRecovering)
+        {
+            return "waiting for 'partitions rebuild': the servers have replicas of a lost map";
+        }
+
+        if (partition.IsRecovering)
+        {
+            return $"recover from the replica on {partition.Wanted[0]}";
+        }
+
+        if (map.IsUnused(partition.Id))
+        {
+            return "retire";
+        }
+
+        if (partition.Replicas.IsEmpty && replicas.PlanInitialPlacement(partition) is null)
+        {
+            return "bootstrap, once enough servers are up and in use";
+        }
+
+        if (!partition.IsBootstrapped)
+        {
+            return "bootstrap";
+        }
+
+        if (partition.Replicas.RemoveRange(partition.Wanted) is [_, ..] spare)
+        {
+            return $"remove replicas from {string.Join(", ", spare)}";
+        }
+
+        return replicas.FindBlockedEviction(partition);
+    }
 
     /// <summary>Returns the clause that says what a split or merge awaits from one of its partitions, or null.</summary>
-    private static string? DelayOf(PartitionMap map, Survey survey, int id) =>
-        !map.Find(id)!.IsBootstrapped ? $", once {id} is bootstrapped"
-        : survey.LeaderOf(id) is not { } leader ? $", once {id} has a leader"
-        : leader.Status.NotServing is not null ? $", once {id} serves again"
-        : !map.CanMoveSlots(id) ? $", once {id} has finished a cancelled move"
-        : null;
+    private static string? DelayOf(PartitionMap map, Survey survey, int id)
+    {
+        if (!map.Find(id)!.IsBootstrapped)
+        {
+            return $", once {id} is bootstrapped";
+        }
+
+        if (survey.LeaderOf(id) is not { } leader)
+        {
+            return $", once {id} has a leader";
+        }
+
+        if (leader.Status.NotServing is not null)
+        {
+            return $", once {id} serves again";
+        }
+
+        if (!map.CanMoveSlots(id))
+        {
+            return $", once {id} has finished a cancelled move";
+        }
+
+        return null;
+    }
 }

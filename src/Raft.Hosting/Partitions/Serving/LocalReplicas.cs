@@ -34,7 +34,9 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
         ActorSystem system, RaftSettings settings, PartitionSettings partitions, ReplicaDirectories directories,
         Func<string, (Func<IStateMachine> StateMachine, ChangeFeed? Changes)> newReplica)
     {
-        (_system, _directories, _newReplica) = (system, directories, newReplica);
+        _system = system;
+        _directories = directories;
+        _newReplica = newReplica;
         _settings = settings with
         {
             Kind = GroupKind.Ordinary,

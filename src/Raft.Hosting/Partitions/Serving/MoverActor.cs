@@ -179,7 +179,9 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     {
         if (Map.Reshaping is { } current && (current.From, current.To) != _reshaping)
         {
-            (_reshaping, _failedMoves, _slotsPerMove) = ((current.From, current.To), 0, environment.Settings.SlotsPerMove);
+            _reshaping = (current.From, current.To);
+            _failedMoves = 0;
+            _slotsPerMove = environment.Settings.SlotsPerMove;
         }
 
         var isLeader = Now - _notifiedAt < 3 * environment.Settings.Interval;
@@ -273,8 +275,10 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     // Retries can reorder a window. The target ignores a chunk that arrives early, so resume at the length that it reports.
     private void OnChunksInstalled(Writing writing, StepResult[] results)
     {
-        var (move, isLarge) = (writing.Move, writing.Copy.Length > MaxBatchBytes);
-        var (isDone, taken) = (results.Any(static result => result.IsDone), results.Max(static result => result.Taken));
+        var move = writing.Move;
+        var isLarge = writing.Copy.Length > MaxBatchBytes;
+        var isDone = results.Any(static result => result.IsDone);
+        var taken = results.Max(static result => result.Taken);
         _pause += isLarge ? TimeSpan.Zero : TimeToSend(writing.Bytes);
         if (isDone)
         {
@@ -361,7 +365,8 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private void Commit(SlotMove move)
     {
-        (_failedMoves, _slotsPerMove) = (0, Math.Min(2 * _slotsPerMove, environment.Settings.SlotsPerMove));
+        _failedMoves = 0;
+        _slotsPerMove = Math.Min(2 * _slotsPerMove, environment.Settings.SlotsPerMove);
         Change(new DecideMove(move.Id, Commits: true), Step.Continue);
     }
 

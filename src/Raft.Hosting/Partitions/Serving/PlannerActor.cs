@@ -128,7 +128,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         CloseRequests();
         if (!_isLeader)
         {
-            (_survey, _waiting) = (null, []);
+            _survey = null;
+            _waiting = [];
             BeginRound();
             return;
         }

@@ -98,11 +98,18 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
 
         var leaderless = localPartitions.Where((_, index) => statuses[index] is not RaftStatus status
             || (status.LeaderId.IsNone && status.Configuration.IsVoter(status.ServerId)));
-        return string.Join(", ", leaderless) is { Length: > 0 } ids
-            ? $"the replicas of these partitions do not respond or know no leader: {ids}; see 'raftctl partitions'"
-            : map.ReshapingError is { } error
-            ? $"the last split or merge was given up: {error}. Start another, or acknowledge it with 'raftctl partitions cancel'"
-            : null;
+        if (string.Join(", ", leaderless) is { Length: > 0 } ids)
+        {
+            return $"the replicas of these partitions do not respond or know no leader: {ids}; see 'raftctl partitions'";
+        }
+
+        if (map.ReshapingError is { } error)
+        {
+            return $"the last split or merge was given up: {error}. Start another, or acknowledge it with 'raftctl partitions "
+                + "cancel'";
+        }
+
+        return null;
     }
 
     /// <summary>

@@ -118,7 +118,8 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public IStateMachineSnapshot TakeSnapshot()
     {
-        var (header, view) = (_header, state.TakeSnapshot());
+        var header = _header;
+        var view = state.TakeSnapshot();
         var snapshot = new BlockSnapshot([PartitionJson.Write(header)], view);
 
         // The member list is excluded from the comparison between replicas, because it only mirrors the Raft configuration in

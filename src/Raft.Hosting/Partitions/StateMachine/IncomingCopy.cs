@@ -64,7 +64,8 @@ internal sealed class IncomingCopy(SlotCopyId id, Func<IStateMachine> factory, s
         while (_reader is not null && Length - _restoredBytes >= prefix.Length)
         {
             _bytes.Read(_restoredBytes, prefix);
-            var (start, length) = (_restoredBytes + prefix.Length, BinaryPrimitives.ReadInt32LittleEndian(prefix));
+            var start = _restoredBytes + prefix.Length;
+            var length = BinaryPrimitives.ReadInt32LittleEndian(prefix);
             if (start + length > Length)
             {
                 return;

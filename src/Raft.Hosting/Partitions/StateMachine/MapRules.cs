@@ -131,18 +131,38 @@ internal static partial class MapRules
             : Refuse(refusal);
     }
 
-    private static MapResult Merge(PartitionMap map, MergePartitions merge) =>
-        merge.From == merge.Into ? Refuse($"partition {merge.From} is named twice")
-        : (CheckServing(map, merge.From) ?? CheckServing(map, merge.Into)) is { } refusal ? Refuse(refusal)
-        : new(map with { Reshaping = new Reshaping(merge.From, merge.Into, map.SlotsOf(merge.From)) });
+    private static MapResult Merge(PartitionMap map, MergePartitions merge)
+    {
+        if (merge.From == merge.Into)
+        {
+            return Refuse($"partition {merge.From} is named twice");
+        }
+
+        if ((CheckServing(map, merge.From) ?? CheckServing(map, merge.Into)) is { } refusal)
+        {
+            return Refuse(refusal);
+        }
+
+        return new(map with { Reshaping = new Reshaping(merge.From, merge.Into, map.SlotsOf(merge.From)) });
+    }
 
     private static SlotMove NextMove(PartitionMap map, Reshaping reshaping, int slots) =>
         new(map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(slots)], null);
 
-    private static string? CheckServing(PartitionMap map, int id) =>
-        !map.Owners.Contains(id) ? $"no partition {id} has slots"
-        : !map.Find(id)!.IsBootstrapped ? $"partition {id} has not begun yet; try again in a moment"
-        : null;
+    private static string? CheckServing(PartitionMap map, int id)
+    {
+        if (!map.Owners.Contains(id))
+        {
+            return $"no partition {id} has slots";
+        }
+
+        if (!map.Find(id)!.IsBootstrapped)
+        {
+            return $"partition {id} has not begun yet; try again in a moment";
+        }
+
+        return null;
+    }
 
     // Leaves the move in progress to its two partitions, so that one that is down does not block the moves of others. A move
     // without a decision is aborted.

@@ -71,7 +71,8 @@ internal sealed partial class PartitionMachine
 
     private StepResult InstallChunk(InstallSlotChunk install, int version)
     {
-        var (chunk, copyId) = (install.Chunk, install.Chunk.Copy);
+        var chunk = install.Chunk;
+        var copyId = install.Chunk.Copy;
         if (copyId.Move <= _lastConcludedMove || copyId.Version > version)
         {
             return new StepResult(false);
@@ -128,7 +129,8 @@ internal sealed partial class PartitionMachine
             }
         }
 
-        (_lastConcludedMove, _frozen) = (conclude.Move, null);
+        _lastConcludedMove = conclude.Move;
+        _frozen = null;
         DropCopies();
         return true;
     }
@@ -151,7 +153,10 @@ internal sealed partial class PartitionMachine
                 slots[number] = held ?? Slot.Empty;
             }
 
-            (_slots, _isOpen, _lastConcludedMove, _frozen) = (slots, true, open.Fence, null);
+            _slots = slots;
+            _isOpen = true;
+            _lastConcludedMove = open.Fence;
+            _frozen = null;
             DropCopies();
             Epoch.RecoveryAt(command).StartIn(this);
         }
@@ -183,7 +188,8 @@ internal sealed partial class PartitionMachine
     {
         using var incoming = _incoming;
         using var outgoing = _outgoing;
-        (_incoming, _outgoing) = (null, null);
+        _incoming = null;
+        _outgoing = null;
     }
 
     private sealed record Frozen(long Move, ImmutableArray<int> Slots, long Index, long LogTime, int Version);

@@ -57,7 +57,8 @@ internal sealed partial class PartitionMachine
             machine._slots = _slots.Complete();
             (machine._isOpen, machine._members, machine._lastConcludedMove, machine._frozen, _, _) = _header!;
             machine.DropCopies();
-            (machine._incoming, _incoming) = (_incoming, null);
+            machine._incoming = _incoming;
+            _incoming = null;
         }
 
         public void Dispose()

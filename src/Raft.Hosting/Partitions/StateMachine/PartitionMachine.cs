@@ -24,7 +24,9 @@ internal sealed partial class PartitionMachine
     /// <exception cref="RaftConfigurationException">The state machine does not support partitioning.</exception>
     public PartitionMachine(Func<IStateMachine> factory, PayloadCodec codec)
     {
-        (_factory, _codec, _blank) = (factory, codec, factory());
+        _factory = factory;
+        _codec = codec;
+        _blank = factory();
         var reason = _blank is IDurableStateMachine ? "it keeps its state on disk"
             : _blank is IConfigurationObserver ? "it observes the members of one group"
             : ReferenceEquals(_blank, factory()) ? "the factory returns one instance, and each slot needs its own"
@@ -55,7 +57,8 @@ internal sealed partial class PartitionMachine
                 return null;
             }
 
-            var (total, fullestSlot) = (0L, default(int?));
+            var total = 0L;
+            var fullestSlot = default(int?);
             for (var number = 0; number < _slots.Length; number++)
             {
                 if (_slots[number]?.Machine is IQuotaReporter { Quota: { } level })
@@ -162,13 +165,15 @@ internal sealed partial class PartitionMachine
 
     private TimedCommand? FindNext()
     {
-        var (time, first) = (long.MaxValue, default(RunTimedCommand));
+        var time = long.MaxValue;
+        var first = default(RunTimedCommand);
         foreach (var (number, slot) in Numbered(_slots))
         {
             if (slot.Machine is ITimedStateMachine { Next: { } next } && Serves(number)
                 && (Int128)next.LogTime - slot.TimeOffset < time)
             {
-                (time, first) = (next.LogTime - slot.TimeOffset, new RunTimedCommand(number, next.Bytes));
+                time = next.LogTime - slot.TimeOffset;
+                first = new RunTimedCommand(number, next.Bytes);
             }
         }
 

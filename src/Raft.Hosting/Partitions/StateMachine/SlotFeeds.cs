@@ -47,10 +47,21 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long ma
 
         // The read is linearizable, so a watcher that is ahead of the feed has seen a state that no longer exists, and would
         // miss changes.
-        return read.From == 0 ? new ChangesRead(feed.Last + 1, [])
-            : read.From > feed.Last + 1 ? new ChangesCompacted(feed.Last)
-            : feed.Take(read.From, read.Prefix.Span, MaxResponseBytes, changes, out _, out var next) == FeedState.Compacted
-                ? new ChangesCompacted(feed.CompactedIndex)
-            : new ChangesRead(next, [.. changes]);
+        if (read.From == 0)
+        {
+            return new ChangesRead(feed.Last + 1, []);
+        }
+
+        if (read.From > feed.Last + 1)
+        {
+            return new ChangesCompacted(feed.Last);
+        }
+
+        if (feed.Take(read.From, read.Prefix.Span, MaxResponseBytes, changes, out _, out var next) == FeedState.Compacted)
+        {
+            return new ChangesCompacted(feed.CompactedIndex);
+        }
+
+        return new ChangesRead(next, [.. changes]);
     }
 }

@@ -46,7 +46,8 @@ internal sealed class Cleaner(SqliteRows rows)
         }
 
         var head = rows.HeadOf(_entity = entity);
-        var (weight, isAllDeleted) = ((long)RowWeight, true);
+        var weight = (long)RowWeight;
+        var isAllDeleted = true;
         foreach (var row in rows.Chain(rows.EndOfStretch(head, 0), above: 0))
         {
             weight += Math.Max(RowWeight, row.Data.Payload.Length);
@@ -96,7 +97,8 @@ internal sealed class Cleaner(SqliteRows rows)
                 return null;
             }
 
-            (name, key) = (row.Text(0), row.Text(1));
+            name = row.Text(0);
+            key = row.Text(1);
         }
 
         _database.Execute($"DELETE FROM {name} WHERE ({key}) IN (SELECT {key} FROM {name} LIMIT {Rows})");

@@ -119,7 +119,8 @@ internal sealed class Database : IDisposable
 
     public IOException Failure()
     {
-        var (code, detail) = (raw.sqlite3_extended_errcode(_handle), ChecksumVfs.TakeLastError());
+        var code = raw.sqlite3_extended_errcode(_handle);
+        var detail = ChecksumVfs.TakeLastError();
         var primary = code & 0xFF;
         var reason = primary == raw.SQLITE_IOERR && detail is not null ? detail : raw.sqlite3_errmsg(_handle).utf8_to_string();
         return code == ChecksumVfs.DataError || primary is raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB

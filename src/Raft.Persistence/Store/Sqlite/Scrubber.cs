@@ -29,8 +29,8 @@ internal static class Scrubber
         foreach (var (table, key, columns) in Trees)
         {
             var width = key.Split(',').Length;
-            var (select, placeholders) =
-                ($"SELECT {key}, {columns} FROM {table}", string.Join(", ", Enumerable.Repeat("?", width)));
+            var select = $"SELECT {key}, {columns} FROM {table}";
+            var placeholders = string.Join(", ", Enumerable.Repeat("?", width));
 
             // The scan stops at the current last key; otherwise it might never catch up with the writer.
             var descending = key.Replace(",", " DESC,", StringComparison.Ordinal) + " DESC";

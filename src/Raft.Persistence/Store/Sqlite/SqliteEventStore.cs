@@ -60,7 +60,8 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         database.VerifyWal();
         _rows.Load();
         _wal = new WriteAheadLog(database, limits.WriteAheadLog);
-        (_readers, _cleaner) = (new ReaderPool(database.Path), new Cleaner(_rows));
+        _readers = new ReaderPool(database.Path);
+        _cleaner = new Cleaner(_rows);
 
         // The WAL file may be new, and an fsync of the file does not make its directory entry durable.
         DurableDirectory.Sync(directory);
@@ -80,7 +81,8 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         _rows.State = _rows.Recent.Bytes == 0 ? state with { HeadsTo = Totals.LastPosition, Backlog = 0 } : state;
         _rows.State.Write(database, bookmark.Span);
         database.CommitWrite();
-        (_isWriting, _addedWeight) = (false, 0);
+        _isWriting = false;
+        _addedWeight = 0;
         _wal.CheckpointIfNeeded();
     }
 
@@ -92,7 +94,8 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
             _rows.Database["ROLLBACK"].Run();
         }
 
-        (_isWriting, _addedWeight) = (false, 0);
+        _isWriting = false;
+        _addedWeight = 0;
         _rows.Load();
         _wal.CheckpointIfNeeded();
     }
@@ -165,7 +168,8 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
             Schema.Retire(EnsureTransaction(), _rows.State.Generation);
         }
 
-        (_rows.State, _rows.Recent) = (new StateRow(default, _rows.State.Generation + 1, 0, 0, 0), new RecentHeads());
+        _rows.State = new StateRow(default, _rows.State.Generation + 1, 0, 0, 0);
+        _rows.Recent = new RecentHeads();
     }
 
     public void Put(EntityHead? before, EntityHead head)
@@ -196,7 +200,9 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
     public void Add(EventRow row)
     {
-        var (database, strings, data) = (EnsureTransaction(), _rows.Strings, row.Data);
+        var database = EnsureTransaction();
+        var strings = _rows.Strings;
+        var data = row.Data;
         using var insert = database["INSERT INTO event VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"];
         insert.With(row.Position).With(row.Previous).With(row.Entity).With(data.Number).With(row.Stretch)
             .With(strings.Pack(data.Tags)).With(data.Timestamp);
@@ -263,7 +269,8 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
     public Func<EventView> PrepareView(string? entity)
     {
-        var (head, generation) = (entity is null ? null : _rows.Recent.Find(entity), _rows.State.Generation);
+        var head = entity is null ? null : _rows.Recent.Find(entity);
+        var generation = _rows.State.Generation;
         return () => _readers.TakeShort(head, generation);
     }
 

@@ -29,7 +29,8 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
     public void Load()
     {
         Strings.ClearCache();
-        (State, Recent) = (StateRow.Read(database), new RecentHeads());
+        State = StateRow.Read(database);
+        Recent = new RecentHeads();
         var newest = new Dictionary<long, (long Position, long Number, int Stretch)>();
         using var row = database["SELECT entity, position, number, stretch FROM event WHERE position > ? ORDER BY position"]
             .With(State.HeadsTo);
@@ -195,7 +196,8 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
         while (garbage.Next())
         {
             var head = HeadOf(garbage[0]);
-            var (above, isAllDeleted) = (0L, true);
+            var above = 0L;
+            var isAllDeleted = true;
             using var milestone = database["SELECT position FROM milestone WHERE entity = ? ORDER BY number"].With(head.Id);
             while (isAllDeleted && above < head.Last)
             {

@@ -42,11 +42,25 @@ internal sealed class StringTable(Database database)
         return writer.ToArray();
     }
 
-    public long? Find(string text) =>
-        text.Length == 0 ? 0
-        : _ids.TryGetValue(text, out var cached) ? cached
-        : database["SELECT id FROM word WHERE text = ?"].With(text).Scalar() is { } id ? AddToCache(id, text)
-        : null;
+    public long? Find(string text)
+    {
+        if (text.Length == 0)
+        {
+            return 0;
+        }
+
+        if (_ids.TryGetValue(text, out var cached))
+        {
+            return cached;
+        }
+
+        if (database["SELECT id FROM word WHERE text = ?"].With(text).Scalar() is { } id)
+        {
+            return AddToCache(id, text);
+        }
+
+        return null;
+    }
 
     public long FindOrAdd(string text)
     {

@@ -23,7 +23,8 @@ internal sealed class WriteAheadLog : IDisposable
         // SQLite truncates the file to the limit when it restarts the WAL, so a file above the limit means that the WAL
         // itself is that long.
         writer.Execute($"PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = {limit}");
-        (_path, _limit) = (writer.Path + "-wal", limit);
+        _path = writer.Path + "-wal";
+        _limit = limit;
         _database = new Database(writer.Path, isReadOnly: false);
         try
         {

@@ -192,7 +192,8 @@ internal static unsafe class ChecksumVfs
             case WalHeaderBytes:
                 return raw.SQLITE_OK;
             case FrameHeaderBytes:
-                (shim->NextPageOffset, shim->NextPage) = (offset + FrameHeaderBytes, BinaryPrimitives.ReadUInt32BigEndian(bytes));
+                shim->NextPageOffset = offset + FrameHeaderBytes;
+                shim->NextPage = BinaryPrimitives.ReadUInt32BigEndian(bytes);
                 return raw.SQLITE_OK;
             case PageBytes when offset == shim->NextPageOffset:
                 PageTrailer.Write(bytes, shim->NextPage);
