@@ -74,11 +74,6 @@ internal sealed class DataOrigin(string directory, string journalFile)
         }
     }
 
-    /// <summary>
-    /// Records the directory as the original without the journal's creation time, so that any journal file is accepted.
-    /// </summary>
-    public void RecordWithoutJournal() => Record(null);
-
     private void Record(string? journal)
     {
         if (HasTunnelling)

@@ -7,16 +7,13 @@ using Raft.Settings;
 namespace Raft.Actors.Storage;
 
 /// <summary>
-/// Stores a server's journal and snapshots in <c>{directory}/{group}/{server}</c>, each in the library's file format or in
-/// SQLite. Existing data keeps its format.
+/// Stores a server's journal and snapshots in <c>{directory}/{group}/{server}</c>, in the library's file formats or in
+/// SQLite.
 /// </summary>
 internal sealed class DirectoryStorage : GroupStorage
 {
     private const string SnapshotDatabase = "snapshots.db";
 
-    private readonly RaftStorageSettings _settings;
-    private readonly Databases _databases;
-    private readonly JournalKind _kind;
     private readonly string _directory;
     private readonly DirectoryLock? _lock;
     private readonly IJournalFiles _journal;
@@ -34,20 +31,26 @@ internal sealed class DirectoryStorage : GroupStorage
         bool isReadOnly)
         : base(group, server)
     {
-        _settings = settings;
-        _databases = databases;
         _directory = directory;
         _lock = directoryLock;
-        _kind = JournalDirectory.Choose(directory, settings.Journal);
-        _journal = OpenJournal(directory, _kind, isReadOnly);
-        _snapshots = OpenSnapshots(directory, isReadOnly);
+        if (settings.Provider == StorageProvider.Sqlite)
+        {
+            var sqlite = databases.Require("raft.storage.provider = 'sqlite'");
+            _journal = sqlite.Journal(directory, PersistenceId, isReadOnly);
+            _snapshots = sqlite.Snapshots(Path.Combine(directory, SnapshotDatabase), isReadOnly);
+        }
+        else
+        {
+            _journal = new SegmentFiles(directory, PersistenceId, settings.SegmentSize);
+            _snapshots = new ChunkFiles(directory, PersistenceId);
+        }
     }
 
     /// <inheritdoc />
     public override string Location => _journal.Location;
 
     /// <inheritdoc />
-    public override bool UsesDatabase => _kind == JournalKind.Sql || _snapshots is not ChunkFiles;
+    public override bool UsesDatabase => _journal is not SegmentFiles;
 
     /// <inheritdoc />
     public override void AcceptCopy() => new DataOrigin(_directory, JournalDirectory.DatabaseFileName).Record();
@@ -58,13 +61,13 @@ internal sealed class DirectoryStorage : GroupStorage
             var directory = DurableDirectory.Create(Root(settings), group, server.Value);
             PrivateFiles.CloseToOthers(directory);
             FormatMarker.Require(directory);
+            JournalDirectory.Require(directory, settings.Provider);
             var origin = new DataOrigin(directory, JournalDirectory.DatabaseFileName);
             var storage = CreateWithLock(
                 settings, databases, group, server, directory, DirectoryLock.Acquire(directory, group, server), prepare: () =>
                 {
                     origin.Check();
                     FormatMarker.Write(directory);
-                    JournalConversion.Complete(directory);
                 });
             try
             {
@@ -99,10 +102,7 @@ internal sealed class DirectoryStorage : GroupStorage
         OpenChecked(settings, group, server, () =>
         {
             var directory = Path.Combine(Root(settings), group, server.Value);
-            if (!Directory.Exists(directory)
-                || !(JournalDirectory.Has(directory, JournalKind.Sql)
-                    || JournalDirectory.Has(directory, JournalKind.Segments)
-                    || JournalConversion.NeedsCompletion(directory)))
+            if (JournalDirectory.Detect(directory) is null)
             {
                 throw new RaftConfigurationException(
                     $"raft.storage.directory = '{settings.Directory}': server {server} of group {group} has no journal there "
@@ -110,26 +110,18 @@ internal sealed class DirectoryStorage : GroupStorage
             }
 
             FormatMarker.Require(directory);
+            JournalDirectory.Require(directory, settings.Provider);
             if (!isReadOnly)
             {
                 var createdFiles = new CreatedFileTracker(directory, JournalDirectory.OwnerIn(directory));
                 var storage = CreateWithLock(
-                    settings, databases, group, server, directory, DirectoryLock.Acquire(directory, group, server),
-                    prepare: () => JournalConversion.Complete(directory));
+                    settings, databases, group, server, directory, DirectoryLock.Acquire(directory, group, server));
                 storage._createdFiles = createdFiles;
                 return storage;
             }
 
             var sharedLock = DirectoryLock.AcquireShared(directory, group, server, out var note);
-            return CreateWithLock(settings, databases, group, server, directory, sharedLock, prepare: () =>
-            {
-                if (JournalConversion.NeedsCompletion(directory))
-                {
-                    throw new RaftConfigurationException(
-                        $"{directory}: the journal conversion was interrupted; start the server or run convert again to "
-                        + "complete it");
-                }
-            }, isReadOnly, note);
+            return CreateWithLock(settings, databases, group, server, directory, sharedLock, prepare: null, isReadOnly, note);
         });
 
     private static DirectoryStorage CreateWithLock(
@@ -139,13 +131,13 @@ internal sealed class DirectoryStorage : GroupStorage
         ServerId server,
         string directory,
         DirectoryLock? directoryLock,
-        Action prepare,
+        Action? prepare = null,
         bool isReadOnly = false,
         string? note = null)
     {
         try
         {
-            prepare();
+            prepare?.Invoke();
             return new DirectoryStorage(settings, databases, group, server, directory, directoryLock, isReadOnly) { Note = note };
         }
         catch
@@ -216,46 +208,8 @@ internal sealed class DirectoryStorage : GroupStorage
     }
 
     /// <inheritdoc />
-    public override bool ConvertTo(JournalKind kind)
-    {
-        if (_kind == kind)
-        {
-            return false;
-        }
-
-        try
-        {
-            JournalConversion.Run(_directory, kind, _journal, next => OpenJournal(next, kind, isReadOnly: true));
-            return true;
-        }
-        catch (Exception exception)
-            when (exception is IOException or UnauthorizedAccessException or DbException or InvalidDataException)
-        {
-            throw new RaftConfigurationException(
-                $"{Location} could not be converted ({exception.Message.TrimEnd('.')}); no data was lost: "
-                + "run the command again, or start the server",
-                exception);
-        }
-    }
-
-    /// <inheritdoc />
     protected override string SetUpJournal(string pluginId, bool sharesThreads) => _journal.SetUp(pluginId, sharesThreads);
 
     /// <inheritdoc />
     protected override string SetUpSnapshots(string pluginId, bool sharesThreads) => _snapshots.SetUp(pluginId, sharesThreads);
-
-    private IJournalFiles OpenJournal(string directory, JournalKind kind, bool isReadOnly) =>
-        kind == JournalKind.Segments
-            ? new SegmentFiles(directory, PersistenceId, _settings.SegmentSize)
-            : _databases.Require(Path.Combine(directory, JournalDirectory.DatabaseFileName))
-                .Journal(directory, PersistenceId, isReadOnly);
-
-    private ISnapshotFiles OpenSnapshots(string directory, bool isReadOnly)
-    {
-        var database = Path.Combine(directory, SnapshotDatabase);
-        var prefersDatabase = _settings.Provider == StorageProvider.Sqlite || _kind == JournalKind.Sql;
-        return File.Exists(database) || (prefersDatabase && !ChunkFiles.ExistIn(directory))
-            ? _databases.Require(database).Snapshots(database, isReadOnly)
-            : new ChunkFiles(directory, PersistenceId);
-    }
 }

@@ -16,9 +16,7 @@ internal static class FormatMarker
     /// <exception cref="RaftConfigurationException">The directory has another format.</exception>
     public static void Require(string directory)
     {
-        var hasJournal = JournalDirectory.Has(directory, JournalKind.Segments)
-            || JournalDirectory.Has(directory, JournalKind.Sql);
-        if (hasJournal && !File.Exists(Path.Combine(directory, FileName)))
+        if (JournalDirectory.Detect(directory) is not null && !File.Exists(Path.Combine(directory, FileName)))
         {
             throw new RaftConfigurationException(
                 $"{directory} has a journal but no file '{FileName}', so it was written by a version of RaftAkka with another "

@@ -26,7 +26,7 @@ internal static class GroupKindMarker
             return GroupKind.FixedMap;
         }
 
-        if (JournalDirectory.Has(directory, JournalKind.Segments) || JournalDirectory.Has(directory, JournalKind.Sql))
+        if (JournalDirectory.Has(directory, StorageProvider.Files) || JournalDirectory.Has(directory, StorageProvider.Sqlite))
         {
             return GroupKind.Ordinary;
         }

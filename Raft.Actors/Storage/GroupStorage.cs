@@ -71,14 +71,6 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     {
     }
 
-    /// <summary>Converts the journal to another format (segment files or SQLite), preserving every event.</summary>
-    /// <returns><see langword="false"/> if the journal already had that format.</returns>
-    /// <exception cref="RaftConfigurationException">
-    /// The storage does not support conversion, or an I/O error occurred.
-    /// </exception>
-    public virtual bool ConvertTo(JournalKind kind) => throw new RaftConfigurationException(
-        $"{Location}: only a journal in a server's directory can be converted, not one in PostgreSQL");
-
     /// <inheritdoc />
     public abstract void Dispose();
 

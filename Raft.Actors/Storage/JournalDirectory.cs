@@ -5,27 +5,28 @@ using Raft.Settings;
 namespace Raft.Actors.Storage;
 
 /// <summary>
-/// Detects the kind of journal (segment files or SQLite) in a server's directory, and selects the kind to use.
+/// Detects the kind of journal (segment files or SQLite) in a server's directory.
 /// </summary>
 internal static class JournalDirectory
 {
     /// <summary>The file name of a SQLite journal.</summary>
     public const string DatabaseFileName = "journal.db";
 
-    /// <summary>
-    /// Selects the journal kind. A server with a journal of one kind must not start an empty journal of another, because it
-    /// would lose its votes and entries.
-    /// </summary>
-    /// <param name="directory">The server's directory.</param>
-    /// <param name="configured">The configured kind.</param>
-    /// <exception cref="RaftConfigurationException">
-    /// The directory contains a journal of another kind, or of both kinds.
-    /// </exception>
-    public static JournalKind Choose(string directory, JournalKind configured)
+    /// <summary>Returns the provider that wrote a directory's journal, or null if there is no journal.</summary>
+    /// <exception cref="RaftConfigurationException">The directory contains journals of two providers.</exception>
+    public static StorageProvider? Detect(string directory)
     {
-        var hasSql = Has(directory, JournalKind.Sql);
-        var hasSegments = Has(directory, JournalKind.Segments);
-        if (hasSql && hasSegments)
+        if (!Directory.Exists(directory))
+        {
+            return null;
+        }
+
+        if (!Has(directory, StorageProvider.Sqlite))
+        {
+            return Has(directory, StorageProvider.Files) ? StorageProvider.Files : null;
+        }
+
+        if (Has(directory, StorageProvider.Files))
         {
             throw new RaftConfigurationException(
                 $"{directory} contains two journals, {DatabaseFileName} and {Segment.Pattern}, and only the one that this server "
@@ -33,31 +34,30 @@ internal static class JournalDirectory
                 + "voters have a leader, move the directory aside and let the server catch up");
         }
 
-        var existing = hasSql ? JournalKind.Sql : hasSegments ? JournalKind.Segments : JournalKind.Auto;
-        RaftSettings.Check(
-            configured == JournalKind.Auto || existing == JournalKind.Auto || existing == configured,
-            "raft.storage.journal", NameOf(configured),
-            $"{directory} contains a journal of the other kind, which the server would ignore; set it to auto or "
-            + $"{NameOf(existing)}, or convert the journal first (Raft.Host convert --to {NameOf(configured)})");
-        if (configured != JournalKind.Auto)
-        {
-            return configured;
-        }
+        return StorageProvider.Sqlite;
+    }
 
-        if (existing != JournalKind.Auto)
+    /// <summary>
+    /// Refuses a directory of another provider. The server would start an empty journal, and lose its votes and entries.
+    /// </summary>
+    /// <exception cref="RaftConfigurationException">Another provider wrote the directory.</exception>
+    public static void Require(string directory, StorageProvider configured)
+    {
+        if (Detect(directory) is { } existing && existing != configured)
         {
-            return existing;
+            throw new RaftConfigurationException(
+                $"raft.storage.provider = '{NameOf(configured)}': {directory} contains a journal of the provider "
+                + $"'{NameOf(existing)}', which the server would ignore. Nothing was changed. Set the provider back, or replace "
+                + "the server (docs/operations/maintenance.md, Change the storage provider)");
         }
-
-        return JournalKind.Segments;
     }
 
     /// <summary>Returns whether the directory contains a journal of the given kind, or the remains of one.</summary>
-    public static bool Has(string directory, JournalKind kind) =>
+    public static bool Has(string directory, StorageProvider kind) =>
         FilesOf(directory, kind).Any(static file => !file.EndsWith("-shm", StringComparison.Ordinal));
 
     /// <summary>Returns the paths of all files of a journal of the given kind.</summary>
-    public static IEnumerable<string> FilesOf(string directory, JournalKind kind) => kind == JournalKind.Segments
+    public static IEnumerable<string> FilesOf(string directory, StorageProvider kind) => kind == StorageProvider.Files
         ? Directory.GetFiles(directory, Segment.Pattern)
         : new[] { DatabaseFileName, DatabaseFileName + "-wal", DatabaseFileName + "-shm" }
             .Select(name => Path.Combine(directory, name))
@@ -67,11 +67,8 @@ internal static class JournalDirectory
     /// Returns the owner of the journal's files, or of the directory if there are none. Returns null on Windows.
     /// </summary>
     public static FileOwner? OwnerIn(string directory) =>
-        FilesOf(directory, JournalKind.Sql).Concat(FilesOf(directory, JournalKind.Segments)).Append(directory)
+        FilesOf(directory, StorageProvider.Sqlite).Concat(FilesOf(directory, StorageProvider.Files)).Append(directory)
             .Select(FileOwner.Of).First();
 
-#pragma warning disable CA1308 // Setting values are lowercase.
-    /// <summary>Returns the name of a journal kind as it is written in <c>raft.storage.journal</c>.</summary>
-    public static string NameOf(JournalKind kind) => kind.ToString().ToLowerInvariant();
-#pragma warning restore CA1308
+    private static string NameOf(StorageProvider provider) => provider.ToString().ToLowerInvariant();
 }

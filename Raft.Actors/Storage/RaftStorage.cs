@@ -308,9 +308,17 @@ public sealed class RaftStorage : IDisposable
 
     private static GroupStorage Open(RaftStorageSettings settings, Databases databases, string group, ServerId server)
     {
-        var storage = settings.Provider == StorageProvider.Postgres
-            ? databases.Require(Postgres).OpenPostgres(settings, group, server, mustExist: false)
-            : DirectoryStorage.Open(settings, databases, group, server);
+        GroupStorage storage;
+        if (settings.Provider == StorageProvider.Postgres)
+        {
+            JournalDirectory.Require(Path.Combine(settings.Directory, group, server.Value), settings.Provider);
+            storage = databases.Require(Postgres).OpenPostgres(settings, group, server, mustExist: false);
+        }
+        else
+        {
+            storage = DirectoryStorage.Open(settings, databases, group, server);
+        }
+
         storage.StateRoot = settings.Directory;
         return storage;
     }

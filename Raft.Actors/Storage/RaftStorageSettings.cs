@@ -5,33 +5,14 @@ namespace Raft.Settings;
 /// <summary>Specifies where journals and snapshots are stored.</summary>
 public enum StorageProvider : byte
 {
-    /// <summary>Files in the server's directory. Existing SQLite data in that directory stays in SQLite.</summary>
+    /// <summary>The library's append-only segment files and snapshot files, in the server's directory.</summary>
     Files = 0,
 
-    /// <summary>Files in the server's directory, with the snapshots in SQLite. Requires the Raft.Sql package.</summary>
+    /// <summary>SQLite databases in the server's directory. Requires the Raft.Sql package.</summary>
     Sqlite = 1,
 
     /// <summary>Tables in a PostgreSQL database. Requires the Raft.Sql package.</summary>
     Postgres = 2,
-}
-
-/// <summary>Specifies the journal implementation.</summary>
-public enum JournalKind : byte
-{
-    /// <summary>
-    /// Keep the kind of the server's existing journal. A new server uses <see cref="Segments"/>, or <see cref="Sql"/> if the
-    /// provider is PostgreSQL.
-    /// </summary>
-    Auto = 0,
-
-    /// <summary>
-    /// Akka.Persistence.Sql, on PostgreSQL if that is the provider, and otherwise on SQLite, which then also stores the
-    /// snapshots. Requires the Raft.Sql package.
-    /// </summary>
-    Sql = 1,
-
-    /// <summary>The library's append-only segment files, whose throughput is close to that of the disk.</summary>
-    Segments = 2,
 }
 
 /// <summary>Settings for storing a process's journals and snapshots (<c>raft.storage</c>).</summary>
@@ -44,15 +25,10 @@ public sealed record RaftStorageSettings
     public StorageProvider Provider { get; init; }
 
     /// <summary>
-    /// The journal implementation (<c>raft.storage.journal</c>). The default is <see cref="JournalKind.Auto"/>.
-    /// </summary>
-    public JournalKind Journal { get; init; }
-
-    /// <summary>
     /// The size at which the journal starts a new segment file, in bytes (<c>raft.storage.segment-size</c>). Must be between
     /// 64 KiB and 1 GiB. The default is 16 MiB.
     /// </summary>
-    public long SegmentSize { get; init; } = 16 * 1024 * 1024;
+    public long SegmentSize { get; init; } = RaftSettingsReader.Defaults.GetByteSize("storage.segment-size")!.Value;
 
     /// <summary>
     /// The root data directory (<c>raft.storage.directory</c>). A server's journal and snapshots are stored in
@@ -62,7 +38,7 @@ public sealed record RaftStorageSettings
     /// The directory must be on a local disk. Neither SQLite's write-ahead log nor the lock against a second process works on
     /// a network file system.
     /// </remarks>
-    public string Directory { get; init; } = "./data";
+    public string Directory { get; init; } = RaftSettingsReader.Defaults.GetString("storage.directory");
 
     /// <summary>
     /// The Npgsql connection string (<c>raft.storage.connection-string</c>), such as
@@ -98,14 +74,6 @@ public sealed record RaftStorageSettings
                 var other => throw new RaftConfigurationException(
                     $"raft.storage.provider = '{other}': use files, sqlite or postgres"),
             },
-            Journal = storage.GetString("journal") switch
-            {
-                "auto" => JournalKind.Auto,
-                "sql" => JournalKind.Sql,
-                "segments" => JournalKind.Segments,
-                var other => throw new RaftConfigurationException(
-                    $"raft.storage.journal = '{other}': use auto, sql or segments"),
-            },
             SegmentSize = storage.GetByteSize("segment-size") ?? 0,
             Directory = storage.GetString("directory") ?? string.Empty,
             ConnectionString = storage.GetString("connection-string") ?? string.Empty,
@@ -117,12 +85,6 @@ public sealed record RaftStorageSettings
         RaftSettings.Check(
             Provider is StorageProvider.Files or StorageProvider.Sqlite or StorageProvider.Postgres,
             "raft.storage.provider", Provider, "use files, sqlite or postgres");
-        RaftSettings.Check(
-            Journal is JournalKind.Auto or JournalKind.Sql or JournalKind.Segments,
-            "raft.storage.journal", Journal, "use auto, sql or segments");
-        RaftSettings.Check(
-            Journal != JournalKind.Segments || Provider != StorageProvider.Postgres, "raft.storage.journal", "segments",
-            "segment files cannot be stored in PostgreSQL; use them with raft.storage.provider = files");
         RaftSettings.Check(
             SegmentSize is >= 64 * 1024 and <= 1024 * 1024 * 1024, "raft.storage.segment-size", SegmentSize, "use 64KiB to 1GiB");
         RaftSettings.Check(

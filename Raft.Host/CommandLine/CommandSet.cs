@@ -43,7 +43,6 @@ internal sealed class CommandSet
             InspectCommand.Create(environment, _options.AsJson),
             RecoverCommand.Create(environment),
             ReadmitCommand.Create(environment),
-            ConvertCommand.Create(environment),
             CertificatesCommand.Create(),
         ];
         Array.ForEach([.. _local, .. forRunningServers], _root.Add);

@@ -32,13 +32,6 @@ internal static class StoppedServerCommand
         StoppedServer.Open(RaftStorageSettings.Create(config), Server(config), Group(config));
 
     /// <summary>
-    /// Opens the journal in its actual format, ignoring <c>raft.storage.journal</c>. <inheritdoc cref="Open"
-    /// path="/exception"/>
-    /// </summary>
-    public static StoppedServer OpenAnyKind(Config config) => StoppedServer.Open(
-        RaftStorageSettings.Create(config) with { Journal = JournalKind.Auto }, Server(config), Group(config));
-
-    /// <summary>
     /// Opens the journal read-only, without writing to its directory. <inheritdoc cref="Open" path="/exception"/>
     /// </summary>
     public static StoppedServer OpenReadOnly(Config config) =>

@@ -54,7 +54,6 @@ internal static class EnvironmentOverrides
         StringVariable("RAFT_WRITES_ON_FOLLOWER", "host.writes-on-follower", "forward or redirect"),
         StringVariable("RAFT_DATA", "raft.storage.directory", "the directory for the journal and snapshots"),
         StringVariable("RAFT_STORAGE_PROVIDER", "raft.storage.provider", "files, sqlite or postgres"),
-        StringVariable("RAFT_STORAGE_JOURNAL", "raft.storage.journal", "auto, segments or sql"),
         StringVariable("RAFT_STORAGE_CONNECTION_STRING", "raft.storage.connection-string", "for postgres"),
         StringVariable("RAFT_LOG_FORMAT", "host.log-format", "text or json"),
         new("RAFT_LOG_LEVEL", "akka.loglevel", "debug, info, warning or error", LogLevel),

@@ -34,7 +34,7 @@ internal sealed class FileFuzz(Action<string> report)
     public async Task RunAsync(int seed, int count)
     {
         var kinds = new List<StoredFiles>();
-        foreach (var journal in (JournalKind[])[JournalKind.Segments, JournalKind.Sql])
+        foreach (var journal in (StorageProvider[])[StorageProvider.Files, StorageProvider.Sqlite])
         {
             kinds.Add(await StoredFiles.CreateAsync(journal, isStopped: true));
             kinds.Add(await StoredFiles.CreateAsync(journal, isStopped: false));
@@ -120,7 +120,7 @@ internal sealed class FileFuzz(Action<string> report)
         try
         {
             using var storage = RaftStorage.Open(kind.Settings(root), StoredFiles.Server, StoredFiles.Group);
-            if (kind.Journal == JournalKind.Segments)
+            if (kind.Journal == StorageProvider.Files)
             {
                 var (folder, id) = (StoredFiles.Folder(root), $"raft/{StoredFiles.Group}/{StoredFiles.Server}");
                 SegmentedLog.Open(folder, id, 64 * 1024, ConfirmedMark.Read(folder, id)).Dispose();

@@ -209,7 +209,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     private static async Task<List<FileSet>> ServerSubjectsAsync()
     {
         var subjects = new List<FileSet>();
-        foreach (var kind in (JournalKind[])[JournalKind.Segments, JournalKind.Sql])
+        foreach (var kind in (StorageProvider[])[StorageProvider.Files, StorageProvider.Sqlite])
         {
             using var directory = new TemporaryDirectory();
             StoredFiles.LayOut(directory.Path, (await StoredFiles.CreateAsync(kind, isStopped: true, writes: 15)).Files);

@@ -15,7 +15,7 @@ namespace Raft.Tests.Fuzz;
 /// <param name="Rows">The journal's events.</param>
 /// <param name="Confirmed">The number of events that are known to be acknowledged.</param>
 internal sealed record StoredFiles(
-    string Name, JournalKind Journal, ImmutableSortedDictionary<string, byte[]> Files, ImmutableArray<JournalRow> Rows,
+    string Name, StorageProvider Journal, ImmutableSortedDictionary<string, byte[]> Files, ImmutableArray<JournalRow> Rows,
     long Confirmed)
 {
     public const string Group = "kv";
@@ -27,14 +27,14 @@ internal sealed record StoredFiles(
     /// <summary>Returns the server's folder under the storage directory.</summary>
     public static string Folder(string root) => Path.Combine(root, Group, Server.Value);
 
-    public RaftStorageSettings Settings(string root) => new() { Directory = root, Journal = Journal, SegmentSize = 64 * 1024 };
+    public RaftStorageSettings Settings(string root) => new() { Directory = root, Provider = Journal, SegmentSize = 64 * 1024 };
 
     /// <summary>Writes a journal over two incarnations of a server, and captures its files.</summary>
     /// <param name="journal">The kind of journal.</param>
     /// <param name="isStopped">Whether the second incarnation stopped gracefully rather than being killed.</param>
     /// <param name="writes">The number of writes per incarnation.</param>
     /// <param name="largest">The maximum size of a command, in bytes.</param>
-    public static async Task<StoredFiles> CreateAsync(JournalKind journal, bool isStopped, int writes = 40, int largest = 6000)
+    public static async Task<StoredFiles> CreateAsync(StorageProvider journal, bool isStopped, int writes = 40, int largest = 6000)
     {
         using var directory = new TemporaryDirectory();
         var settings = new StoredFiles(string.Empty, journal, ImmutableSortedDictionary<string, byte[]>.Empty, [], 0)

@@ -61,8 +61,6 @@ public sealed class CommandLineTests
     [InlineData("readmit", "--url", "http://a")]
     [InlineData("--url", "http://a", "readmit")]
     [InlineData("inspect", "--config", "")]
-    [InlineData("convert")]
-    [InlineData("convert", "--to", "paper")]
     [InlineData("backup", "--yes")]
     [InlineData("restore", "file", "--group", "a", "--url", "http://127.0.0.1:1/groups/b")]
     [InlineData("lock", "l", "true")]

@@ -35,7 +35,7 @@ public sealed class RaftBuilderTests : IDisposable
         ["the group may need"] =
             static raft => raft.AddLocks().AddAkkaLease(new() { OperationTimeout = TimeSpan.FromSeconds(1) }),
         ["partitions require the 'segments' journal"] = static raft =>
-            raft.AddHocon("raft.storage.journal = sql").AddLocks(partitions: 2),
+            raft.AddHocon("raft.storage.provider = sqlite").AddLocks(partitions: 2),
         ["partitions require the 'files' provider"] = static raft =>
             raft.AddHocon("raft.storage.provider = sqlite").AddPersistence(partitions: 2),
         ["on disk"] = static raft => raft.AddPartitionedGroup("visits", 2, static () => new VisitsExample.Visits()),

@@ -29,7 +29,7 @@ public sealed class SeveralGroupsTests
               server-id = n1
               servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:1" } ]
               storage.directory = {{HoconText.Quote(directory["slow"])}}
-              groups.ledger.storage.journal = sql
+              groups.ledger.storage.provider = sqlite
               groups.locks { storage.directory = {{HoconText.Quote(directory["fast"])}}, heartbeat-timeout = 500ms }
             }
             """);

@@ -39,8 +39,8 @@ public sealed class DamagedStorageTests : IDisposable
     public async Task Inspect_and_startup_report_the_same_damage_in_a_SQLite_journal(string damage, string reason)
     {
         var isKilled = damage.Contains("the log", StringComparison.Ordinal);
-        var stored = await StoredFiles.CreateAsync(JournalKind.Sql, isStopped: !isKilled, writes: 5);
-        var stopped = isKilled ? await StoredFiles.CreateAsync(JournalKind.Sql, isStopped: true, writes: 5) : stored;
+        var stored = await StoredFiles.CreateAsync(StorageProvider.Sqlite, isStopped: !isKilled, writes: 5);
+        var stopped = isKilled ? await StoredFiles.CreateAsync(StorageProvider.Sqlite, isStopped: true, writes: 5) : stored;
         var log = stored.Files.GetValueOrDefault("journal.db-wal", []);
         Assert.Equal(isKilled, log.Length > 10 * Page);
         await AssertRejectedAsync(stored, reason, damage switch
@@ -49,7 +49,7 @@ public sealed class DamagedStorageTests : IDisposable
             "another file" => With(stored, "journal.db", stored.Files["snapshots.db"]).Remove("confirmed"),
             "the mark is ahead" => WithMark(stored, 1000),
             "the journal is older" => With(
-                await StoredFiles.CreateAsync(JournalKind.Sql, isStopped: true, writes: 2),
+                await StoredFiles.CreateAsync(StorageProvider.Sqlite, isStopped: true, writes: 2),
                 "confirmed", stored.Files["confirmed"]),
             "the log is alone" => stored.Files.Remove("journal.db"),
             "the header of the log" => With(stored, "journal.db-wal", WithFlippedBit(log, 20)),
@@ -76,7 +76,7 @@ public sealed class DamagedStorageTests : IDisposable
     [Trait("Category", LongTest.Category)]
     public async Task Inspect_and_startup_report_the_same_damage_in_a_segmented_journal(string damage, string reason)
     {
-        var stored = await StoredFiles.CreateAsync(JournalKind.Segments, isStopped: true);
+        var stored = await StoredFiles.CreateAsync(StorageProvider.Files, isStopped: true);
         var segments = stored.Files.Keys.Where(static name => name.StartsWith("journal-", StringComparison.Ordinal)).ToArray();
         Assert.True(segments.Length > 2);
         var last = stored.Files[segments[^1]];
@@ -104,7 +104,7 @@ public sealed class DamagedStorageTests : IDisposable
     [Fact]
     public async Task Any_zeroed_page_of_a_SQLite_journal_is_detected()
     {
-        var stored = await StoredFiles.CreateAsync(JournalKind.Sql, isStopped: true, writes: 8, largest: 9000);
+        var stored = await StoredFiles.CreateAsync(StorageProvider.Sqlite, isStopped: true, writes: 8, largest: 9000);
         var journal = stored.Files["journal.db"];
         var refused = 0;
         for (var page = 0; page < journal.Length / Page; page++)
@@ -131,7 +131,7 @@ public sealed class DamagedStorageTests : IDisposable
     [Fact]
     public async Task Any_zeroed_write_ahead_log_sector_is_detected_if_a_later_commit_follows()
     {
-        var stored = await StoredFiles.CreateAsync(JournalKind.Sql, isStopped: false, writes: 6, largest: 3000);
+        var stored = await StoredFiles.CreateAsync(StorageProvider.Sqlite, isStopped: false, writes: 6, largest: 3000);
         var log = stored.Files["journal.db-wal"];
         var frames = (log.Length - 32) / (24 + Page);
         var lastCommit = Enumerable.Range(0, frames - 1)
@@ -154,11 +154,11 @@ public sealed class DamagedStorageTests : IDisposable
     }
 
     [Theory]
-    [InlineData(JournalKind.Sql, true)]
-    [InlineData(JournalKind.Sql, false)]
-    [InlineData(JournalKind.Segments, true)]
-    [InlineData(JournalKind.Segments, false)]
-    public async Task Inspect_neither_modifies_nor_creates_files(JournalKind journal, bool isStopped)
+    [InlineData(StorageProvider.Sqlite, true)]
+    [InlineData(StorageProvider.Sqlite, false)]
+    [InlineData(StorageProvider.Files, true)]
+    [InlineData(StorageProvider.Files, false)]
+    public async Task Inspect_neither_modifies_nor_creates_files(StorageProvider journal, bool isStopped)
     {
         var stored = await StoredFiles.CreateAsync(journal, isStopped, writes: 10);
         StoredFiles.LayOut(Root, stored.Files);
@@ -174,7 +174,7 @@ public sealed class DamagedStorageTests : IDisposable
     [Processes.RootFact]
     public async Task Inspect_works_on_a_read_only_file_system()
     {
-        foreach (var journal in (JournalKind[])[JournalKind.Sql, JournalKind.Segments])
+        foreach (var journal in (StorageProvider[])[StorageProvider.Sqlite, StorageProvider.Files])
         {
             var stored = await StoredFiles.CreateAsync(journal, isStopped: false, writes: 10);
             StoredFiles.LayOut(Root, With(stored, "lock", []));
@@ -196,9 +196,9 @@ public sealed class DamagedStorageTests : IDisposable
     }
 
     [Theory]
-    [InlineData(JournalKind.Sql)]
-    [InlineData(JournalKind.Segments)]
-    public async Task Readers_share_the_journal_lock_but_exclude_the_server(JournalKind journal)
+    [InlineData(StorageProvider.Sqlite)]
+    [InlineData(StorageProvider.Files)]
+    public async Task Readers_share_the_journal_lock_but_exclude_the_server(StorageProvider journal)
     {
         var stored = await StoredFiles.CreateAsync(journal, isStopped: true, writes: 3);
         StoredFiles.LayOut(Root, With(stored, "lock", []));
@@ -273,7 +273,7 @@ public sealed class DamagedStorageTests : IDisposable
         try
         {
             using var storage = RaftStorage.Open(stored.Settings(Root), StoredFiles.Server, StoredFiles.Group);
-            if (stored.Journal == JournalKind.Segments)
+            if (stored.Journal == StorageProvider.Files)
             {
                 // The journal plugin opens the segment files in the same way when the node recovers.
                 SegmentedLog.Open(
@@ -295,7 +295,7 @@ public sealed class DamagedStorageTests : IDisposable
     {
         var file = _directory["node.conf"];
         await File.WriteAllTextAsync(
-            file, $"raft.storage.journal = {(stored.Journal == JournalKind.Sql ? "sql" : "segments")}\n");
+            file, $"raft.storage.provider = {(stored.Journal == StorageProvider.Sqlite ? "sqlite" : "files")}\n");
         return await StoppedServerContract.RunAsync(stored.Settings(Root), StoredFiles.Group, "inspect", "--config", file);
     }
 }

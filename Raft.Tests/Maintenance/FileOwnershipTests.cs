@@ -20,7 +20,7 @@ public sealed class FileOwnershipTests : IDisposable
     [RootFact]
     public async Task Files_created_by_root_belong_to_the_owner_of_the_server_directory()
     {
-        var settings = new RaftStorageSettings { Directory = _directory["data"], Journal = JournalKind.Segments };
+        var settings = new RaftStorageSettings { Directory = _directory["data"], Provider = StorageProvider.Files };
         await StoppedServerContract.SeedAsync(settings, "kv");
         var folder = Path.Combine(settings.Directory, "kv", "n1");
         Spawner.Run("chown", "-R", Owner, settings.Directory);
@@ -31,14 +31,12 @@ public sealed class FileOwnershipTests : IDisposable
 
         foreach (var command in (string[][])
             [
-                ["convert", "--to", "sql"],
                 ["recover", "--servers", "n1@127.0.0.1:4053", "--yes"],
-                ["convert", "--to", "segments"],
                 ["recover", "--servers", "n1@127.0.0.1:4054", "--yes"],
             ])
         {
             var (code, output, error) = await StoppedServerContract.RunAsync(
-                settings with { Journal = JournalKind.Auto }, "kv", command);
+                settings, "kv", command);
             Assert.True(code == ExitCode.Success, output + error);
             Assert.All(Directory.GetFiles(folder), static file => Assert.Equal(
                 (file, new FileOwner(12345, 23456, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead)),

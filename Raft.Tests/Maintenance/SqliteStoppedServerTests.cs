@@ -12,7 +12,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
 
-    private RaftStorageSettings Settings => new() { Directory = _directory["data"], Journal = JournalKind.Sql };
+    private RaftStorageSettings Settings => new() { Directory = _directory["data"], Provider = StorageProvider.Sqlite };
 
     private string Journal => _directory["data", "kv", "n1", "journal.db"];
 
@@ -31,24 +31,24 @@ public sealed class SqliteStoppedServerTests : IDisposable
 
     [Fact]
     public Task Segmented_journal_of_a_stopped_server_is_readable() =>
-        AssertJournalIsReadableAsync(Settings with { Journal = JournalKind.Segments }, "kv");
+        AssertJournalIsReadableAsync(Settings with { Provider = StorageProvider.Files }, "kv");
 
     [Fact]
     public Task Maintenance_and_a_running_server_exclude_each_other_on_a_segmented_journal() =>
-        AssertAccessIsExclusiveAsync(Settings with { Journal = JournalKind.Segments }, "kv");
+        AssertAccessIsExclusiveAsync(Settings with { Provider = StorageProvider.Files }, "kv");
 
     [Fact]
     public Task Recovery_appends_a_new_configuration_to_a_segmented_journal() =>
-        AssertRecoveryAppendsConfigurationAsync(Settings with { Journal = JournalKind.Segments }, "kv");
+        AssertRecoveryAppendsConfigurationAsync(Settings with { Provider = StorageProvider.Files }, "kv");
 
     [Theory]
-    [InlineData(JournalKind.Sql)]
-    [InlineData(JournalKind.Segments)]
-    public async Task Readmit_clears_a_safety_violation_only_when_confirmed(JournalKind journal)
+    [InlineData(StorageProvider.Sqlite)]
+    [InlineData(StorageProvider.Files)]
+    public async Task Readmit_clears_a_safety_violation_only_when_confirmed(StorageProvider journal)
     {
-        var settings = Settings with { Journal = journal };
+        var settings = Settings with { Provider = journal };
         var file = _directory["node.conf"];
-        await File.WriteAllTextAsync(file, $"raft.storage.journal = {journal.ToString().ToLowerInvariant()}\n");
+        await File.WriteAllTextAsync(file, $"raft.storage.provider = {journal.ToString().ToLowerInvariant()}\n");
         await SeedAsync(settings, "kv", new SafetyBroken(2, "two leaders"));
 
         var (code, output, error) = await RunAsync(settings, "kv", "inspect", "--config", file);

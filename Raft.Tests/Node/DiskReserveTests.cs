@@ -172,13 +172,12 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
     }
 
     [Theory]
-    [InlineData(StorageProvider.Files, JournalKind.Segments, false)]
-    [InlineData(StorageProvider.Files, JournalKind.Sql, true)]
-    [InlineData(StorageProvider.Sqlite, JournalKind.Segments, true)]
-    public void Storage_reports_whether_it_uses_a_database(StorageProvider provider, JournalKind journal, bool expected)
+    [InlineData(StorageProvider.Files, false)]
+    [InlineData(StorageProvider.Sqlite, true)]
+    public void Storage_reports_whether_it_uses_a_database(StorageProvider provider, bool expected)
     {
         using var directory = new TemporaryDirectory();
-        var settings = new RaftStorageSettings { Provider = provider, Journal = journal, Directory = directory.Path };
+        var settings = new RaftStorageSettings { Provider = provider, Directory = directory.Path };
 
         using var storage = RaftStorage.Open(settings, Id(1), "reserve");
 

@@ -18,7 +18,7 @@ public sealed class DiskReserveProcessTests(ITestOutputHelper output)
     [RootFact]
     public async Task Keys_get_507_on_full_disks_and_are_written_again_after_removals()
     {
-        using var group = new HostGroup(output, static options => Limited(HostGroup.WithJournal(options, "segments")));
+        using var group = new HostGroup(output, static options => Limited(HostGroup.WithJournal(options, "files")));
         await group.StartAsync();
         var (host, value) = (group.Hosts[0], new string('x', 500_000));
         await group.EventuallyAsync(async () =>
@@ -59,7 +59,7 @@ public sealed class DiskReserveProcessTests(ITestOutputHelper output)
             Assembly = "Raft.Tests.dll",
             ProgramDirectory = AppContext.BaseDirectory,
             Command = "accounts",
-            Configuration = HostGroup.WithJournal(options, "segments").Configuration + "raft.group = entities\n",
+            Configuration = HostGroup.WithJournal(options, "files").Configuration + "raft.group = entities\n",
         });
         using var http = new HttpClient();
         foreach (var host in group.Hosts)

@@ -6,8 +6,8 @@ namespace Raft.Tests.Processes;
 public sealed class DiskTests(ITestOutputHelper output)
 {
     [RootTheory]
-    [InlineData("sql")]
-    [InlineData("segments")]
+    [InlineData("sqlite")]
+    [InlineData("files")]
     public async Task Full_disk_stops_only_its_own_server_which_recovers_when_space_is_freed(string journal)
     {
         using var group = new HostGroup(output, options => OnSmallDisk(HostGroup.WithJournal(options, journal), mebibytes: 24));
@@ -30,7 +30,7 @@ public sealed class DiskTests(ITestOutputHelper output)
     public async Task Server_starts_on_a_full_disk_and_serves_once_space_is_freed()
     {
         using var group = new HostGroup(
-            output, static options => OnSmallDisk(HostGroup.WithJournal(options, "segments"), 24, isFull: true), size: 1);
+            output, static options => OnSmallDisk(HostGroup.WithJournal(options, "files"), 24, isFull: true), size: 1);
         var host = group.Hosts[0];
         host.Start();
         using var http = new HttpClient { BaseAddress = host.Options.Http };
@@ -45,7 +45,7 @@ public sealed class DiskTests(ITestOutputHelper output)
     [Fact]
     public async Task Server_with_a_corrupt_journal_stays_out_until_it_is_restored_while_the_others_continue()
     {
-        using var group = new HostGroup(output, static options => HostGroup.WithJournal(options, "sql"));
+        using var group = new HostGroup(output, static options => HostGroup.WithJournal(options, "sqlite"));
         await group.StartAsync();
         await using var load = new WriteLoad(group.Hosts);
         await load.ProgressAsync(group, writes: 300);
@@ -69,7 +69,7 @@ public sealed class DiskTests(ITestOutputHelper output)
         using var group = new HostGroup(
             output,
             static options => HostGroup.WithJournal(
-                options with { Configuration = options.Configuration + "raft.snapshots.trailing-entries = 0\n" }, "sql"),
+                options with { Configuration = options.Configuration + "raft.snapshots.trailing-entries = 0\n" }, "sqlite"),
             size: 1);
         await group.StartAsync();
         var host = group.Hosts[0];

@@ -25,7 +25,7 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
                     {{group}} {
                       storage {
                         directory = "{{(options.Id == "n1" ? disk.Root : ".")}}/data"
-                        journal = {{(index % 2 == 0 ? "sql" : "segments")}}
+                        provider = {{(index % 2 == 0 ? "sqlite" : "files")}}
                       }
                       snapshots { threshold-entries = 100, interval = 200ms }
                     }
@@ -33,7 +33,7 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
                   {{HealthyGroup}} {
                     heartbeat-timeout = 500ms
                     leader-lease-timeout = 250ms
-                    storage.journal = segments
+                    storage.provider = files
                   }
                 }
 
@@ -108,7 +108,7 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
 
                     """,
             },
-            "segments"));
+            "files"));
         await hosts.StartAsync();
         using var n1 = new HttpClient { BaseAddress = hosts["n1"].Options.Http };
         await hosts.EventuallyAsync(() => EnsureLeaderAsync(n1, "kv"));

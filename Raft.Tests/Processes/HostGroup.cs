@@ -153,15 +153,15 @@ internal sealed class HostGroup : IDisposable
           group = kv
           server-id = n{{number}}
           servers = {{servers}}
-          storage { directory = "./data", journal = {{(number % 2 == 0 ? "sql" : "auto")}} }
+          storage { directory = "./data", provider = {{(number % 2 == 0 ? "sqlite" : "files")}} }
         }
         host.http-url = "{{http}}"
 
         """;
 
-    /// <summary>Selects a host's journal implementation (<c>raft.storage.journal</c>).</summary>
+    /// <summary>Selects a host's journal implementation (<c>raft.storage.provider</c>).</summary>
     public static HostOptions WithJournal(HostOptions options, string journal) =>
-        options with { Configuration = $"{options.Configuration}raft.storage.journal = {journal}\n" };
+        options with { Configuration = $"{options.Configuration}raft.storage.provider = {journal}\n" };
 
     /// <summary>
     /// Returns a configuration with a listening address and no server list, for a host that joins a group or whose journal

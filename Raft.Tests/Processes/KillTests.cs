@@ -12,8 +12,8 @@ public sealed class KillTests(ITestOutputHelper output)
     private const string NoCompaction = "raft.snapshots { trailing-entries = 10000000, trailing-bytes = 1GiB }\n";
 
     [Theory]
-    [InlineData("sql", 8)]
-    [InlineData("segments", 20)]
+    [InlineData("sqlite", 8)]
+    [InlineData("files", 20)]
     [Trait("Category", ProcessGroup.Smoke)]
     public async Task Killing_servers_under_load_neither_loses_nor_duplicates_writes(string journal, int rounds)
     {

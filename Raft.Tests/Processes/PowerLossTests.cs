@@ -20,16 +20,16 @@ public sealed class PowerLossTests(ITestOutputHelper output)
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     [LoopDiskTheory]
-    [InlineData(JournalKind.Segments)]
-    [InlineData(JournalKind.Sql)]
-    public async Task Repeated_power_failures_lose_no_acknowledged_write(JournalKind journal)
+    [InlineData(StorageProvider.Files)]
+    [InlineData(StorageProvider.Sqlite)]
+    public async Task Repeated_power_failures_lose_no_acknowledged_write(StorageProvider journal)
     {
         var random = new Random(TestSeed.Value);
         using var disk = new LoopDisk();
         var settings = new RaftStorageSettings
         {
             Directory = Path.Combine(disk.Root, "data"),
-            Journal = journal,
+            Provider = journal,
             SegmentSize = 256 * 1024,
         };
         string[] acknowledged = [];

@@ -50,45 +50,6 @@ public sealed class SnapshotFilesTests : IDisposable
         Assert.NotNull(Assert.IsType<LoadSnapshotResult>(await store.Ask<object>(keys.Load(1, 1), Timeout)).Snapshot);
     }
 
-    [Theory]
-    [InlineData(StorageProvider.Sqlite, JournalKind.Auto)]
-    [InlineData(StorageProvider.Files, JournalKind.Sql)]
-    public void Existing_SQLite_snapshot_store_stays_in_use(StorageProvider provider, JournalKind journal)
-    {
-        var n1 = new ServerId("n1");
-        RaftStorage.Open(Settings with { Provider = provider, Journal = journal }, n1, "kv").Dispose();
-
-        using var storage = RaftStorage.Open(Settings, n1, "kv");
-
-        Assert.Contains("SqlSnapshotStore", StoreOf(storage), StringComparison.Ordinal);
-        Assert.False(Directory.Exists(Folder));
-    }
-
-    [Fact]
-    public async Task File_snapshot_store_stays_in_use_after_switching_to_SQLite()
-    {
-        var n1 = new ServerId("n1");
-        await using (var harness = StorageHarness.Start(Settings, "kv"))
-        {
-            await StorageHarness.Write(harness.Probe("kv"), "an event");
-        }
-
-        AssertInFiles(Settings with { Provider = StorageProvider.Sqlite });
-
-        using (RaftStorage.OpenExisting(Settings, n1, "kv", isReadOnly: false, out var stopped))
-        {
-            Assert.True(stopped.ConvertTo(JournalKind.Sql));
-        }
-
-        AssertInFiles(Settings);
-
-        void AssertInFiles(RaftStorageSettings settings)
-        {
-            using var storage = RaftStorage.Open(settings, n1, "kv");
-            Assert.Contains(nameof(ChunkStore), StoreOf(storage), StringComparison.Ordinal);
-        }
-    }
-
     [UnixFact(SkipReason.SymbolicLinks)]
     public void Symbolic_link_at_the_snapshot_directory_is_rejected()
     {
@@ -100,6 +61,4 @@ public sealed class SnapshotFilesTests : IDisposable
 
         Assert.Contains("symbolic link", refusal.Message, StringComparison.Ordinal);
     }
-
-    private static string StoreOf(RaftStorage storage) => storage.Config.GetString(RaftStorage.SnapshotPlugin("kv") + ".class");
 }

@@ -14,9 +14,9 @@ public sealed class DataOriginTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Theory]
-    [InlineData(JournalKind.Sql)]
-    [InlineData(JournalKind.Segments)]
-    public void Copied_directory_is_rejected_and_the_original_is_accepted(JournalKind journal)
+    [InlineData(StorageProvider.Sqlite)]
+    [InlineData(StorageProvider.Files)]
+    public void Copied_directory_is_rejected_and_the_original_is_accepted(StorageProvider journal)
     {
         Start("data", journal);
         Start("data", journal);
@@ -30,54 +30,54 @@ public sealed class DataOriginTests : IDisposable
     [Fact]
     public void Copied_directory_is_accepted_after_its_origin_file_is_deleted()
     {
-        Start("data", JournalKind.Sql);
+        Start("data", StorageProvider.Sqlite);
         DirectoryCopy.Create(_directory["data"], _directory["copy"]);
         File.Delete(_directory["copy", "kv", "n1", "origin"]);
-        Start("copy", JournalKind.Sql);
-        Start("copy", JournalKind.Sql);
+        Start("copy", StorageProvider.Sqlite);
+        Start("copy", StorageProvider.Sqlite);
     }
 
     /// <summary>Replaces the journal with a new file of the same name, as rsync and tar do.</summary>
     [Fact]
     public void Journal_replaced_by_a_backup_is_rejected()
     {
-        Start("data", JournalKind.Sql);
+        Start("data", StorageProvider.Sqlite);
         var journal = _directory["data", "kv", "n1", "journal.db"];
         File.Copy(journal, journal + ".backup");
-        Start("data", JournalKind.Sql);
+        Start("data", StorageProvider.Sqlite);
         File.Move(journal + ".backup", journal, overwrite: true);
         DirectoryCopy.ResetCreationTime(journal);
-        var refusal = Assert.Throws<RaftConfigurationException>(() => Start("data", JournalKind.Sql));
+        var refusal = Assert.Throws<RaftConfigurationException>(() => Start("data", StorageProvider.Sqlite));
         Assert.Contains("is a copy: journal.db was created at ", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public void Renamed_directory_is_accepted()
     {
-        Start("data", JournalKind.Sql);
+        Start("data", StorageProvider.Sqlite);
         Directory.Move(_directory["data"], _directory["moved"]);
-        Start("moved", JournalKind.Sql);
+        Start("moved", StorageProvider.Sqlite);
     }
 
     [Fact]
     public void Directory_without_its_journal_is_treated_as_empty()
     {
-        Start("data", JournalKind.Sql);
+        Start("data", StorageProvider.Sqlite);
         foreach (var file in Directory.EnumerateFiles(_directory["data", "kv", "n1"], "*.db*"))
         {
             File.Delete(file);
         }
 
-        Start("data", JournalKind.Sql);
-        Start("data", JournalKind.Sql);
+        Start("data", StorageProvider.Sqlite);
+        Start("data", StorageProvider.Sqlite);
     }
 
     [Fact]
     public void Directory_without_an_origin_file_is_accepted_and_gets_one()
     {
-        Start("data", JournalKind.Segments);
+        Start("data", StorageProvider.Files);
         File.Delete(_directory["data", "kv", "n1", "origin"]);
-        Start("data", JournalKind.Segments);
+        Start("data", StorageProvider.Files);
         Assert.True(File.Exists(_directory["data", "kv", "n1", "origin"]));
     }
 
@@ -95,16 +95,14 @@ public sealed class DataOriginTests : IDisposable
     }
 
     [Theory]
-    [InlineData(JournalKind.Sql, true)]
-    [InlineData(JournalKind.Sql, false)]
-    [InlineData(JournalKind.Segments, true)]
-    public void With_NTFS_tunnelling_the_original_is_accepted_and_a_copy_is_rejected(JournalKind journal, bool recordsJournal)
+    [InlineData(StorageProvider.Sqlite)]
+    [InlineData(StorageProvider.Files)]
+    public void With_NTFS_tunnelling_the_original_is_accepted_and_a_copy_is_rejected(StorageProvider journal)
     {
         Start("data", journal);
         var origin = Tunnelled("data", static () => "2001-02-03T04:05:06.0000000Z");
-        Action record = recordsJournal ? origin.Record : origin.RecordWithoutJournal;
 
-        record();
+        origin.Record();
 
         origin.Check();
         Assert.Matches(@"\Aorigin \S+\njournal\.db \S+\n\z", File.ReadAllText(_directory["data", "kv", "n1", "origin"]));
@@ -115,14 +113,14 @@ public sealed class DataOriginTests : IDisposable
     [Fact]
     public void With_NTFS_tunnelling_a_crash_after_the_rename_leaves_the_original_accepted_and_a_copy_rejected()
     {
-        Start("data", JournalKind.Segments);
+        Start("data", StorageProvider.Files);
 
         Assert.Throws<IOException>(Tunnelled("data", static () => throw new IOException("crash")).Record);
 
         Tunnelled("data", static () => "2001-02-03T04:05:06.0000000Z").Check();
         DirectoryCopy.Create(_directory["data"], _directory["copy"]);
-        Assert.Throws<RaftConfigurationException>(() => Start("copy", JournalKind.Segments));
-        Start("data", JournalKind.Segments);
+        Assert.Throws<RaftConfigurationException>(() => Start("copy", StorageProvider.Files));
+        Start("data", StorageProvider.Files);
     }
 
     /// <summary>
@@ -136,6 +134,6 @@ public sealed class DataOriginTests : IDisposable
             CreationTimeOf = path => Path.GetFileName(path) == "origin" ? inherited() : FileCreationTime.Of(path),
         };
 
-    private void Start(string name, JournalKind journal) =>
-        RaftStorage.Open(new RaftStorageSettings { Directory = _directory[name], Journal = journal }, N1, "kv").Dispose();
+    private void Start(string name, StorageProvider journal) =>
+        RaftStorage.Open(new RaftStorageSettings { Directory = _directory[name], Provider = journal }, N1, "kv").Dispose();
 }

@@ -11,7 +11,7 @@ public sealed class SegmentStorageTests : IDisposable
     private readonly TemporaryDirectory _directory = new();
 
     private RaftStorageSettings Settings =>
-        new() { Directory = _directory["data"], Journal = JournalKind.Segments, SegmentSize = 64 * 1024 };
+        new() { Directory = _directory["data"], Provider = StorageProvider.Files, SegmentSize = 64 * 1024 };
 
     public void Dispose() => _directory.Dispose();
 
@@ -67,52 +67,30 @@ public sealed class SegmentStorageTests : IDisposable
     }
 
     [Theory]
-    [InlineData(JournalKind.Sql, JournalKind.Segments)]
-    [InlineData(JournalKind.Segments, JournalKind.Sql)]
+    [InlineData(StorageProvider.Sqlite, StorageProvider.Files)]
+    [InlineData(StorageProvider.Files, StorageProvider.Sqlite)]
+    [InlineData(StorageProvider.Files, StorageProvider.Postgres)]
     public async Task Opening_an_existing_journal_as_another_kind_is_rejected(
-        JournalKind before, JournalKind after)
+        StorageProvider before, StorageProvider after)
     {
-        await using (var first = StorageHarness.Start(Settings with { Journal = before }, "kv"))
+        await using (var first = StorageHarness.Start(Settings with { Provider = before }, "kv"))
         {
             await StorageHarness.Write(first.Probe("kv"), "a");
         }
 
         var refusal = Assert.Throws<RaftConfigurationException>(
-            () => RaftStorage.Open(Settings with { Journal = after }, N1, "kv"));
-        Assert.Contains("raft.storage.journal", refusal.Message, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task New_server_defaults_to_segments_and_an_existing_SQLite_journal_stays_in_use()
-    {
-        var settings = new RaftStorageSettings { Directory = _directory["data"] };
-        await using (var first = StorageHarness.Start(settings, "new"))
-        {
-            await StorageHarness.Write(first.Probe("new"), "a");
-        }
-
-        Assert.NotEmpty(Directory.GetFiles(_directory["data", "new", "n1"], "journal-*.seg"));
-        Assert.False(File.Exists(_directory["data", "new", "n1", "journal.db"]));
-        await using (var first = StorageHarness.Start(settings with { Journal = JournalKind.Sql }, "old"))
-        {
-            await StorageHarness.Write(first.Probe("old"), "b");
-        }
-
-        await using var second = StorageHarness.Start(settings, "new", "old");
-        Assert.Equal<object>(["a"], await StorageHarness.Read(second.Probe("new")));
-        Assert.Equal<object>(["b"], await StorageHarness.Read(second.Probe("old")));
-        Assert.Empty(Directory.GetFiles(_directory["data", "old", "n1"], "journal-*.seg"));
+            () => RaftStorage.Open(Settings with { Provider = after, ConnectionString = "Host=nowhere" }, N1, "kv"));
+        Assert.Contains("raft.storage.provider", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData(JournalKind.Auto)]
-    [InlineData(JournalKind.Sql)]
-    [InlineData(JournalKind.Segments)]
-    public async Task Directory_with_two_journals_is_rejected(JournalKind wanted)
+    [InlineData(StorageProvider.Sqlite)]
+    [InlineData(StorageProvider.Files)]
+    public async Task Directory_with_two_journals_is_rejected(StorageProvider wanted)
     {
-        foreach (var (kind, group) in new[] { (JournalKind.Sql, "kv"), (JournalKind.Segments, "other") })
+        foreach (var (kind, group) in new[] { (StorageProvider.Sqlite, "kv"), (StorageProvider.Files, "other") })
         {
-            await using var harness = StorageHarness.Start(Settings with { Journal = kind }, group);
+            await using var harness = StorageHarness.Start(Settings with { Provider = kind }, group);
             await StorageHarness.Write(harness.Probe(group), "a");
         }
 
@@ -120,17 +98,9 @@ public sealed class SegmentStorageTests : IDisposable
         File.Copy(segment, _directory["data", "kv", "n1", Path.GetFileName(segment)]);
 
         var refusal = Assert.Throws<RaftConfigurationException>(
-            () => RaftStorage.Open(Settings with { Journal = wanted }, N1, "kv"));
+            () => RaftStorage.Open(Settings with { Provider = wanted }, N1, "kv"));
 
         Assert.Contains("contains two journals", refusal.Message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', refusal.Message);
-    }
-
-    [Fact]
-    public void Segment_journal_with_the_Postgres_provider_is_rejected()
-    {
-        var refusal = Assert.Throws<RaftConfigurationException>(() =>
-            RaftStorage.Open(Settings with { Provider = StorageProvider.Postgres, ConnectionString = "Host=nowhere" }, N1, "kv"));
-        Assert.Contains("provider = files", refusal.Message, StringComparison.Ordinal);
     }
 }

@@ -80,7 +80,7 @@ internal static class SnapshotContract
 
             var taken = Assert.IsType<SnapshotTaken>(await raft.Ask<object>(new TakeSnapshot(), Timeout));
             Assert.InRange(taken.Index, 50, 60);
-            if (settings.Journal == JournalKind.Sql || settings.Provider == StorageProvider.Postgres)
+            if (settings.Journal == StorageProvider.Sqlite || settings.Provider == StorageProvider.Postgres)
             {
                 await WaitUntil(() => first.Query<int>(RaftStorage.JournalPlugin(group), rows) <= 1);
             }

@@ -18,7 +18,7 @@ public sealed class SqliteStorageTests : IDisposable
 
     private readonly TemporaryDirectory _directory = new();
 
-    private RaftStorageSettings Settings => new() { Directory = _directory["data"], Journal = JournalKind.Sql };
+    private RaftStorageSettings Settings => new() { Directory = _directory["data"], Provider = StorageProvider.Sqlite };
 
     public void Dispose() => _directory.Dispose();
 
@@ -273,7 +273,7 @@ public sealed class SqliteStorageTests : IDisposable
     {
         var directory = HoconText.Quote(_directory["data"]);
         var config = ConfigurationFactory.ParseString(
-            $"raft {{ group = kv, server-id = n7, storage {{ directory = {directory}, journal = sql }} }}");
+            $"raft {{ group = kv, server-id = n7, storage {{ directory = {directory}, provider = sqlite }} }}");
         using var storage = RaftStorage.Open(config);
         Assert.True(File.Exists(_directory["data", "kv", "n7", "journal.db"]));
         Assert.Equal("raft-storage.kv.journal", RaftStorage.JournalPlugin("kv"));

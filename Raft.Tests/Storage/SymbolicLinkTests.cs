@@ -10,7 +10,7 @@ public sealed class SymbolicLinkTests : IDisposable
 
     private readonly TemporaryDirectory _directory = new();
 
-    private RaftStorageSettings Settings => new() { Directory = _directory["data"], Journal = JournalKind.Sql };
+    private RaftStorageSettings Settings => new() { Directory = _directory["data"], Provider = StorageProvider.Sqlite };
 
     public void Dispose() => _directory.Dispose();
 

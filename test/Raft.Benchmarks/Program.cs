@@ -56,7 +56,7 @@ static int Usage()
 {
     Console.Error.WriteLine(
         """
-        usage: dotnet run -c Release --project test/Raft.Benchmarks -- COMMAND [--directory DIR] [--journal sql|segments]
+        usage: dotnet run -c Release --project test/Raft.Benchmarks -- COMMAND [--directory DIR] [--journal files|sqlite]
 
           compare   warm sides take alternating turns: ratios with intervals, the cost per request, JSON and SVG files
                     [--sides client,actors,dotnext] [--workloads usual|curve|KEY,KEY] [--turns N] [--seconds S] [--warm-up S]

@@ -145,34 +145,6 @@ public sealed class StoppedServer : IDisposable
                 $"server {Server} of group {Group} has no recorded safety violation, so it does not need to be readmitted");
     }
 
-    /// <summary>Converts the journal to another storage format, preserving its term, vote, log and identity.</summary>
-    /// <param name="kind">The target format: <see cref="JournalKind.Sql"/> or <see cref="JournalKind.Segments"/>.</param>
-    /// <param name="journal">The content of the server's journal, from <see cref="Read"/>.</param>
-    /// <returns>
-    /// <see langword="true"/> if the journal was converted; <see langword="false"/> if it already had that format.
-    /// </returns>
-    /// <exception cref="RaftConfigurationException">
-    /// The journal is damaged or is not stored in the server's own files, or a disk operation failed. No data is lost.
-    /// </exception>
-    /// <remarks>
-    /// When this method returns, the new journal is durable and has been compared with the old one, which is deleted. Only
-    /// <see cref="Dispose"/> may be called afterwards. If the process is killed during the conversion, either the old or the
-    /// new journal remains, and the server can start from it.
-    /// </remarks>
-    public bool ConvertTo(JournalKind kind, JournalReport journal)
-    {
-        ArgumentNullException.ThrowIfNull(journal);
-        RequireWritable();
-        if (!journal.Problems.IsEmpty || !journal.Refusals.IsEmpty)
-        {
-            throw new RaftConfigurationException(
-                $"{Location} was not converted, because no server would start from it: "
-                + (journal.Problems.IsEmpty ? journal.Refusals[0] : journal.Problems[0].Description));
-        }
-
-        return _journal.ConvertTo(kind);
-    }
-
     private void RequireWritable()
     {
         if (_isReadOnly)

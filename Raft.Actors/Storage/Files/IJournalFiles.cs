@@ -20,14 +20,6 @@ internal interface IJournalFiles : IDisposable
     /// <summary>Prepares the journal for writing by a server.</summary>
     void PrepareForWriting();
 
-    /// <summary>Returns the highest sequence number, including deleted events, or 0 if no event was ever written.</summary>
-    long LastSequenceNr();
-
     /// <summary>Lazily reads the rows in order, without modifying the journal.</summary>
     IEnumerable<JournalRow> Read();
-
-    /// <summary>Creates the journal in an empty directory from another journal's rows. The caller syncs the files.</summary>
-    /// <param name="deletedTo">The sequence number of the last deleted event, or 0 if there is none.</param>
-    /// <param name="rows">The events after <paramref name="deletedTo"/>.</param>
-    void Write(long deletedTo, IEnumerable<JournalRow> rows);
 }

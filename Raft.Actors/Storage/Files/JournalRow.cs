@@ -9,8 +9,4 @@ namespace Raft.Actors.Storage.Files;
 internal sealed record JournalRow(
     long SequenceNr, int? Serializer, string Manifest, ReadOnlyMemory<byte> Bytes, string Writer = "")
 {
-    /// <summary>Returns whether another row has the same metadata and bytes.</summary>
-    public bool IsSameAs(JournalRow other) =>
-        (SequenceNr, Serializer, Manifest, Writer) == (other.SequenceNr, other.Serializer, other.Manifest, other.Writer)
-        && Bytes.Span.SequenceEqual(other.Bytes.Span);
 }

@@ -71,18 +71,6 @@ internal sealed class SegmentedLog : IDisposable
     public static SegmentedLog OpenReadOnly(string directory, string persistenceId, long confirmed) =>
         Open(new SegmentedLog(directory, persistenceId, 0) { _isReadOnly = true }, confirmed);
 
-    /// <summary>Creates a log in an empty directory, starting after a range of deleted events.</summary>
-    /// <param name="directory">The directory for the segments.</param>
-    /// <param name="persistenceId">The persistence id that owns the events.</param>
-    /// <param name="segmentSize">The size in bytes at which a new segment is started.</param>
-    /// <param name="deletedTo">The sequence number of the last deleted event, or 0 if there is none.</param>
-    public static SegmentedLog Create(string directory, string persistenceId, long segmentSize, long deletedTo)
-    {
-        var log = new SegmentedLog(directory, persistenceId, segmentSize) { LastSequenceNr = deletedTo, DeletedTo = deletedTo };
-        log.Roll();
-        return log;
-    }
-
     private static SegmentedLog Open(SegmentedLog log, long confirmed)
     {
         try

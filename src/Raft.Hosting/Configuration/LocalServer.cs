@@ -84,7 +84,7 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
             ? GroupSections.ForGroup(userConfig, group)
             : userConfig;
         var storage = TemporaryDirectory is null ? string.Empty : $$"""
-            storage { provider = files, journal = auto, connection-string = "", directory = {{Quote(TemporaryDirectory)}} }
+            storage { provider = files, connection-string = "", directory = {{Quote(TemporaryDirectory)}} }
             journal.plugin = ""
             snapshots.plugin = "{{(groupConfig.GetString("raft.snapshots.plugin", null) == "none" ? "none" : string.Empty)}}"
             """;

@@ -30,7 +30,7 @@ internal sealed partial class SectionReader(
     [
         "tls.default-role",
         "apply-on-follower", "object-formats", "remoting.transport", "tls.identities", "tls.clients", "discovery.join-as",
-        "storage.provider", "storage.journal",
+        "storage.provider",
     ];
 
     private readonly HoconObject _reference = ConfigurationFactory

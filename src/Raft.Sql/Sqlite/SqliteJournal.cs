@@ -74,13 +74,6 @@ internal sealed class SqliteJournal : IJournalFiles
     }
 
     /// <inheritdoc />
-    public long LastSequenceNr()
-    {
-        using var reader = SqliteDatabase.OpenReader(Location);
-        return SqliteJournalCheck.LastSequenceNr(reader, _persistenceId);
-    }
-
-    /// <inheritdoc />
     public IEnumerable<JournalRow> Read()
     {
         // Until the write-ahead log is checkpointed, SQLite needs auxiliary files next to the database and creates them, so
@@ -92,56 +85,6 @@ internal sealed class SqliteJournal : IJournalFiles
         }
     }
 
-    /// <inheritdoc />
-    /// <remarks>The file is not used until it is complete, so it is written with SQLite's own fsyncs disabled.</remarks>
-    public void Write(long deletedTo, IEnumerable<JournalRow> rows)
-    {
-        using var connection = new SqliteConnection(
-            new SqliteConnectionStringBuilder { DataSource = _database.File, Pooling = false }.ToString());
-        connection.Open();
-        Execute("PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF;");
-        Execute(TableSchema.SqliteJournal);
-        using (var transaction = connection.BeginTransaction())
-        {
-            using var insert = connection.CreateCommand();
-            insert.Transaction = transaction;
-            insert.CommandText = $"""
-                INSERT INTO {JournalTable.Name}
-                    (created, deleted, persistence_id, sequence_number, message, manifest, identifier, writer_uuid)
-                    VALUES (0, @deleted, @id, @number, @message, @manifest, @serializer, @writer)
-                """;
-            if (deletedTo > 0)
-            {
-                // Like Akka.Persistence.Sql, keep the last deleted row to preserve its sequence number.
-                Insert(insert, new JournalRow(deletedTo, null, string.Empty, default), isDeleted: true);
-            }
-
-            foreach (var row in rows)
-            {
-                Insert(insert, row, isDeleted: false);
-            }
-
-            transaction.Commit();
-        }
-
-        Execute("PRAGMA journal_mode=WAL;");
-
-        void Insert(SqliteCommand insert, JournalRow row, bool isDeleted)
-        {
-            insert.Parameters.Clear();
-            insert.Parameters.AddWithValue("@deleted", isDeleted);
-            insert.Parameters.AddWithValue("@id", _persistenceId);
-            insert.Parameters.AddWithValue("@number", row.SequenceNr);
-            insert.Parameters.AddWithValue("@message", row.Bytes.ToArray());
-            insert.Parameters.AddWithValue("@manifest", row.Manifest);
-            insert.Parameters.AddWithValue("@serializer", (object?)row.Serializer ?? DBNull.Value);
-            insert.Parameters.AddWithValue("@writer", row.Writer);
-            insert.ExecuteNonQuery();
-        }
-
-        void Execute(string sql)
-        {
-            using var command = connection.CreateCommand();
 #pragma warning disable CA2100 // The statements are constants.
             command.CommandText = sql;
 #pragma warning restore CA2100

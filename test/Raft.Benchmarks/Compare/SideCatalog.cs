@@ -35,7 +35,7 @@ internal sealed class SideCatalog(string hocon) : IDisposable
             {
                 Load = Side.ByCalls,
             },
-            "sqlite" => Client("raft.storage.journal = sql"),
+            "sqlite" => Client("raft.storage.provider = sqlite"),
             "five" => Client(string.Empty, servers: 5),
             "actors" => Side.Ours(name, Servers, hocon, executable),
             "json" or "hyperion" => Side.Ours(name, Servers, $"{Booking.SettingsFor(kind)}\n{hocon}", executable),

@@ -26,7 +26,7 @@ internal static class QuiescenceCommand
         var line = new CommandOptions("quiescence", options, "seconds", "groups", "journal", "directory", "hocon");
         foreach (var groups in line.Text("groups", "1,100,1000").Split(',').Select(Parse))
         {
-            var hocon = $"raft.storage.journal = {line.Text("journal", "segments")}\nbenchmark.groups = {groups}\n";
+            var hocon = $"raft.storage.provider = {line.Text("journal", "files")}\nbenchmark.groups = {groups}\n";
             using var processes = new NodeGroup(line.Directory("quiescence"), Servers, hocon + line.Text("hocon", string.Empty));
             await MeasureAsync(processes, (int)groups, TimeSpan.FromSeconds(line.Number("seconds", 30)));
         }

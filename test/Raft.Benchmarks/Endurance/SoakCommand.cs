@@ -23,7 +23,7 @@ internal static class SoakCommand
         var line = new CommandOptions("soak", options, "minutes", "journal", "directory", "output");
         var minutes = line.Number("minutes", 60);
         using var group = new NodeGroup(
-            line.Directory("soak"), Servers, $"raft.storage.journal = {line.Text("journal", "segments")}");
+            line.Directory("soak"), Servers, $"raft.storage.provider = {line.Text("journal", "files")}");
         group.StartAll();
         var leader = await group.LeaderAsync();
         await RunAsync(leader, PeakClients, WarmUpSeconds);

@@ -22,7 +22,7 @@ internal static class SteadyCommand
         var (minutes, hogs) = (line.Number("minutes", 10), (int)line.Number("hogs", Environment.ProcessorCount));
         Side[] sides =
         [
-            Side.Ours("ours", Servers, $"raft.storage.journal = {line.Text("journal", "segments")}"),
+            Side.Ours("ours", Servers, $"raft.storage.provider = {line.Text("journal", "files")}"),
             Side.DotNext(Servers),
         ];
         foreach (var side in sides.Where(side => side.Name.Contains(line.Text("only", ""), StringComparison.OrdinalIgnoreCase)))

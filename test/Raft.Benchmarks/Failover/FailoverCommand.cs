@@ -29,7 +29,7 @@ internal static class FailoverCommand
     {
         var line = new CommandOptions("failover", options, "times", "journal", "directory", "only");
         var times = line.Number("times", 20);
-        var hocon = $"raft.storage.journal = {line.Text("journal", "segments")}";
+        var hocon = $"raft.storage.provider = {line.Text("journal", "files")}";
         Side[] sides =
         [
             Side.Ours(

@@ -17,9 +17,9 @@ internal static class ReadsCommand
     {
         var commandLine = new CommandOptions("reads", options, "seconds", "journal", "directory");
         var seconds = commandLine.Number("seconds", 8);
-        var journal = commandLine.Text("journal", "sql");
+        var journal = commandLine.Text("journal", "sqlite");
         using var group = new NodeGroup(
-            commandLine.Directory("reads"), Servers, $"raft.storage.journal = {journal}\nraft.reads.lease = on");
+            commandLine.Directory("reads"), Servers, $"raft.storage.provider = {journal}\nraft.reads.lease = on");
         group.StartAll();
         var leader = await group.LeaderAsync();
         Console.WriteLine(

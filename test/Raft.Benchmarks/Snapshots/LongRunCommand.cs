@@ -20,9 +20,9 @@ internal static class LongRunCommand
         var line = new CommandOptions("longrun", options, "entries", "servers", "journal", "directory");
         var entries = line.Number("entries", 10_000_000);
         var servers = (int)line.Number("servers", 1);
-        var journal = line.Text("journal", "sql");
+        var journal = line.Text("journal", "sqlite");
         using var group = new NodeGroup(
-            line.Directory("longrun"), servers, $"raft {{ storage.journal = {journal}, snapshots.interval = 5s }}");
+            line.Directory("longrun"), servers, $"raft {{ storage.provider = {journal}, snapshots.interval = 5s }}");
         group.StartAll();
         var leader = await group.LeaderAsync();
         var index = Enumerable.Range(0, servers).First(i => group[i] == leader);

@@ -30,7 +30,7 @@ internal static class SnapshotCommand
             raft {
               # A machine that is busy otherwise must not cost an election in the midst of it.
               heartbeat-timeout = 5s, election-timeout = 5s, leader-lease-timeout = 5s
-              storage.journal = {{line.Text("journal", "segments")}}
+              storage.provider = {{line.Text("journal", "files")}}
               integrity { check-delay = 1h, scrub-interval = 0s }
               snapshots {
                 interval = 1h, threshold-entries = 1000000000, threshold-bytes = 1000GiB

@@ -460,8 +460,9 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             with { Project = "src/Raft.Persistence", Needs = "entities,recover" },
         ForPartitions("recovery: a restored slot's timers are late", "StateMachine/PartitionMachine.Backup.cs",
             "Math.Max(slot.TimeOffset, backupOffset)", "slot.TimeOffset") with { Needs = "sharded,backup,reset" },
-        ForProduct("recovery: a restored group's timers are late", "StateMachine/StateMachineActor.Snapshots.cs",
-            "SkipTo(backupTime)", "SkipTo(0 * backupTime)") with { Needs = "ledger,backup,new cluster" },
+        ForProduct("recovery: a restored group's timers are late", "StateMachine/EntryApplier.cs",
+            "SkipTo(backupTime)", "SkipTo(0 * backupTime)")
+            with { Needs = "ledger,backup,new cluster" },
         ForPartitions("recovery: a rolled-back map keeps giving orders", "StateMachine/MapMachine.cs",
             "MapRules.Forget(Map, epoch.Timestamp)", "Map with { Generation = epoch.Timestamp, LastId = Map.LastId + 100 }")
             with { Needs = "sharded,recover map" },

@@ -35,8 +35,6 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         RaftSettings.Check(
             storage.Provider == StorageProvider.Files, "raft.storage.provider", storage.Provider,
             "partitions require the 'files' provider");
-        RaftSettings.Check(
-            storage.Journal != JournalKind.Sql, "raft.storage.journal", "sql", "partitions require the 'segments' journal");
         using var opened = RaftStorage.Open(storage, server.ServerId, server.Group);
         GroupKindMarker.Require(storage.Directory, server);
         WriteMarker(DirectoryOf(Partition.MapId), GroupKindMarker.NameOf(server.Kind));
@@ -73,7 +71,7 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
     {
         VerifyOwnership(map, DirectoryOf(partition));
         return StoppedServer.Open(
-            storage with { Journal = JournalKind.Segments }, server.ServerId, Partition.GroupOf(server.Group, partition));
+            storage, server.ServerId, Partition.GroupOf(server.Group, partition));
     }
 
     public GroupStorage Open(PartitionMap map, int partition)
@@ -83,7 +81,7 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         VerifyOwnership(map, directory);
         _orphanTerms.Remove(partition);
         WriteMarker(directory, MarkerPrefix + map.Identity);
-        return DirectoryStorage.Open(storage with { Journal = JournalKind.Segments }, new Databases(), group, server.ServerId);
+        return DirectoryStorage.Open(storage, new Databases(), group, server.ServerId);
     }
 
     public string DirectoryOf(int partition) =>
@@ -139,7 +137,7 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         if (!_orphanTerms.TryGetValue(partition, out var term))
         {
             using var replica = StoppedServer.Open(
-                storage with { Journal = JournalKind.Segments }, server.ServerId, Partition.GroupOf(server.Group, partition));
+                storage, server.ServerId, Partition.GroupOf(server.Group, partition));
             _orphanTerms[partition] = term = replica.Read().Term;
         }
 
