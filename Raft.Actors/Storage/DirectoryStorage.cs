@@ -1,4 +1,3 @@
-using System.Data.Common;
 using Raft.Actors.Storage.Chunks;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;

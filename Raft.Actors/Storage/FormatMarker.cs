@@ -1,6 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Files;
-using Raft.Settings;
 
 namespace Raft.Actors.Storage;
 

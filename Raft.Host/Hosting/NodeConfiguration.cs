@@ -157,7 +157,7 @@ internal sealed record NodeConfiguration(
     {
         var reference = Resource("Raft.Host.defaults.conf").WithFallback(Development());
         var backup = GroupSections.WrapSection(
-            "raft", GroupSections.WrapSection("backup", RuntimeSettings.Reference.GetValue(BackupSettings.Path)).Root);
+            "raft", GroupSections.WrapSection("backup", HostingDefaults.Config.GetValue(BackupSettings.Path)).Root);
         var unknown = ConfigurationKeys.FindUnknown(config, backup)
             .AddRange(
                 ConfigurationKeys.FindUnknownInSection(config, reference, "host", ["host.http-addresses", "host.http.users"]));

@@ -34,7 +34,8 @@ internal sealed record StoredFiles(
     /// <param name="isStopped">Whether the second incarnation stopped gracefully rather than being killed.</param>
     /// <param name="writes">The number of writes per incarnation.</param>
     /// <param name="largest">The maximum size of a command, in bytes.</param>
-    public static async Task<StoredFiles> CreateAsync(StorageProvider journal, bool isStopped, int writes = 40, int largest = 6000)
+    public static async Task<StoredFiles> CreateAsync(
+        StorageProvider journal, bool isStopped, int writes = 40, int largest = 6000)
     {
         using var directory = new TemporaryDirectory();
         var settings = new StoredFiles(string.Empty, journal, ImmutableSortedDictionary<string, byte[]>.Empty, [], 0)

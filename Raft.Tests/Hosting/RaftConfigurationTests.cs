@@ -14,7 +14,7 @@ public sealed class RaftConfigurationTests
     [Fact]
     public void Every_reference_conf_setting_has_an_IConfiguration_key()
     {
-        var all = Leaves("raft", RuntimeSettings.Reference.WithFallback(RaftSettings.DefaultConfig()).GetValue("raft")).ToArray();
+        var all = Leaves("raft", HostingDefaults.Config.WithFallback(RaftSettings.DefaultConfig()).GetValue("raft")).ToArray();
         var config = Read([.. all.Select(static one => $"{one.Path[5..].Replace("-", "").Replace('.', ':')}={one.Text}")]);
 
         Assert.InRange(all.Length, 100, 1000);
@@ -44,7 +44,7 @@ public sealed class RaftConfigurationTests
         var config = Read(
             "SERVERID=n1", "ElectionTimeout=00:00:01.5", "PreVote=False", "Storage:Provider=Files",
             @"Storage:Directory=C:\a ""b"" ${c}", "Servers:n1=[::1]:1", "Servers:n2:Address=b:2", "Servers:n2:Suffrage=Nonvoter",
-            "ObjectFormats:0=Json", "Hocon=raft { pre-vote = on, max-observers = 7 }");
+            "ObjectFormats:0=Json", "Hocon=raft { pre-vote = on, snapshots.retain = 7 }");
 
         var (server, storage) = (RaftSettings.Create(config), RaftStorageSettings.Create(config));
         Assert.Equal((1.5, false, 7), (server.ElectionTimeout.TotalSeconds, server.PreVote, server.MaxObservers));
@@ -112,5 +112,5 @@ public sealed class RaftConfigurationTests
     private static Config Read(params string[] settings) => Read(Of(settings));
 
     private static Config Read(IConfigurationRoot root) =>
-        new SectionReader(root.GetSection("Raft"), "raft", ["stock", "locks"], RuntimeSettings.Reference, Config.Empty).Read();
+        new SectionReader(root.GetSection("Raft"), "raft", ["stock", "locks"], HostingDefaults.Config, Config.Empty).Read();
 }

@@ -113,7 +113,7 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
         var third = CreateTestProbe();
         server.Supervisor.Tell(new Observe(third));
         Assert.Contains(
-            "raft.max-observers", (await third.ExpectMsgAsync<ObservationRefused>()).Reason, StringComparison.Ordinal);
+            "observers is reached", (await third.ExpectMsgAsync<ObservationRefused>()).Reason, StringComparison.Ordinal);
 
         // An observer that registers again is not counted twice, and receives the current state again.
         server.Supervisor.Tell(new Observe(first, ObservationKinds.None));

@@ -86,7 +86,7 @@ public sealed class ReleaseTests : IDisposable
           servers = [{{string.Join(", ", Servers.Select(static (server, index) =>
               $"{{ id = n{index + 1}, address = \"akka.tcp://raft@{server}\" }}"))}}]
           storage.directory = data
-          integrity { check-interval = 500ms, check-delay = 200ms }
+          integrity { check-interval = 500ms }
           snapshots { threshold-entries = 64, trailing-entries = 16, interval = 500ms }
         }
         akka {

@@ -17,7 +17,7 @@ public sealed class ReferenceConfTests
     ];
 
     [Fact]
-    public void Defaults_in_reference_conf_equal_the_defaults_of_the_settings_records()
+    public void Constructed_settings_have_the_defaults_of_reference_conf()
     {
         var (read, constructed) = (Values(RaftSettingsTests.Read("")), Values(
             new RaftSettings { Group = "default", ServerId = Server1 }));
@@ -105,12 +105,8 @@ public sealed class ReferenceConfTests
     private static string Key(string property) => property switch
     {
         nameof(RaftSettings.InitialConfiguration) => "servers",
-        nameof(RaftSettings.RestartMinBackoff) => "restart.min-backoff",
-        nameof(RaftSettings.RestartMaxBackoff) => "restart.max-backoff",
         nameof(RaftSettings.StateMachineDispatcher) => "state-machine.dispatcher",
         nameof(RaftSettings.StateMachineName) => "state-machine.name",
-        nameof(RaftSettings.StateMachineMaxBatchSize) => "state-machine.max-batch-size",
-        nameof(RaftSettings.StateMachineCommitInterval) => "state-machine.commit-interval",
         _ => string.Concat(property.Select(static (letter, position) =>
             char.IsUpper(letter) ? $"{(position > 0 ? "-" : "")}{char.ToLowerInvariant(letter)}" : letter.ToString())),
     };

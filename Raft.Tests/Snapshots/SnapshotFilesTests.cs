@@ -1,5 +1,4 @@
 using Akka.Persistence;
-using Raft.Actors.Storage.Chunks;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;

@@ -102,8 +102,7 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
     private static HostOptions WithManualSnapshots(HostOptions options) => options with
     {
         Configuration = options.Configuration
-            + "raft.snapshots { interval = 1h, threshold-entries = 1000000, threshold-bytes = 10GiB, trailing-entries = 10, "
-                + "chunk-bytes = 64KiB }\n",
+            + "raft.snapshots { interval = 1h, threshold-entries = 1000000, threshold-bytes = 10GiB, trailing-entries = 10 }\n",
     };
 
     private static async Task FillAsync(HostGroup group, WriteLoad load)

@@ -71,7 +71,7 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
     public async Task Files_deleted_by_compaction_during_a_scrub_are_not_reported_as_damaged()
     {
         await StartAsync(isOnDisk: false, """
-            snapshots { trailing-entries = 0, max-events-per-delete = 1, retain = 1, threshold-bytes = 200KiB }
+            snapshots { trailing-entries = 0, retain = 1, threshold-bytes = 200KiB }
             integrity.scrub-bytes-per-second = 256KiB
             """);
 
@@ -119,7 +119,7 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
 
     private async Task AssertDamageIsRepairedAsync(string file, string damage, bool isOnDisk)
     {
-        await StartAsync(isOnDisk, file == "snapshot" ? "snapshots { trailing-entries = 0, max-events-per-delete = 1 }" : "");
+        await StartAsync(isOnDisk, file == "snapshot" ? "snapshots { trailing-entries = 0 }" : "");
         await AppendAsync(20);
         Assert.IsType<SnapshotTaken>(await _raft.Ask<object>(new TakeSnapshot(), Timeout));
         var path = file == "snapshot" ? Files("*.chunk")[^1] : file == "first segment" ? Files("*.seg")[0] : Files("*.seg")[^1];

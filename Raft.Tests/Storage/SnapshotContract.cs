@@ -80,7 +80,7 @@ internal static class SnapshotContract
 
             var taken = Assert.IsType<SnapshotTaken>(await raft.Ask<object>(new TakeSnapshot(), Timeout));
             Assert.InRange(taken.Index, 50, 60);
-            if (settings.Journal == StorageProvider.Sqlite || settings.Provider == StorageProvider.Postgres)
+            if (settings.Provider != StorageProvider.Files)
             {
                 await WaitUntil(() => first.Query<int>(RaftStorage.JournalPlugin(group), rows) <= 1);
             }

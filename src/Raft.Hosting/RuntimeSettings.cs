@@ -36,7 +36,8 @@ internal sealed class RuntimeSettings
     {
         Builder = builder;
         var section = configuration?.GetSection(SectionName);
-        var reference = builder.Features.Aggregate(Reference, static (all, feature) => all.WithFallback(feature.Defaults));
+        var reference = builder.Features.Aggregate(HostingDefaults.Config, static (all, feature) =>
+            all.WithFallback(feature.Defaults));
         var hocon = builder.Hocon.WithSafeFallback(application ?? Config.Empty);
 
         // An application that configures everything in HOCON gets its errors with HOCON's paths.
@@ -65,10 +66,6 @@ internal sealed class RuntimeSettings
             return this;
         });
     }
-
-    /// <summary>The defaults that this package adds to those of Raft.Actors.</summary>
-    public static Config Reference { get; } =
-        ConfigurationFactory.FromResource("Raft.Hosting.reference.conf", typeof(RuntimeSettings).Assembly);
 
     /// <summary>
     /// Disables Akka.NET's shutdown on SIGTERM, because the host's services still use the actor system at that point.

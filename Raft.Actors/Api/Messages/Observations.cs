@@ -51,7 +51,7 @@ public sealed record Observe(IActorRef Observer, ObservationKinds Kinds = Observ
 public sealed record StopObserving(IActorRef Observer) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// The response to a rejected <see cref="Observe"/>: the observer is in another process, or <c>raft.max-observers</c> has
+/// The response to a rejected <see cref="Observe"/>: the observer is in another process, or the limit of 64 observers has
 /// been reached.
 /// </summary>
 /// <param name="Reason">The reason for the rejection.</param>

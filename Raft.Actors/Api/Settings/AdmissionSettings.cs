@@ -1,3 +1,6 @@
+using Akka.Configuration;
+using static Raft.Settings.RaftSettingsReader;
+
 namespace Raft.Settings;
 
 /// <summary>Admission control settings (<c>raft.admission</c>): limits on the requests that a leader accepts.</summary>
@@ -7,37 +10,48 @@ namespace Raft.Settings;
 /// </remarks>
 public sealed record AdmissionSettings
 {
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public AdmissionSettings()
+        : this(Defaults)
+    {
+    }
+
+    internal AdmissionSettings(Config raft)
+    {
+        MaxCommandsInFlight = ReadInt(raft, "admission.max-commands-in-flight");
+        MaxBytesInFlight = ReadByteSize(raft, "admission.max-bytes-in-flight", long.MaxValue);
+        EnqueueTimeout = ReadDuration(raft, "admission.enqueue-timeout");
+        MaxCommandBytes = (int)ReadByteSize(raft, "admission.max-command-bytes", int.MaxValue);
+        DiskReserve = ReadByteSize(raft, "admission.disk-reserve", long.MaxValue);
+    }
+
     /// <summary>
     /// The maximum number of commands that are accepted but not yet applied (<c>max-commands-in-flight</c>). Must be
     /// positive. The default is 16384.
     /// </summary>
     /// <remarks>Lower values reduce throughput. Higher values increase memory use and queueing delay.</remarks>
-    public int MaxCommandsInFlight { get; init; } = 16384;
+    public int MaxCommandsInFlight { get; init; }
 
     /// <summary>
     /// The maximum total size of the commands in flight, in bytes (<c>max-bytes-in-flight</c>). Must be at least
     /// <see cref="MaxCommandBytes"/>. The default is 64 MiB.
     /// </summary>
-    public long MaxBytesInFlight { get; init; } = 64L * 1024 * 1024;
+    public long MaxBytesInFlight { get; init; }
 
     /// <summary>
-    /// The maximum number of commands that wait for admission (<c>max-commands-waiting</c>). Only commands with a positive
-    /// enqueue timeout wait. Must not be negative; zero disables waiting. The default is 4096.
+    /// The maximum number of commands that wait for admission. Only commands with a positive enqueue timeout wait.
     /// </summary>
-    public int MaxCommandsWaiting { get; init; } = 4096;
+    internal int MaxCommandsWaiting { get; init; } = 4096;
 
-    /// <summary>
-    /// The maximum total size of the commands that wait for admission, in bytes (<c>max-bytes-waiting</c>). Must be at least
-    /// <see cref="MaxCommandBytes"/>. The default is 64 MiB.
-    /// </summary>
-    public long MaxBytesWaiting { get; init; } = 64L * 1024 * 1024;
+    /// <summary>The maximum total size of the commands that wait for admission, in bytes.</summary>
+    internal long MaxBytesWaiting { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
     /// How long a command waits for admission unless it specifies its own enqueue timeout (<c>enqueue-timeout</c>). Must not
     /// be negative. With the default, zero, the leader responds with <see cref="Overloaded"/> immediately and the
     /// sender decides when to retry.
     /// </summary>
-    public TimeSpan EnqueueTimeout { get; init; } = TimeSpan.Zero;
+    public TimeSpan EnqueueTimeout { get; init; }
 
     /// <summary>
     /// The maximum size of one command including its extensions, in bytes (<c>max-command-bytes</c>). Larger commands are
@@ -46,20 +60,20 @@ public sealed record AdmissionSettings
     /// <remarks>
     /// Akka.Remote's <c>maximum-frame-size</c> must be at least 4 KiB larger, or the command could not be replicated.
     /// </remarks>
-    public int MaxCommandBytes { get; init; } = 96 * 1024;
+    public int MaxCommandBytes { get; init; }
 
     /// <summary>
-    /// The maximum number of reads and leadership verifications that wait for a heartbeat round (<c>max-reads-waiting</c>).
-    /// Further requests are rejected with <see cref="Overloaded"/>. Must be positive. The default is 65536.
+    /// The maximum number of reads and leadership verifications that wait for a heartbeat round. Further requests are rejected
+    /// with <see cref="Overloaded"/>.
     /// </summary>
-    public int MaxReadsWaiting { get; init; } = 65536;
+    internal int MaxReadsWaiting { get; init; } = 65536;
 
     /// <summary>
     /// The disk space, in bytes, that a server keeps for deletions and compaction (<c>disk-reserve</c>); at most half of its disk
     /// is used. Must not be negative; zero disables the reserve. The default is 256 MiB.
     /// </summary>
     /// <remarks>When too few voters have more free space, commands are rejected with <see cref="DiskFull"/>.</remarks>
-    public long DiskReserve { get; init; } = 256L * 1024 * 1024;
+    public long DiskReserve { get; init; }
 
     internal void Validate()
     {
@@ -69,13 +83,7 @@ public sealed record AdmissionSettings
             MaxBytesInFlight >= MaxCommandBytes, "raft.admission.max-bytes-in-flight", MaxBytesInFlight,
             $"must be at least raft.admission.max-command-bytes ({MaxCommandBytes})");
         RaftSettings.Check(
-            MaxCommandsWaiting >= 0, "raft.admission.max-commands-waiting", MaxCommandsWaiting, "must not be negative");
-        RaftSettings.Check(
-            MaxBytesWaiting >= MaxCommandBytes, "raft.admission.max-bytes-waiting", MaxBytesWaiting,
-            $"must be at least raft.admission.max-command-bytes ({MaxCommandBytes})");
-        RaftSettings.Check(
             EnqueueTimeout >= TimeSpan.Zero, "raft.admission.enqueue-timeout", EnqueueTimeout, "must not be negative");
-        RaftSettings.CheckPositive(MaxReadsWaiting, "raft.admission.max-reads-waiting");
         RaftSettings.Check(DiskReserve >= 0, "raft.admission.disk-reserve", DiskReserve, "must not be negative");
     }
 }

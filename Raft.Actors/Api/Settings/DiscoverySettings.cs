@@ -1,3 +1,6 @@
+using Akka.Configuration;
+using static Raft.Settings.RaftSettingsReader;
+
 namespace Raft.Settings;
 
 /// <summary>Specifies how the leader adds a newly discovered server that has no Raft state yet.</summary>
@@ -23,6 +26,30 @@ public enum JoinPolicy : byte
 /// </remarks>
 public sealed record DiscoverySettings
 {
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public DiscoverySettings()
+        : this(Defaults)
+    {
+    }
+
+    internal DiscoverySettings(Config raft)
+    {
+        Enabled = ReadBoolean(raft, "discovery.enabled");
+        Role = ReadString(raft, "discovery.role");
+        BootstrapExpect = ReadInt(raft, "discovery.bootstrap-expect");
+        JoinAs = ReadString(raft, "discovery.join-as") switch
+        {
+            "voter" => JoinPolicy.Voter,
+            "nonvoter" => JoinPolicy.Nonvoter,
+            "none" => JoinPolicy.None,
+            var other => throw new RaftConfigurationException(
+                $"raft.discovery.join-as = '{other}': use voter, nonvoter or none"),
+        };
+        StableFor = ReadDuration(raft, "discovery.stable-for");
+        RemoveAfter = ReadDuration(raft, "discovery.remove-after");
+        MinVoters = ReadInt(raft, "discovery.min-voters");
+    }
+
     /// <summary>
     /// Whether discovery is enabled (<c>enabled</c>). Requires <c>akka.actor.provider = cluster</c>. The default is
     /// <see langword="false"/>.
@@ -33,7 +60,7 @@ public sealed record DiscoverySettings
     /// The Akka.Cluster role that a member needs to become a server of the group (<c>role</c>). The default, an empty string,
     /// admits all members.
     /// </summary>
-    public string Role { get; init; } = string.Empty;
+    public string Role { get; init; }
 
     /// <summary>
     /// The number of servers that bootstrap the group (<c>bootstrap-expect</c>). Must not be negative, and must be the same
@@ -52,18 +79,15 @@ public sealed record DiscoverySettings
     /// </summary>
     public JoinPolicy JoinAs { get; init; }
 
-    /// <summary>
-    /// The interval at which servers probe each other for their identity (<c>interval</c>). Must be between 50 ms and 1 hour.
-    /// The default is 1 second.
-    /// </summary>
-    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(1);
+    /// <summary>The interval at which servers probe each other for their identity.</summary>
+    internal TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// How long a server must be continuously visible before it is added or its address is updated, and how long the set of
     /// servers must be unchanged before bootstrap (<c>stable-for</c>). Must not be negative. The default is 5 seconds.
     /// </summary>
     /// <remarks>If the value is too low, flapping servers cause repeated configuration changes.</remarks>
-    public TimeSpan StableFor { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan StableFor { get; init; }
 
     /// <summary>
     /// How long a server must be both unresponsive and absent from the cluster before the leader removes it
@@ -73,20 +97,17 @@ public sealed record DiscoverySettings
     /// The leader removes one server at a time, and only while the healthy voters form a quorum. If the value is too low, a
     /// server is removed while it restarts.
     /// </remarks>
-    public TimeSpan RemoveAfter { get; init; } = TimeSpan.Zero;
+    public TimeSpan RemoveAfter { get; init; }
 
     /// <summary>
     /// The minimum number of voters that automatic removal leaves in the group (<c>min-voters</c>). Must be positive. The
     /// default is 3.
     /// </summary>
-    public int MinVoters { get; init; } = 3;
+    public int MinVoters { get; init; }
 
     internal void Validate()
     {
         RaftSettings.Check(BootstrapExpect >= 0, "raft.discovery.bootstrap-expect", BootstrapExpect, "must not be negative");
-        RaftSettings.Check(
-            Interval >= TimeSpan.FromMilliseconds(50), "raft.discovery.interval", Interval, "must be at least 50 ms");
-        RaftSettings.Check(Interval <= TimeSpan.FromHours(1), "raft.discovery.interval", Interval, "must be at most one hour");
         RaftSettings.Check(StableFor >= TimeSpan.Zero, "raft.discovery.stable-for", StableFor, "must not be negative");
         RaftSettings.Check(RemoveAfter >= TimeSpan.Zero, "raft.discovery.remove-after", RemoveAfter, "must not be negative");
         RaftSettings.CheckPositive(MinVoters, "raft.discovery.min-voters");

@@ -1,3 +1,6 @@
+using Akka.Configuration;
+using static Raft.Settings.RaftSettingsReader;
+
 namespace Raft.Settings;
 
 /// <summary>
@@ -8,43 +11,53 @@ public sealed record IntegritySettings
 {
     private static readonly TimeSpan MaxInterval = TimeSpan.FromDays(7);
 
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public IntegritySettings()
+        : this(Defaults)
+    {
+    }
+
+    internal IntegritySettings(Config raft)
+    {
+        CheckInterval = ReadDuration(raft, "integrity.check-interval");
+        ScrubInterval = ReadDuration(raft, "integrity.scrub-interval");
+        ScrubBytesPerSecond = ReadByteSize(raft, "integrity.scrub-bytes-per-second", long.MaxValue);
+        MaxRepairs = ReadInt(raft, "integrity.max-repairs");
+    }
+
     /// <summary>
     /// The interval between consistency checks, which compare the replicas, while commands are being applied
     /// (<c>check-interval</c>). Must be at most 7 days; zero disables checks on this server. The default is 1 minute.
     /// </summary>
     /// <remarks>A shorter interval detects divergence sooner, but uses more CPU time.</remarks>
-    public TimeSpan CheckInterval { get; init; } = TimeSpan.FromMinutes(1);
+    public TimeSpan CheckInterval { get; init; }
 
     /// <summary>
-    /// The delay between an event that triggers a replica consistency check, such as a server restart, and that check
-    /// (<c>check-delay</c>). The delay keeps checks from coinciding with elections. Must be positive and at most 7 days. The
-    /// default is 2 seconds.
+    /// The delay between an event that triggers a replica consistency check, such as a server restart, and that check. The delay
+    /// keeps checks from coinciding with elections.
     /// </summary>
-    public TimeSpan CheckDelay { get; init; } = TimeSpan.FromSeconds(2);
+    internal TimeSpan CheckDelay { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>
-    /// The rate at which a consistency check hashes the state, in bytes per second (<c>hash-bytes-per-second</c>). Must be
-    /// positive. The default is 64 MiB.
-    /// </summary>
-    public long HashBytesPerSecond { get; init; } = 64L * 1024 * 1024;
+    /// <summary>The rate at which a consistency check hashes the state, in bytes per second.</summary>
+    internal long HashBytesPerSecond { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
     /// The interval between scrub passes, which verify all stored data (<c>scrub-interval</c>). Must be at most 7 days; zero
     /// disables scrubbing. The default is 6 hours.
     /// </summary>
-    public TimeSpan ScrubInterval { get; init; } = TimeSpan.FromHours(6);
+    public TimeSpan ScrubInterval { get; init; }
 
     /// <summary>
     /// The rate at which a scrub pass reads stored data to verify it, in bytes per second (<c>scrub-bytes-per-second</c>).
     /// Must be positive. The default is 8 MiB.
     /// </summary>
-    public long ScrubBytesPerSecond { get; init; } = 8L * 1024 * 1024;
+    public long ScrubBytesPerSecond { get; init; }
 
     /// <summary>
     /// The maximum number of times per hour that a server repairs its state (<c>max-repairs</c>). After a further fault, the
     /// server stays out of service until its process restarts. Must be positive. The default is 3.
     /// </summary>
-    public int MaxRepairs { get; init; } = 3;
+    public int MaxRepairs { get; init; }
 
     internal bool IsScrubbingEnabled => ScrubInterval > TimeSpan.Zero;
 
@@ -59,9 +72,6 @@ public sealed record IntegritySettings
     {
         const string Range = "must be between zero and 7 days";
         RaftSettings.Check(IsInRange(CheckInterval), "raft.integrity.check-interval", CheckInterval, Range);
-        RaftSettings.CheckPositive(CheckDelay, "raft.integrity.check-delay");
-        RaftSettings.Check(IsInRange(CheckDelay), "raft.integrity.check-delay", CheckDelay, Range);
-        RaftSettings.CheckPositive(HashBytesPerSecond, "raft.integrity.hash-bytes-per-second");
         RaftSettings.Check(IsInRange(ScrubInterval), "raft.integrity.scrub-interval", ScrubInterval, Range);
         RaftSettings.CheckPositive(ScrubBytesPerSecond, "raft.integrity.scrub-bytes-per-second");
         RaftSettings.CheckPositive(MaxRepairs, "raft.integrity.max-repairs");

@@ -1,9 +1,24 @@
+using Akka.Configuration;
+using static Raft.Settings.RaftSettingsReader;
+
 namespace Raft.Settings;
 
 /// <summary>Settings for persisting the Raft log (<c>raft.journal</c>; dissertation 3.8).</summary>
 /// <remarks>Instances are immutable.</remarks>
 public sealed record JournalSettings
 {
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public JournalSettings()
+        : this(Defaults)
+    {
+    }
+
+    internal JournalSettings(Config raft)
+    {
+        Plugin = ReadString(raft, "journal.plugin");
+        StallTimeout = ReadDuration(raft, "journal.stall-timeout");
+    }
+
     /// <summary>
     /// The configuration path of the Akka.Persistence journal plugin (<c>plugin</c>). The default, an empty string, selects
     /// the plugin that <see cref="RaftStorage"/> set up for the group, or else
@@ -13,19 +28,13 @@ public sealed record JournalSettings
     /// Akka's in-memory journal is rejected unless it is named here explicitly, because it loses votes and entries when the
     /// process exits.
     /// </remarks>
-    public string Plugin { get; init; } = string.Empty;
+    public string Plugin { get; init; }
 
-    /// <summary>
-    /// The maximum number of log entries in one journal event (<c>max-entries-per-event</c>). Lower values cause more writes
-    /// under load. Must be positive. The default is 512.
-    /// </summary>
-    public int MaxEntriesPerEvent { get; init; } = 512;
+    /// <summary>The maximum number of log entries in one journal event. Lower values cause more writes under load.</summary>
+    internal int MaxEntriesPerEvent { get; init; } = 512;
 
-    /// <summary>
-    /// The maximum size of one journal event, in bytes (<c>max-bytes-per-event</c>). A larger entry is written as an event of
-    /// its own. Must be positive. The default is 128 KiB.
-    /// </summary>
-    public int MaxBytesPerEvent { get; init; } = 128 * 1024;
+    /// <summary>The maximum size of one journal event, in bytes. A larger entry is written as an event of its own.</summary>
+    internal int MaxBytesPerEvent { get; init; } = 128 * 1024;
 
     /// <summary>
     /// How long a journal write may be pending before the journal counts as stalled (<c>stall-timeout</c>). A server with a
@@ -34,12 +43,10 @@ public sealed record JournalSettings
     /// <remarks>
     /// If the value is too low, a slow disk causes elections. If it is too high, a hung disk blocks the group for that long.
     /// </remarks>
-    public TimeSpan StallTimeout { get; init; } = TimeSpan.FromSeconds(3);
+    public TimeSpan StallTimeout { get; init; }
 
     internal void Validate()
     {
-        RaftSettings.CheckPositive(MaxEntriesPerEvent, "raft.journal.max-entries-per-event");
-        RaftSettings.CheckPositive(MaxBytesPerEvent, "raft.journal.max-bytes-per-event");
         RaftSettings.CheckPositive(StallTimeout, "raft.journal.stall-timeout");
     }
 }

@@ -1,3 +1,6 @@
+using Akka.Configuration;
+using static Raft.Settings.RaftSettingsReader;
+
 namespace Raft.Settings;
 
 /// <summary>
@@ -6,6 +9,18 @@ namespace Raft.Settings;
 /// <remarks>Instances are immutable.</remarks>
 public sealed record MembershipSettings
 {
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public MembershipSettings()
+        : this(Defaults)
+    {
+    }
+
+    internal MembershipSettings(Config raft)
+    {
+        CatchUpTimeout = ReadDuration(raft, "membership.catch-up-timeout");
+        ReplaceLostJournals = ReadBoolean(raft, "membership.replace-lost-journals");
+    }
+
     /// <summary>
     /// How long a new voter may take to catch up with the log while it is still a nonvoter (<c>catch-up-timeout</c>). After
     /// the timeout, <see cref="AddVoter"/> is refused and the server remains a nonvoter. Must be positive. The
@@ -15,14 +30,13 @@ public sealed record MembershipSettings
     /// If the value is too low for the size of the state, servers never become voters. A higher value delays the response to
     /// a request that adds a slow server.
     /// </remarks>
-    public TimeSpan CatchUpTimeout { get; init; } = TimeSpan.FromMinutes(1);
+    public TimeSpan CatchUpTimeout { get; init; }
 
     /// <summary>
-    /// The rate limit, in bytes per second, for sending a snapshot to a nonvoter and for sending a new nonvoter the entries
-    /// that predate it (<c>catch-up-bytes-per-second</c>). New entries and the state of a durable state machine are not
-    /// limited. The default, zero, means no limit.
+    /// The rate limit, in bytes per second, for sending a snapshot to a nonvoter and for sending a new nonvoter the entries that
+    /// predate it. New entries and the state of a durable state machine are not limited.
     /// </summary>
-    public long CatchUpBytesPerSecond { get; init; }
+    internal long CatchUpBytesPerSecond { get; init; }
 
     /// <summary>
     /// Whether the leader automatically recovers a voter that restarts with an empty disk (<c>replace-lost-journals</c>). The
@@ -33,21 +47,16 @@ public sealed record MembershipSettings
     /// logs an error, and an operator must take these steps. In both cases the server counts toward no quorum until it is
     /// promoted again.
     /// </remarks>
-    public bool ReplaceLostJournals { get; init; } = true;
+    public bool ReplaceLostJournals { get; init; }
 
     /// <summary>
-    /// How long the leader waits for a response from a server that is being added or whose address is changing
-    /// (<c>response-timeout</c>). Without a response, the change is refused unless it is forced. Must be positive. The
-    /// default is 5 seconds.
+    /// How long the leader waits for a response from a server that is being added or whose address is changing. Without a
+    /// response, the change is refused unless it is forced.
     /// </summary>
-    /// <remarks>If the value is too low, membership changes fail on slow links.</remarks>
-    public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(5);
+    internal TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     internal void Validate()
     {
         RaftSettings.CheckPositive(CatchUpTimeout, "raft.membership.catch-up-timeout");
-        RaftSettings.Check(
-            CatchUpBytesPerSecond >= 0, "raft.membership.catch-up-bytes-per-second", CatchUpBytesPerSecond, "use 0 for no limit");
-        RaftSettings.CheckPositive(ResponseTimeout, "raft.membership.response-timeout");
     }
 }

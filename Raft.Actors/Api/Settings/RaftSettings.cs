@@ -1,5 +1,6 @@
 using System.Globalization;
 using Akka.Configuration;
+using static Raft.Settings.RaftSettingsReader;
 
 namespace Raft.Settings;
 
@@ -32,6 +33,44 @@ public sealed record RaftSettings
     private static readonly Lazy<Config> Reference =
         new(static () => ConfigurationFactory.FromResource("Raft.Actors.reference.conf", typeof(RaftSettings).Assembly));
 
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public RaftSettings()
+        : this(Defaults)
+    {
+    }
+
+    internal RaftSettings(Config raft)
+    {
+        InitialConfiguration = Servers(raft);
+        HeartbeatTimeout = ReadDuration(raft, "heartbeat-timeout");
+        ElectionTimeout = ReadDuration(raft, "election-timeout");
+        LeaderLeaseTimeout = ReadDuration(raft, "leader-lease-timeout");
+        QuiesceAfter = ReadDuration(raft, "quiesce-after");
+        PreVote = ReadBoolean(raft, "pre-vote");
+        ApplyOnFollower = ReadString(raft, "apply-on-follower") switch
+        {
+            "redirect" => ApplyOnFollower.Redirect,
+            "forward" => ApplyOnFollower.Forward,
+            var other => throw new RaftConfigurationException($"raft.apply-on-follower = '{other}': use redirect or forward"),
+        };
+        ShutdownOnRemove = ReadBoolean(raft, "shutdown-on-remove");
+        AcceptRemoteShutdown = ReadBoolean(raft, "accept-remote-shutdown");
+        Membership = new MembershipSettings(raft);
+        Discovery = new DiscoverySettings(raft);
+        Replication = new ReplicationSettings(raft);
+        Admission = new AdmissionSettings(raft);
+        Journal = new JournalSettings(raft);
+        Reads = new ReadSettings(raft);
+        Sessions = new SessionSettings(raft);
+        Snapshots = new SnapshotSettings(raft);
+        Watch = new WatchSettings(raft);
+        Integrity = new IntegritySettings(raft);
+        Dispatcher = ReadString(raft, "dispatcher");
+        StateMachineDispatcher = ReadString(raft, "state-machine.dispatcher");
+        StateMachineName = ReadString(raft, "state-machine.name");
+        LogTimeInterval = ReadDuration(raft, "log-time-interval");
+    }
+
     /// <summary>
     /// The group's name (<c>raft.group</c>): 1 to 64 characters from <c>A-Z a-z 0-9 . _ -</c>. The HOCON default is
     /// <c>default</c>.
@@ -57,7 +96,7 @@ public sealed record RaftSettings
     /// are running and empty. If the list contains only this server, the group is bootstrapped immediately, and the server
     /// then refuses to work with other servers.
     /// </remarks>
-    public Configuration InitialConfiguration { get; init; } = Configuration.Empty;
+    public Configuration InitialConfiguration { get; init; }
 
     /// <summary>
     /// How long a follower waits without contact from a leader before it starts an election (<c>raft.heartbeat-timeout</c>;
@@ -68,7 +107,7 @@ public sealed record RaftSettings
     /// A leader sends ten heartbeats per timeout. If the value is too low, process or network pauses cause elections. A
     /// higher value slows down failover.
     /// </remarks>
-    public TimeSpan HeartbeatTimeout { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan HeartbeatTimeout { get; init; }
 
     /// <summary>
     /// How long a candidate waits for an election to be decided before it gives up on it (<c>raft.election-timeout</c>;
@@ -76,7 +115,7 @@ public sealed record RaftSettings
     /// <see cref="HeartbeatTimeout"/> and one day. The default is 1 second.
     /// </summary>
     /// <remarks>If the value is shorter than a round trip plus a disk write, no election can succeed.</remarks>
-    public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan ElectionTimeout { get; init; }
 
     /// <summary>
     /// How long a leader may go without responses from a quorum before it steps down (<c>raft.leader-lease-timeout</c>). Must
@@ -87,14 +126,12 @@ public sealed record RaftSettings
     /// If the value is too low, late responses cause the leader to step down. With a higher value, a leader takes longer to
     /// detect a network partition.
     /// </remarks>
-    public TimeSpan LeaderLeaseTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
+    public TimeSpan LeaderLeaseTimeout { get; init; }
 
     /// <summary>
-    /// The maximum delay before the leader sends a new commit index to a follower when there are no new entries to carry it
-    /// (<c>raft.commit-timeout</c>). Must be positive. The default is 50 ms.
+    /// The maximum delay before the leader sends a new commit index to a follower when there are no new entries to carry it.
     /// </summary>
-    /// <remarks>With a higher value, followers apply entries later. A lower value causes more messages.</remarks>
-    public TimeSpan CommitTimeout { get; init; } = TimeSpan.FromMilliseconds(50);
+    internal TimeSpan CommitTimeout { get; init; } = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
     /// How long a group must be without commands and reads before it quiesces (<c>raft.quiesce-after</c>). Zero disables
@@ -104,7 +141,7 @@ public sealed record RaftSettings
     /// A quiescent group stops its own heartbeats. Instead, each pair of processes exchanges one coalesced heartbeat for all
     /// their quiescent groups. The first lease read after quiescence needs a heartbeat round.
     /// </remarks>
-    public TimeSpan QuiesceAfter { get; init; } = TimeSpan.FromSeconds(2);
+    public TimeSpan QuiesceAfter { get; init; }
 
     /// <summary>
     /// Whether a server checks that it could win before it starts an election (<c>raft.pre-vote</c>; dissertation 9.6). The
@@ -113,7 +150,7 @@ public sealed record RaftSettings
     /// <remarks>
     /// Without pre-vote, a server that rejoins after a network partition forces a healthy leader to step down.
     /// </remarks>
-    public bool PreVote { get; init; } = true;
+    public bool PreVote { get; init; }
 
     /// <summary>
     /// Whether a server that is not the leader redirects requests or forwards them to the leader
@@ -140,41 +177,38 @@ public sealed record RaftSettings
     /// </remarks>
     public bool AcceptRemoteShutdown { get; init; }
 
-    /// <summary>
-    /// The maximum number of local actors that may observe this server (<c>raft.max-observers</c>). Further observers are
-    /// refused. Must be positive. The default is 64.
-    /// </summary>
-    public int MaxObservers { get; init; } = 64;
+    /// <summary>The maximum number of local actors that may observe this server. Further observers are refused.</summary>
+    internal int MaxObservers { get; init; } = 64;
 
     /// <summary>The settings for membership changes (<c>raft.membership</c>).</summary>
-    public MembershipSettings Membership { get; init; } = new();
+    public MembershipSettings Membership { get; init; }
 
     /// <summary>The settings for discovery through Akka.Cluster (<c>raft.discovery</c>).</summary>
-    public DiscoverySettings Discovery { get; init; } = new();
+    public DiscoverySettings Discovery { get; init; }
 
     /// <summary>The settings for log replication (<c>raft.replication</c>).</summary>
-    public ReplicationSettings Replication { get; init; } = new();
+    public ReplicationSettings Replication { get; init; }
 
     /// <summary>The settings for admission control (<c>raft.admission</c>).</summary>
-    public AdmissionSettings Admission { get; init; } = new();
+    public AdmissionSettings Admission { get; init; }
 
     /// <summary>The settings for persisting the log (<c>raft.journal</c>).</summary>
-    public JournalSettings Journal { get; init; } = new();
+    public JournalSettings Journal { get; init; }
 
     /// <summary>The settings for reads (<c>raft.reads</c>).</summary>
-    public ReadSettings Reads { get; init; } = new();
+    public ReadSettings Reads { get; init; }
 
     /// <summary>The settings for client sessions (<c>raft.sessions</c>).</summary>
-    public SessionSettings Sessions { get; init; } = new();
+    public SessionSettings Sessions { get; init; }
 
     /// <summary>The settings for snapshots and log compaction (<c>raft.snapshots</c>).</summary>
-    public SnapshotSettings Snapshots { get; init; } = new();
+    public SnapshotSettings Snapshots { get; init; }
 
     /// <summary>The settings for watching key changes (<c>raft.watch</c>).</summary>
-    public WatchSettings Watch { get; init; } = new();
+    public WatchSettings Watch { get; init; }
 
     /// <summary>The settings for consistency checks, scrubbing and repair (<c>raft.integrity</c>).</summary>
-    public IntegritySettings Integrity { get; init; } = new();
+    public IntegritySettings Integrity { get; init; }
 
     /// <summary>
     /// Whether consistency checks are enabled. They require snapshots, which are needed to repair a diverged replica.
@@ -182,17 +216,13 @@ public sealed record RaftSettings
     internal bool AreChecksEnabled => Integrity.CheckInterval > TimeSpan.Zero && Snapshots.IsEnabled;
 
     /// <summary>
-    /// The initial delay before a node restarts after its journal or state machine failed (<c>raft.restart.min-backoff</c>).
-    /// The delay doubles with each consecutive failure. Must be positive. The default is 200 ms.
+    /// The initial delay before a node restarts after its journal or state machine failed. The delay doubles with each
+    /// consecutive failure.
     /// </summary>
-    public TimeSpan RestartMinBackoff { get; init; } = TimeSpan.FromMilliseconds(200);
+    internal TimeSpan RestartMinBackoff { get; init; } = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>
-    /// The maximum delay before a failed node restarts (<c>raft.restart.max-backoff</c>). Must be at least
-    /// <see cref="RestartMinBackoff"/>. The default is 10 seconds.
-    /// </summary>
-    /// <remarks>With a higher value, a server takes longer to rejoin after a long disk failure.</remarks>
-    public TimeSpan RestartMaxBackoff { get; init; } = TimeSpan.FromSeconds(10);
+    /// <summary>The maximum delay before a failed node restarts.</summary>
+    internal TimeSpan RestartMaxBackoff { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// The id of the dispatcher for the node and its replicator and heartbeat actors (<c>raft.dispatcher</c>). An empty
@@ -202,7 +232,7 @@ public sealed record RaftSettings
     /// The default, <c>raft.node-dispatcher</c>, runs the work that a message triggers on the same thread, and does not use
     /// the .NET thread pool.
     /// </remarks>
-    public string Dispatcher { get; init; } = "raft.node-dispatcher";
+    public string Dispatcher { get; init; }
 
     /// <summary>
     /// The id of the state machine's dispatcher (<c>raft.state-machine.dispatcher</c>). The default,
@@ -212,31 +242,20 @@ public sealed record RaftSettings
     /// An empty string selects the actor system's default dispatcher. A blocking command then occupies a thread that the node
     /// may need.
     /// </remarks>
-    public string StateMachineDispatcher { get; init; } = "raft.state-machine-dispatcher";
+    public string StateMachineDispatcher { get; init; }
 
-    /// <summary>
-    /// The maximum number of entries that the state machine applies before it handles its next message
-    /// (<c>raft.state-machine.max-batch-size</c>). Must be positive. The default is 1024.
-    /// </summary>
-    /// <remarks>Higher values delay queries. Lower values reduce throughput.</remarks>
-    public int StateMachineMaxBatchSize { get; init; } = 1024;
+    /// <summary>The maximum number of entries that the state machine applies before it handles its next message.</summary>
+    internal int StateMachineMaxBatchSize { get; init; } = 1024;
 
     /// <summary>
     /// The name that identifies the state machine (<c>raft.state-machine.name</c>). Servers with different names reject each
     /// other's messages. The default, an empty string, uses the class name without its namespace.
     /// </summary>
     /// <remarks>If you rename the class, set this property to the old name.</remarks>
-    public string StateMachineName { get; init; } = string.Empty;
+    public string StateMachineName { get; init; }
 
-    /// <summary>
-    /// The maximum time between applying a command and committing a durable state machine's transaction
-    /// (<c>raft.state-machine.commit-interval</c>). Must be positive and at most 1 minute. The default is 100 ms.
-    /// </summary>
-    /// <remarks>
-    /// Lower values cause more writes, and higher values larger transactions. Responses to clients do not wait for this
-    /// commit.
-    /// </remarks>
-    public TimeSpan StateMachineCommitInterval { get; init; } = TimeSpan.FromMilliseconds(100);
+    /// <summary>The maximum time between applying a command and committing a durable state machine's transaction.</summary>
+    internal TimeSpan StateMachineCommitInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// The maximum interval between log entries while a timed command of an <see cref="ITimedStateMachine"/> is
@@ -246,7 +265,7 @@ public sealed record RaftSettings
     /// An idle leader appends entries at this interval to advance log time, the replicated clock that is derived from entry
     /// timestamps. A leader change delays the timed command by at most this interval plus the time without a leader.
     /// </remarks>
-    public TimeSpan LogTimeInterval { get; init; } = TimeSpan.FromSeconds(2);
+    public TimeSpan LogTimeInterval { get; init; }
 
     /// <summary>The kind of group. It is set by the code that starts the server, and is not configurable.</summary>
     internal GroupKind Kind { get; init; }
@@ -331,7 +350,6 @@ public sealed record RaftSettings
         CheckPositive(HeartbeatTimeout, "raft.heartbeat-timeout");
         CheckPositive(ElectionTimeout, "raft.election-timeout");
         CheckPositive(LeaderLeaseTimeout, "raft.leader-lease-timeout");
-        CheckPositive(CommitTimeout, "raft.commit-timeout");
         Check(ElectionTimeout <= TimeSpan.FromDays(1), "raft.election-timeout", ElectionTimeout, "must be at most one day");
         Check(
             HeartbeatTimeout >= TimeSpan.FromMilliseconds(10), "raft.heartbeat-timeout", HeartbeatTimeout,
@@ -346,7 +364,6 @@ public sealed record RaftSettings
             LeaderLeaseTimeout >= HeartbeatInterval * 2, "raft.leader-lease-timeout", LeaderLeaseTimeout,
             $"must be at least two heartbeats ({FormatDuration(HeartbeatInterval * 2)}), or a healthy leader would step down");
         Check(QuiesceAfter >= TimeSpan.Zero, "raft.quiesce-after", QuiesceAfter, "must not be negative");
-        CheckPositive(MaxObservers, "raft.max-observers");
         Membership.Validate();
         Discovery.Validate();
         Replication.Validate();
@@ -357,14 +374,6 @@ public sealed record RaftSettings
         Snapshots.Validate();
         Watch.Validate();
         Integrity.Validate();
-        CheckPositive(RestartMinBackoff, "raft.restart.min-backoff");
-        Check(
-            RestartMaxBackoff >= RestartMinBackoff, "raft.restart.max-backoff", RestartMaxBackoff,
-            "must not be below raft.restart.min-backoff");
-        CheckPositive(StateMachineMaxBatchSize, "raft.state-machine.max-batch-size");
-        Check(
-            StateMachineCommitInterval > TimeSpan.Zero && StateMachineCommitInterval <= TimeSpan.FromMinutes(1),
-            "raft.state-machine.commit-interval", StateMachineCommitInterval, "must be above zero and at most a minute");
         Check(
             LogTimeInterval >= TimeSpan.FromMilliseconds(10) && LogTimeInterval <= TimeSpan.FromDays(1),
             "raft.log-time-interval", LogTimeInterval, "must be between 10 ms and a day");

@@ -7,6 +7,9 @@ namespace Raft.Settings;
 /// <summary>Reads <see cref="RaftSettings"/> from HOCON; each error names the setting.</summary>
 internal static class RaftSettingsReader
 {
+    /// <summary>The <c>raft</c> section of reference.conf, which alone defines the defaults.</summary>
+    public static Config Defaults { get; } = RaftSettings.DefaultConfig().GetConfig("raft");
+
     public static RaftSettings Read(Config config)
     {
         var raft = config.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft");
@@ -19,134 +22,12 @@ internal static class RaftSettingsReader
             }
         }
 
-        return new RaftSettings
+        return new RaftSettings(raft)
         {
             Group = ReadString(raft, "group"),
             ServerId = serverId.Length == 0
                 ? throw new RaftConfigurationException("raft.server-id = '': give each server of the group a unique id")
                 : ParseServerId(serverId, "raft.server-id"),
-            InitialConfiguration = Servers(raft),
-            HeartbeatTimeout = ReadDuration(raft, "heartbeat-timeout"),
-            ElectionTimeout = ReadDuration(raft, "election-timeout"),
-            LeaderLeaseTimeout = ReadDuration(raft, "leader-lease-timeout"),
-            CommitTimeout = ReadDuration(raft, "commit-timeout"),
-            QuiesceAfter = ReadDuration(raft, "quiesce-after"),
-            PreVote = ReadBoolean(raft, "pre-vote"),
-            ApplyOnFollower = ReadString(raft, "apply-on-follower") switch
-            {
-                "redirect" => ApplyOnFollower.Redirect,
-                "forward" => ApplyOnFollower.Forward,
-                var other => throw new RaftConfigurationException($"raft.apply-on-follower = '{other}': use redirect or forward"),
-            },
-            ShutdownOnRemove = ReadBoolean(raft, "shutdown-on-remove"),
-            AcceptRemoteShutdown = ReadBoolean(raft, "accept-remote-shutdown"),
-            MaxObservers = ReadInt(raft, "max-observers"),
-            Membership = new MembershipSettings
-            {
-                CatchUpTimeout = ReadDuration(raft, "membership.catch-up-timeout"),
-                CatchUpBytesPerSecond = ReadByteSize(raft, "membership.catch-up-bytes-per-second", long.MaxValue),
-                ResponseTimeout = ReadDuration(raft, "membership.response-timeout"),
-                ReplaceLostJournals = ReadBoolean(raft, "membership.replace-lost-journals"),
-            },
-            Discovery = new DiscoverySettings
-            {
-                Enabled = ReadBoolean(raft, "discovery.enabled"),
-                Role = ReadString(raft, "discovery.role"),
-                BootstrapExpect = ReadInt(raft, "discovery.bootstrap-expect"),
-                JoinAs = ReadString(raft, "discovery.join-as") switch
-                {
-                    "voter" => JoinPolicy.Voter,
-                    "nonvoter" => JoinPolicy.Nonvoter,
-                    "none" => JoinPolicy.None,
-                    var other => throw new RaftConfigurationException(
-                        $"raft.discovery.join-as = '{other}': use voter, nonvoter or none"),
-                },
-                Interval = ReadDuration(raft, "discovery.interval"),
-                StableFor = ReadDuration(raft, "discovery.stable-for"),
-                RemoveAfter = ReadDuration(raft, "discovery.remove-after"),
-                MinVoters = ReadInt(raft, "discovery.min-voters"),
-            },
-            Replication = new ReplicationSettings
-            {
-                MaxEntriesPerMessage = ReadInt(raft, "replication.max-entries-per-message"),
-                MaxBytesPerMessage = (int)ReadByteSize(raft, "replication.max-bytes-per-message", int.MaxValue),
-                MaxMessagesInFlight = ReadInt(raft, "replication.max-messages-in-flight"),
-                ResponseTimeout = ReadDuration(raft, "replication.response-timeout"),
-                MinBackoff = ReadDuration(raft, "replication.min-backoff"),
-                MaxBackoff = ReadDuration(raft, "replication.max-backoff"),
-            },
-            Admission = new AdmissionSettings
-            {
-                MaxCommandsInFlight = ReadInt(raft, "admission.max-commands-in-flight"),
-                MaxBytesInFlight = ReadByteSize(raft, "admission.max-bytes-in-flight", long.MaxValue),
-                MaxCommandsWaiting = ReadInt(raft, "admission.max-commands-waiting"),
-                MaxBytesWaiting = ReadByteSize(raft, "admission.max-bytes-waiting", long.MaxValue),
-                EnqueueTimeout = ReadDuration(raft, "admission.enqueue-timeout"),
-                MaxCommandBytes = (int)ReadByteSize(raft, "admission.max-command-bytes", int.MaxValue),
-                MaxReadsWaiting = ReadInt(raft, "admission.max-reads-waiting"),
-                DiskReserve = ReadByteSize(raft, "admission.disk-reserve", long.MaxValue),
-            },
-            Journal = new JournalSettings
-            {
-                Plugin = ReadString(raft, "journal.plugin"),
-                MaxEntriesPerEvent = ReadInt(raft, "journal.max-entries-per-event"),
-                MaxBytesPerEvent = (int)ReadByteSize(raft, "journal.max-bytes-per-event", int.MaxValue),
-                StallTimeout = ReadDuration(raft, "journal.stall-timeout"),
-            },
-            Reads = new ReadSettings
-            {
-                Timeout = ReadDuration(raft, "reads.timeout"),
-                MaxStaleness = ReadDuration(raft, "reads.max-staleness"),
-                Lease = ReadBoolean(raft, "reads.lease"),
-                MaxClockDrift = ReadDuration(raft, "reads.max-clock-drift"),
-            },
-            Sessions = new SessionSettings
-            {
-                Timeout = ReadDuration(raft, "sessions.timeout"),
-                MaxSessions = ReadInt(raft, "sessions.max-sessions"),
-                MaxResults = ReadInt(raft, "sessions.max-results"),
-                MaxResultBytes = (int)ReadByteSize(raft, "sessions.max-result-bytes", int.MaxValue),
-                MaxRetainedBytes = ReadByteSize(raft, "sessions.max-retained-bytes", long.MaxValue),
-            },
-            Snapshots = new SnapshotSettings
-            {
-                Plugin = ReadString(raft, "snapshots.plugin"),
-                Interval = ReadDuration(raft, "snapshots.interval"),
-                ThresholdEntries = ReadInt(raft, "snapshots.threshold-entries"),
-                ThresholdBytes = ReadByteSize(raft, "snapshots.threshold-bytes", long.MaxValue),
-                MaxAge = ReadDuration(raft, "snapshots.max-age"),
-                Retain = ReadInt(raft, "snapshots.retain"),
-                TrailingEntries = ReadInt(raft, "snapshots.trailing-entries"),
-                TrailingBytes = ReadByteSize(raft, "snapshots.trailing-bytes", long.MaxValue),
-                ChunkBytes = (int)ReadByteSize(raft, "snapshots.chunk-bytes", int.MaxValue),
-                MaxMessagesInFlight = ReadInt(raft, "snapshots.max-messages-in-flight"),
-                MaxEventsPerDelete = ReadInt(raft, "snapshots.max-events-per-delete"),
-                MaxLogBytes = ReadByteSize(raft, "snapshots.max-log-bytes", long.MaxValue),
-                MaxRestoreBytes = ReadByteSize(raft, "snapshots.max-restore-bytes", long.MaxValue),
-                RestoreOnStart = ReadBoolean(raft, "snapshots.restore-on-start"),
-            },
-            Watch = new WatchSettings
-            {
-                MaxBytes = ReadByteSize(raft, "watch.max-bytes", long.MaxValue),
-                MaxWaiting = ReadInt(raft, "watch.max-waiting"),
-            },
-            Integrity = new IntegritySettings
-            {
-                CheckInterval = ReadDuration(raft, "integrity.check-interval"),
-                CheckDelay = ReadDuration(raft, "integrity.check-delay"),
-                HashBytesPerSecond = ReadByteSize(raft, "integrity.hash-bytes-per-second", long.MaxValue),
-                ScrubInterval = ReadDuration(raft, "integrity.scrub-interval"),
-                ScrubBytesPerSecond = ReadByteSize(raft, "integrity.scrub-bytes-per-second", long.MaxValue),
-                MaxRepairs = ReadInt(raft, "integrity.max-repairs"),
-            },
-            RestartMinBackoff = ReadDuration(raft, "restart.min-backoff"),
-            RestartMaxBackoff = ReadDuration(raft, "restart.max-backoff"),
-            Dispatcher = ReadString(raft, "dispatcher"),
-            StateMachineDispatcher = ReadString(raft, "state-machine.dispatcher"),
-            StateMachineMaxBatchSize = ReadInt(raft, "state-machine.max-batch-size"),
-            StateMachineName = ReadString(raft, "state-machine.name"),
-            StateMachineCommitInterval = ReadDuration(raft, "state-machine.commit-interval"),
-            LogTimeInterval = ReadDuration(raft, "log-time-interval"),
         }.Validate();
     }
 

@@ -1,21 +1,38 @@
+using Akka.Configuration;
+using static Raft.Settings.RaftSettingsReader;
+
 namespace Raft.Settings;
 
 /// <summary>Settings for read timeouts, bounded staleness and leader leases (<c>raft.reads</c>; dissertation 6.4).</summary>
 /// <remarks>Instances are immutable.</remarks>
 public sealed record ReadSettings
 {
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public ReadSettings()
+        : this(Defaults)
+    {
+    }
+
+    internal ReadSettings(Config raft)
+    {
+        Timeout = ReadDuration(raft, "reads.timeout");
+        MaxStaleness = ReadDuration(raft, "reads.max-staleness");
+        Lease = ReadBoolean(raft, "reads.lease");
+        MaxClockDrift = ReadDuration(raft, "reads.max-clock-drift");
+    }
+
     /// <summary>
     /// How long a read may wait for a quorum and for the state machine to reach the read index before it fails with
     /// <see cref="ReadTimedOut"/> (<c>timeout</c>). A read can override this value. Must be positive. The default is
     /// 5 seconds.
     /// </summary>
-    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan Timeout { get; init; }
 
     /// <summary>
     /// The staleness limit for a bounded-staleness read that does not specify its own (<c>max-staleness</c>). With a lower
     /// value, more of these reads contact the leader. Must not be negative. The default is 5 seconds.
     /// </summary>
-    public TimeSpan MaxStaleness { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan MaxStaleness { get; init; }
 
     /// <summary>
     /// Whether a leader serves reads with <c>Lease</c> consistency without a heartbeat round (<c>lease</c>). Must be the same
@@ -36,7 +53,7 @@ public sealed record ReadSettings
     /// <remarks>
     /// If the actual drift is larger, lease reads may be stale. A higher value shortens the leader lease accordingly.
     /// </remarks>
-    public TimeSpan MaxClockDrift { get; init; } = TimeSpan.FromMilliseconds(100);
+    public TimeSpan MaxClockDrift { get; init; }
 
     internal void Validate(TimeSpan heartbeatTimeout)
     {

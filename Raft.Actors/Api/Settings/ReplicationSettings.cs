@@ -1,3 +1,6 @@
+using Akka.Configuration;
+using static Raft.Settings.RaftSettingsReader;
+
 namespace Raft.Settings;
 
 /// <summary>
@@ -6,12 +9,26 @@ namespace Raft.Settings;
 /// <remarks>Instances are immutable.</remarks>
 public sealed record ReplicationSettings
 {
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public ReplicationSettings()
+        : this(Defaults)
+    {
+    }
+
+    internal ReplicationSettings(Config raft)
+    {
+        MaxEntriesPerMessage = ReadInt(raft, "replication.max-entries-per-message");
+        MaxBytesPerMessage = (int)ReadByteSize(raft, "replication.max-bytes-per-message", int.MaxValue);
+        MaxMessagesInFlight = ReadInt(raft, "replication.max-messages-in-flight");
+        ResponseTimeout = ReadDuration(raft, "replication.response-timeout");
+    }
+
     /// <summary>
     /// The maximum number of entries in one AppendEntries request (<c>max-entries-per-message</c>). Must be positive. The
     /// default is 512.
     /// </summary>
     /// <remarks>Lower values reduce throughput. With higher values, a large message delays the messages behind it.</remarks>
-    public int MaxEntriesPerMessage { get; init; } = 512;
+    public int MaxEntriesPerMessage { get; init; }
 
     /// <summary>
     /// The maximum size of the entries in one AppendEntries request, and of the data in one InstallSnapshot request, in bytes
@@ -19,14 +36,14 @@ public sealed record ReplicationSettings
     /// KiB.
     /// </summary>
     /// <remarks>Akka.Remote's <c>maximum-frame-size</c> must be at least 4 KiB larger.</remarks>
-    public int MaxBytesPerMessage { get; init; } = 64 * 1024;
+    public int MaxBytesPerMessage { get; init; }
 
     /// <summary>
     /// The maximum number of unacknowledged AppendEntries requests per follower (<c>max-messages-in-flight</c>). Must be
     /// positive. The default is 32.
     /// </summary>
     /// <remarks>Lower values reduce throughput on high-latency links. Higher values use more memory.</remarks>
-    public int MaxMessagesInFlight { get; init; } = 32;
+    public int MaxMessagesInFlight { get; init; }
 
     /// <summary>
     /// How long the leader waits for a follower's response before it treats the messages in flight as lost and probes the
@@ -38,19 +55,15 @@ public sealed record ReplicationSettings
     /// <para>The leader also resends the commit index to an idle follower at this interval, and a follower abandons a stalled
     /// snapshot transfer after ten times this value.</para>
     /// </remarks>
-    public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan ResponseTimeout { get; init; }
+
+    /// <summary>The initial delay between probes of an unresponsive follower. The delay grows with each probe.</summary>
+    internal TimeSpan MinBackoff { get; init; } = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// The initial delay between probes of an unresponsive follower (<c>min-backoff</c>). The delay grows with each probe.
-    /// Must be positive. The default is 50 ms.
+    /// The maximum delay between probes of an unresponsive follower. A higher value reduces traffic to servers that are down.
     /// </summary>
-    public TimeSpan MinBackoff { get; init; } = TimeSpan.FromMilliseconds(50);
-
-    /// <summary>
-    /// The maximum delay between probes of an unresponsive follower (<c>max-backoff</c>). A higher value reduces traffic to
-    /// servers that are down. Must be at least <see cref="MinBackoff"/>. The default is 1 second.
-    /// </summary>
-    public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(1);
+    internal TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a follower waits for the next chunk of a snapshot before it discards the partial snapshot.</summary>
     internal TimeSpan SnapshotIdleTimeout => 10 * ResponseTimeout;
@@ -61,9 +74,5 @@ public sealed record ReplicationSettings
         RaftSettings.CheckPositive(MaxBytesPerMessage, "raft.replication.max-bytes-per-message");
         RaftSettings.CheckPositive(MaxMessagesInFlight, "raft.replication.max-messages-in-flight");
         RaftSettings.CheckPositive(ResponseTimeout, "raft.replication.response-timeout");
-        RaftSettings.CheckPositive(MinBackoff, "raft.replication.min-backoff");
-        RaftSettings.Check(
-            MaxBackoff >= MinBackoff, "raft.replication.max-backoff", MaxBackoff,
-            "must not be below raft.replication.min-backoff");
     }
 }

@@ -1,3 +1,6 @@
+using Akka.Configuration;
+using static Raft.Settings.RaftSettingsReader;
+
 namespace Raft.Settings;
 
 /// <summary>Limits for client sessions (<c>raft.sessions</c>; dissertation 6.3).</summary>
@@ -7,6 +10,21 @@ namespace Raft.Settings;
 /// </remarks>
 public sealed record SessionSettings
 {
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public SessionSettings()
+        : this(Defaults)
+    {
+    }
+
+    internal SessionSettings(Config raft)
+    {
+        Timeout = ReadDuration(raft, "sessions.timeout");
+        MaxSessions = ReadInt(raft, "sessions.max-sessions");
+        MaxResults = ReadInt(raft, "sessions.max-results");
+        MaxResultBytes = (int)ReadByteSize(raft, "sessions.max-result-bytes", int.MaxValue);
+        MaxRetainedBytes = ReadByteSize(raft, "sessions.max-retained-bytes", long.MaxValue);
+    }
+
     /// <summary>
     /// How long a session may be idle before it expires, measured by the timestamps of log entries (<c>timeout</c>). Must be
     /// at least 1 second. The default is 10 minutes.
@@ -14,32 +32,32 @@ public sealed record SessionSettings
     /// <remarks>
     /// If the value is too low, a paused client loses its session and cannot find out whether its last command was applied.
     /// </remarks>
-    public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(10);
+    public TimeSpan Timeout { get; init; }
 
     /// <summary>
     /// The maximum number of open sessions (<c>max-sessions</c>). Further registrations are rejected with
     /// <see cref="SessionLimitReached"/> until sessions close or expire. Must be positive. The default is 10,000.
     /// </summary>
-    public int MaxSessions { get; init; } = 10_000;
+    public int MaxSessions { get; init; }
 
     /// <summary>
     /// The maximum number of results retained per session, which also limits the session's commands in flight
     /// (<c>max-results</c>). Must be positive. The default is 1024.
     /// </summary>
-    public int MaxResults { get; init; } = 1024;
+    public int MaxResults { get; init; }
 
     /// <summary>
     /// The maximum size of a retained result, in bytes (<c>max-result-bytes</c>). A larger result is returned once, and
     /// retries learn only that the command was applied. Must be positive. The default is 64 KiB.
     /// </summary>
-    public int MaxResultBytes { get; init; } = 64 * 1024;
+    public int MaxResultBytes { get; init; }
 
     /// <summary>
     /// The maximum total size of the retained results of all sessions, in bytes (<c>max-retained-bytes</c>). At the limit,
     /// further session commands are refused. Must be at least <see cref="MaxResultBytes"/>. The default is 64 MiB.
     /// </summary>
     /// <remarks>Every server holds the retained results in memory, and every snapshot contains them.</remarks>
-    public long MaxRetainedBytes { get; init; } = 64L * 1024 * 1024;
+    public long MaxRetainedBytes { get; init; }
 
     internal void Validate()
     {

@@ -1,3 +1,6 @@
+using Akka.Configuration;
+using static Raft.Settings.RaftSettingsReader;
+
 namespace Raft.Settings;
 
 /// <summary>Settings for snapshots and log compaction (<c>raft.snapshots</c>; dissertation 5).</summary>
@@ -6,6 +9,27 @@ public sealed record SnapshotSettings
 {
     /// <summary>The value of <see cref="Plugin"/> that disables snapshots.</summary>
     public const string NoPlugin = "none";
+
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public SnapshotSettings()
+        : this(Defaults)
+    {
+    }
+
+    internal SnapshotSettings(Config raft)
+    {
+        Plugin = ReadString(raft, "snapshots.plugin");
+        Interval = ReadDuration(raft, "snapshots.interval");
+        ThresholdEntries = ReadInt(raft, "snapshots.threshold-entries");
+        ThresholdBytes = ReadByteSize(raft, "snapshots.threshold-bytes", long.MaxValue);
+        MaxAge = ReadDuration(raft, "snapshots.max-age");
+        Retain = ReadInt(raft, "snapshots.retain");
+        TrailingEntries = ReadInt(raft, "snapshots.trailing-entries");
+        TrailingBytes = ReadByteSize(raft, "snapshots.trailing-bytes", long.MaxValue);
+        MaxLogBytes = ReadByteSize(raft, "snapshots.max-log-bytes", long.MaxValue);
+        MaxRestoreBytes = ReadByteSize(raft, "snapshots.max-restore-bytes", long.MaxValue);
+        RestoreOnStart = ReadBoolean(raft, "snapshots.restore-on-start");
+    }
 
     /// <summary>
     /// The configuration path of the Akka.Persistence snapshot store plugin (<c>plugin</c>). <see cref="NoPlugin"/> disables
@@ -16,72 +40,66 @@ public sealed record SnapshotSettings
     /// <c>akka.persistence.snapshot-store.plugin</c>. It never selects Akka's default store, which writes to the working
     /// directory. If the value is still empty when it reaches the node, the node takes no snapshots.
     /// </remarks>
-    public string Plugin { get; init; } = string.Empty;
+    public string Plugin { get; init; }
 
     /// <summary>
     /// The number of entries applied since the last snapshot that triggers a new one (<c>threshold-entries</c>). Checked
     /// every <see cref="Interval"/>. Must be positive. The default is 8192.
     /// </summary>
     /// <remarks>Lower values cause more snapshots. Higher values leave a longer log to replay at startup.</remarks>
-    public long ThresholdEntries { get; init; } = 8192;
+    public long ThresholdEntries { get; init; }
 
     /// <summary>
     /// The interval at which <see cref="ThresholdEntries"/> is checked (<c>interval</c>). Must be positive and at most 30
     /// days. The default is 120 seconds.
     /// </summary>
-    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(120);
+    public TimeSpan Interval { get; init; }
 
     /// <summary>
     /// The total size of the entries since the last snapshot that triggers a new one immediately, in bytes
     /// (<c>threshold-bytes</c>). These entries occupy both memory and the journal. Must be positive. The default is 64 MiB.
     /// </summary>
-    public long ThresholdBytes { get; init; } = 64L * 1024 * 1024;
+    public long ThresholdBytes { get; init; }
 
     /// <summary>
     /// The age of the last snapshot that triggers a new one, provided that entries were applied since (<c>max-age</c>). Must
     /// not be negative. The default, zero, disables this trigger.
     /// </summary>
-    public TimeSpan MaxAge { get; init; } = TimeSpan.Zero;
+    public TimeSpan MaxAge { get; init; }
 
     /// <summary>
     /// The number of snapshots to retain (<c>retain</c>). If the newest snapshot is unreadable, an older one is used,
     /// provided that the log still has the entries after it. Must be positive. The default is 2.
     /// </summary>
-    public int Retain { get; init; } = 2;
+    public int Retain { get; init; }
 
     /// <summary>
     /// The maximum number of entries that stay in the log although a snapshot covers them, so that slightly lagging followers
     /// can catch up from the log (<c>trailing-entries</c>). Must not be negative. The default is 10240.
     /// </summary>
     /// <remarks>With lower values, followers need a full snapshot more often.</remarks>
-    public long TrailingEntries { get; init; } = 10240;
+    public long TrailingEntries { get; init; }
 
     /// <summary>
     /// The maximum total size, in bytes, of the entries that stay in the in-memory log although a snapshot covers them
     /// (<c>trailing-bytes</c>). Must not be negative. The default is 64 MiB.
     /// </summary>
-    public long TrailingBytes { get; init; } = 64L * 1024 * 1024;
+    public long TrailingBytes { get; init; }
+
+    /// <summary>The size of a stored snapshot chunk, in bytes. Each chunk is one row in the snapshot store.</summary>
+    internal int ChunkBytes { get; init; } = 256 * 1024;
 
     /// <summary>
-    /// The size of a stored snapshot chunk, in bytes (<c>chunk-bytes</c>). Each chunk is one row in the snapshot store. Must
-    /// be positive. The default is 256 KiB.
+    /// The maximum number of unacknowledged InstallSnapshot requests per follower. Each carries up to
+    /// <see cref="ReplicationSettings.MaxBytesPerMessage"/> bytes.
     /// </summary>
-    /// <remarks>Larger chunks use more memory. Smaller chunks produce more rows.</remarks>
-    public int ChunkBytes { get; init; } = 256 * 1024;
+    internal int MaxMessagesInFlight { get; init; } = 8;
 
     /// <summary>
-    /// The maximum number of unacknowledged InstallSnapshot requests per follower (<c>max-messages-in-flight</c>). Each
-    /// carries up to <see cref="ReplicationSettings.MaxBytesPerMessage"/> bytes. Must be positive. The default is 8.
+    /// The number of journal events that log compaction deletes per request. If a sixteenth of the deletable events is more than
+    /// this, compaction deletes that many instead.
     /// </summary>
-    /// <remarks>Lower values slow down transfers on high-latency links.</remarks>
-    public int MaxMessagesInFlight { get; init; } = 8;
-
-    /// <summary>
-    /// The number of journal events that log compaction deletes per request (<c>max-events-per-delete</c>). If a sixteenth of
-    /// the deletable events is more than this, compaction deletes that many instead. Must be positive. The default is 64.
-    /// </summary>
-    /// <remarks>With higher values, each deletion blocks journal writes for longer.</remarks>
-    public int MaxEventsPerDelete { get; init; } = 64;
+    internal int MaxEventsPerDelete { get; init; } = 64;
 
     /// <summary>
     /// The maximum size of the in-memory log while the snapshot store is failing or too slow, in bytes
@@ -92,13 +110,13 @@ public sealed record SnapshotSettings
     /// snapshot is stored. The effective limit is at least twice the sum of <see cref="ThresholdBytes"/> and
     /// <see cref="TrailingBytes"/>.
     /// </remarks>
-    public long MaxLogBytes { get; init; } = 1024L * 1024 * 1024;
+    public long MaxLogBytes { get; init; }
 
     /// <summary>
     /// The maximum size of a snapshot for a manual restore, in bytes (<c>max-restore-bytes</c>). During the upload, every
     /// server needs three times its size on disk. Must be positive. The default is 4 GiB.
     /// </summary>
-    public long MaxRestoreBytes { get; init; } = 4L * 1024 * 1024 * 1024;
+    public long MaxRestoreBytes { get; init; }
 
     /// <summary>
     /// Whether the node restores the newest snapshot into the state machine at startup (<c>restore-on-start</c>). The default
@@ -109,7 +127,7 @@ public sealed record SnapshotSettings
     /// otherwise the state misses the compacted entries. An <c>IDurableStateMachine</c> persists its state safely and ignores
     /// this setting.
     /// </remarks>
-    public bool RestoreOnStart { get; init; } = true;
+    public bool RestoreOnStart { get; init; }
 
     /// <summary>Whether taking and installing snapshots is enabled.</summary>
     internal bool IsEnabled => Plugin.Length > 0 && Plugin != NoPlugin;
@@ -133,9 +151,6 @@ public sealed record SnapshotSettings
         RaftSettings.CheckPositive(Retain, "raft.snapshots.retain");
         RaftSettings.Check(TrailingEntries >= 0, "raft.snapshots.trailing-entries", TrailingEntries, "must not be negative");
         RaftSettings.Check(TrailingBytes >= 0, "raft.snapshots.trailing-bytes", TrailingBytes, "must not be negative");
-        RaftSettings.CheckPositive(ChunkBytes, "raft.snapshots.chunk-bytes");
-        RaftSettings.CheckPositive(MaxMessagesInFlight, "raft.snapshots.max-messages-in-flight");
-        RaftSettings.CheckPositive(MaxEventsPerDelete, "raft.snapshots.max-events-per-delete");
         RaftSettings.CheckPositive(MaxLogBytes, "raft.snapshots.max-log-bytes");
         RaftSettings.CheckPositive(MaxRestoreBytes, "raft.snapshots.max-restore-bytes");
     }

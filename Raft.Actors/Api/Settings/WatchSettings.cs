@@ -1,3 +1,6 @@
+using Akka.Configuration;
+using static Raft.Settings.RaftSettingsReader;
+
 namespace Raft.Settings;
 
 /// <summary>
@@ -6,22 +9,32 @@ namespace Raft.Settings;
 /// <remarks>Instances are immutable.</remarks>
 public sealed record WatchSettings
 {
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public WatchSettings()
+        : this(Defaults)
+    {
+    }
+
+    internal WatchSettings(Config raft)
+    {
+        MaxBytes = ReadByteSize(raft, "watch.max-bytes", long.MaxValue);
+    }
+
     /// <summary>
     /// The maximum size of a server's history of recent changes, which all watchers share, in bytes (<c>max-bytes</c>). A
     /// watcher that requests older changes is notified that they were compacted. Must be positive. The default is 16 MiB.
     /// </summary>
     /// <remarks>Pass this value to the constructor of <see cref="ChangeFeed"/>.</remarks>
-    public long MaxBytes { get; init; } = 16L * 1024 * 1024;
+    public long MaxBytes { get; init; }
 
     /// <summary>
-    /// The maximum number of requests that wait for the next change on one server (<c>max-waiting</c>). Further requests are
-    /// rejected with <see cref="Overloaded"/>. Must be positive. The default is 1024.
+    /// The maximum number of requests that wait for the next change on one server. Further requests are rejected with
+    /// <see cref="Overloaded"/>.
     /// </summary>
-    public int MaxWaiting { get; init; } = 1024;
+    internal int MaxWaiting { get; init; } = 1024;
 
     internal void Validate()
     {
         RaftSettings.CheckPositive(MaxBytes, "raft.watch.max-bytes");
-        RaftSettings.CheckPositive(MaxWaiting, "raft.watch.max-waiting");
     }
 }

@@ -30,7 +30,7 @@ public interface ICanonicalSnapshot : IStateMachineSnapshot
     /// <exception cref="StateDamagedException">The stored state is damaged.</exception>
     /// <remarks>
     /// The sequence is enumerated at most once, on a background thread, throttled to
-    /// <c>raft.integrity.hash-bytes-per-second</c>. Keep the work per block within a millisecond or two.
+    /// 64 MiB per second. Keep the work per block within a millisecond or two.
     /// </remarks>
     IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => Blocks();
 }

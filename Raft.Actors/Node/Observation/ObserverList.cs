@@ -35,7 +35,7 @@ internal sealed class ObserverList(string group, ServerId server, int limit, Ser
 
         if (_observers.Count >= limit)
         {
-            return $"the limit of {limit} observers is reached (raft.max-observers)";
+            return $"the limit of {limit} observers is reached; stop another one first";
         }
 
         _observers.Add((request.Observer, request.Kinds));

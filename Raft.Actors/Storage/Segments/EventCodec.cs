@@ -30,6 +30,13 @@ internal sealed class EventCodec(ExtendedActorSystem system)
         return Body(serializer.Identifier, manifest, persistent.WriterGuid ?? string.Empty, payload);
     }
 
+    /// <summary>Encodes a row from another journal as a record body.</summary>
+    public static EventBody WriteRow(JournalRow row) => Body(
+        row.Serializer ?? throw new InvalidDataException($"event {row.SequenceNr} has no serializer id"),
+        row.Manifest,
+        row.Writer,
+        row.Bytes);
+
     /// <summary>Decodes a record body into a row, without deserializing the event.</summary>
     public static JournalRow ReadRow(long sequenceNr, ReadOnlyMemory<byte> body)
     {

@@ -102,7 +102,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
               group = found
               server-id = n{{number}}
               storage.directory = {{HoconText.Quote(_directory.Path)}}
-              discovery { enabled = on, role = raft, bootstrap-expect = {{expect}}, interval = 200ms, stable-for = 1s }
+              discovery { enabled = on, role = raft, bootstrap-expect = {{expect}}, stable-for = 1s }
             }
             akka {
               loglevel = WARNING

@@ -85,13 +85,6 @@ internal sealed class SqliteJournal : IJournalFiles
         }
     }
 
-#pragma warning disable CA2100 // The statements are constants.
-            command.CommandText = sql;
-#pragma warning restore CA2100
-            command.ExecuteNonQuery();
-        }
-    }
-
     public void Dispose()
     {
         _readOnlyFile?.Dispose();

@@ -20,7 +20,7 @@ internal sealed class SqlPlugins
     }
 
     // Auto-initialize is off because we create the tables (see TableSchema). The replay batch size bounds the memory of one round
-    // trip (a row holds up to raft.journal.max-bytes-per-event, 128 KiB). The circuit breaker resets quickly, because the
+    // trip (a row holds up to 128 KiB). The circuit breaker resets quickly, because the
     // Raft node already restarts with its own backoff and should not then have its writes rejected for another 30 s.
 
     /// <summary>Registers a journal plugin.</summary>

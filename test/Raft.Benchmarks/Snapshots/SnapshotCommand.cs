@@ -31,7 +31,7 @@ internal static class SnapshotCommand
               # A machine that is busy otherwise must not cost an election in the midst of it.
               heartbeat-timeout = 5s, election-timeout = 5s, leader-lease-timeout = 5s
               storage.provider = {{line.Text("journal", "files")}}
-              integrity { check-delay = 1h, scrub-interval = 0s }
+              integrity { check-interval = 0s, scrub-interval = 0s }
               snapshots {
                 interval = 1h, threshold-entries = 1000000000, threshold-bytes = 1000GiB
                 trailing-entries = 1000, trailing-bytes = 4MiB

@@ -84,12 +84,34 @@ internal sealed class ScenarioWorld
         return condition?.Invoke() ?? true;
     }
 
+    /// <summary>Applies the limits that a scenario may change, although a user cannot.</summary>
+    private static RaftSettings WithInternalLimits(RaftSettings settings, Config raft) => settings with
+    {
+        RestartMaxBackoff = raft.GetTimeSpan("restart.max-backoff", settings.RestartMaxBackoff),
+        Membership = settings.Membership with
+        {
+            CatchUpBytesPerSecond = raft.GetByteSize("membership.catch-up-bytes-per-second", null) ?? 0,
+        },
+        Replication = settings.Replication with
+        {
+            MaxBackoff = raft.GetTimeSpan("replication.max-backoff", settings.Replication.MaxBackoff),
+        },
+        Snapshots = settings.Snapshots with
+        {
+            ChunkBytes = (int?)raft.GetByteSize("snapshots.chunk-bytes", null) ?? settings.Snapshots.ChunkBytes,
+            MaxEventsPerDelete = raft.GetInt("snapshots.max-events-per-delete", settings.Snapshots.MaxEventsPerDelete),
+            MaxMessagesInFlight = raft.GetInt("snapshots.max-messages-in-flight", settings.Snapshots.MaxMessagesInFlight),
+        },
+    };
+
     private Parts Build()
     {
-        var settings = RaftSettings.Create(ConfigurationFactory.ParseString(
-            $"raft {{ group = {CheckedGroup.Group}, server-id = n1, snapshots.plugin = \"{Swarm.SnapshotPlugin}\" "
-                + $"}}\nraft.quiesce-after = 0s\nraft.integrity {{ check-interval = 0s, scrub-interval = 0s }}\n"
-                + string.Join('\n', _settings)));
+        var config = ConfigurationFactory.ParseString($$"""
+            raft { group = {{CheckedGroup.Group}}, server-id = n1, snapshots.plugin = "{{Swarm.SnapshotPlugin}}" }
+            raft { quiesce-after = 0s, integrity { check-interval = 0s, scrub-interval = 0s } }
+            {{string.Join('\n', _settings)}}
+            """);
+        var settings = WithInternalLimits(RaftSettings.Create(config), config.GetConfig("raft"));
         var world = new SimulatedWorld(Seed, Trace) { MaxTimerLateness = TimeSpan.Zero };
         var millisecond = TimeSpan.FromMilliseconds(1);
         var group = new CheckedGroup(world, new Swarm

@@ -1,65 +1,70 @@
 using Akka.Configuration;
+using Raft.Hosting;
 using Raft.Settings;
+using static Raft.Settings.RaftSettingsReader;
 
 namespace Raft.Partitions.Model;
 
 /// <summary>The section <c>raft.partitions</c>: how the replicas and slots of a partitioned group are placed and moved.</summary>
 internal sealed record PartitionSettings
 {
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public PartitionSettings()
+        : this(HostingDefaults.Config.GetConfig("raft"))
+    {
+    }
+
+    internal PartitionSettings(Config raft)
+    {
+        Replicas = ReadInt(raft, "partitions.replicas");
+        Zone = ReadString(raft, "partitions.zone");
+        Interval = ReadDuration(raft, "partitions.interval");
+        ReplaceAfter = ReadDuration(raft, "partitions.replace-after");
+        RetireAfter = ReadDuration(raft, "partitions.retire-after");
+        SlotsPerMove = ReadInt(raft, "partitions.slots-per-move");
+        MaxBytesPerSecond = ReadByteSize(raft, "partitions.max-bytes-per-second", long.MaxValue);
+    }
+
     /// <summary>
     /// The number of replicas per partition: 3 or 5. With fewer servers than that, every server hosts a replica.
     /// </summary>
-    public int Replicas { get; init; } = 3;
+    public int Replicas { get; init; }
 
     /// <summary>This server's rack or zone, up to 64 characters. A partition's replicas are spread across zones.</summary>
-    public string Zone { get; init; } = string.Empty;
+    public string Zone { get; init; }
 
     /// <summary>
     /// The interval at which servers read the partition map, and at which the <see cref="Serving.PlannerActor"/> polls the
     /// status of all replicas.
     /// </summary>
-    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan Interval { get; init; }
 
     /// <summary>How long a server may be unreachable before its replicas are re-created on other servers.</summary>
-    public TimeSpan ReplaceAfter { get; init; } = TimeSpan.FromMinutes(5);
+    public TimeSpan ReplaceAfter { get; init; }
 
     /// <summary>
     /// The minimum time between leadership transfers of a partition, unless an operator drains the leader's server.
     /// </summary>
-    public TimeSpan MinLeadership { get; init; } = TimeSpan.FromMinutes(1);
+    internal TimeSpan MinLeadership { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>How long a partition without slots is kept, so that it can redirect clients that have a stale map.</summary>
-    public TimeSpan RetireAfter { get; init; } = TimeSpan.FromMinutes(1);
+    public TimeSpan RetireAfter { get; init; }
 
     /// <summary>
     /// The number of hash slots that a split or merge moves per batch. While a batch moves, requests for its slots wait.
     /// </summary>
-    public int SlotsPerMove { get; init; } = 8;
+    public int SlotsPerMove { get; init; }
 
     /// <summary>
     /// The bandwidth limit for moving slots between partitions, in bytes per second. The same limit applies separately to
     /// catching up a new replica.
     /// </summary>
-    public long MaxBytesPerSecond { get; init; } = 32 * 1024 * 1024;
+    public long MaxBytesPerSecond { get; init; }
 
     /// <summary>Reads and validates the settings.</summary>
     /// <param name="config">A group's configuration, with this package's reference.conf as a fallback.</param>
     /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
-    public static PartitionSettings Read(Config config)
-    {
-        var raft = config.GetConfig("raft");
-        return new PartitionSettings
-        {
-            Replicas = RaftSettingsReader.ReadInt(raft, "partitions.replicas"),
-            Zone = RaftSettingsReader.ReadString(raft, "partitions.zone"),
-            Interval = RaftSettingsReader.ReadDuration(raft, "partitions.interval"),
-            ReplaceAfter = RaftSettingsReader.ReadDuration(raft, "partitions.replace-after"),
-            MinLeadership = RaftSettingsReader.ReadDuration(raft, "partitions.min-leadership"),
-            RetireAfter = RaftSettingsReader.ReadDuration(raft, "partitions.retire-after"),
-            SlotsPerMove = RaftSettingsReader.ReadInt(raft, "partitions.slots-per-move"),
-            MaxBytesPerSecond = RaftSettingsReader.ReadByteSize(raft, "partitions.max-bytes-per-second", long.MaxValue),
-        }.Validate();
-    }
+    public static PartitionSettings Read(Config config) => new PartitionSettings(config.GetConfig("raft")).Validate();
 
     private PartitionSettings Validate()
     {
@@ -68,7 +73,6 @@ internal sealed record PartitionSettings
         RaftSettings.CheckPositive(Interval, "raft.partitions.interval");
         RaftSettings.Check(
             ReplaceAfter >= 5 * Interval, "raft.partitions.replace-after", ReplaceAfter, "must be at least five intervals");
-        RaftSettings.CheckPositive(MinLeadership, "raft.partitions.min-leadership");
         RaftSettings.CheckPositive(RetireAfter, "raft.partitions.retire-after");
         RaftSettings.CheckPositive(SlotsPerMove, "raft.partitions.slots-per-move");
         RaftSettings.CheckPositive(MaxBytesPerSecond, "raft.partitions.max-bytes-per-second");
