@@ -17,9 +17,7 @@ namespace Raft.Actors.Node;
 /// </remarks>
 internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKind = GroupKind.Ordinary)
 {
-    private static readonly string[] Kinds = Enum.GetNames<PeerRefusalKind>();
-
-    private readonly LogDeduplicator _logLimiter = new();
+    private readonly LogRateLimiter _logLimiter = new();
 
     /// <summary>Returns the reason for rejecting a message, or null to accept it.</summary>
     /// <param name="message">The message to check.</param>
@@ -112,7 +110,7 @@ internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKin
     /// flood the log.
     /// </summary>
     public bool ShouldLog(PeerRefusalKind kind, ServerId sender, Configuration configuration, TimeSpan now) =>
-        _logLimiter.ShouldLog(configuration.Contains(sender) ? sender : default, Kinds[(int)kind], now);
+        _logLimiter.ShouldLog((configuration.Contains(sender) ? sender : default, kind), now, out _);
 }
 
 /// <summary>The reason category of a rejected peer message.</summary>

@@ -21,8 +21,6 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     /// <summary>The node's actor name under the supervisor.</summary>
     public const string NodeName = "node";
 
-    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(30);
-
     private RaftEnvironment _environment;
     private readonly Random _random;
     private readonly ILoggingAdapter _logger = Context.GetLogger();
@@ -40,7 +38,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
 
     // The reason why the state is out of service, in which case watches must not be served; null while the state is trusted.
     private string? _isolation;
-    private readonly LogRateLimiter _refusalLogLimiter = new(LogInterval);
+    private readonly LogRateLimiter _refusalLogLimiter = new();
 
     public RaftSupervisor(RaftEnvironment environment)
     {

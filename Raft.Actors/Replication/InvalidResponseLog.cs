@@ -8,9 +8,7 @@ namespace Raft.Actors.Replication;
 /// </summary>
 internal sealed class InvalidResponseLog
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
-
-    private readonly LogRateLimiter _limiter = new(Interval);
+    private readonly LogRateLimiter _limiter = new();
 
     /// <summary>Logs a rejected response, unless the rate limit suppresses it.</summary>
     public void Report(ILoggingAdapter logger, IPeerResponse response, string reason, TimeSpan now)

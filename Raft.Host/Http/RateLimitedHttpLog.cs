@@ -5,11 +5,11 @@ namespace Raft.Host.Http;
 /// <summary>Rate-limits warnings that untrusted clients can trigger, to one per minute.</summary>
 internal sealed partial class RateLimitedHttpLog(ILogger logger)
 {
-    private readonly KeyedLogRateLimiter<ILogger> _limit = new(TimeProvider.System);
+    private readonly LogRateLimiter _limit = new();
 
     public void Warn(string message)
     {
-        if (_limit.ShouldLog(logger, out var suppressed))
+        if (_limit.ShouldLog(logger, LogRateLimiter.SystemTime, out var suppressed))
         {
             Log(logger, message, suppressed);
         }

@@ -80,7 +80,7 @@ public sealed class LineLoggerTests
         // Another template has its own quota, and a suppressed message is logged again after its interval.
         Assert.True(warnings.ShouldLog("gated {0}", "gated n1", start, out _));
         Assert.True(warnings.ShouldLog("format {0}", "format 0", start.AddSeconds(31), out var suppressed));
-        Assert.Equal(10_000 - RemoteWarnings.MaxMessagesPerTemplate + 1, suppressed);
+        Assert.Equal(1, suppressed);
 
         bool Write(string text, DateTime now) => warnings.ShouldLog("format {0}", text, now, out _);
     }

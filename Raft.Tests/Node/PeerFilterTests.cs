@@ -15,7 +15,7 @@ public sealed class PeerFilterTests
     };
 
     private readonly PeerFilter _filter = new("test", Server1);
-    private readonly LogDeduplicator _deduplicator = new();
+    private readonly LogRateLimiter _deduplicator = new();
 
     [Fact]
     public void Message_from_a_member_is_accepted()
@@ -212,23 +212,23 @@ public sealed class PeerFilterTests
     [Fact]
     public void Repeated_rejection_is_logged_once_per_interval()
     {
-        Assert.True(_deduplicator.ShouldLog(Server2, "a", Milliseconds(0)));
-        Assert.False(_deduplicator.ShouldLog(Server2, "a", Milliseconds(29_999)));
-        Assert.True(_deduplicator.ShouldLog(Server2, "b", Milliseconds(1)));
-        Assert.True(_deduplicator.ShouldLog(Server3, "a", Milliseconds(1)));
-        Assert.True(_deduplicator.ShouldLog(Server2, "a", Milliseconds(30_000)));
+        Assert.True(_deduplicator.ShouldLog((Server2, "a"), Milliseconds(0), out _));
+        Assert.False(_deduplicator.ShouldLog((Server2, "a"), Milliseconds(29_999), out _));
+        Assert.True(_deduplicator.ShouldLog((Server2, "b"), Milliseconds(1), out _));
+        Assert.True(_deduplicator.ShouldLog((Server3, "a"), Milliseconds(1), out _));
+        Assert.True(_deduplicator.ShouldLog((Server2, "a"), Milliseconds(30_000), out _));
     }
 
     [Fact]
     public void Flood_of_forged_sender_ids_produces_a_bounded_number_of_log_messages()
     {
         var logged = Enumerable.Range(0, 10_000)
-            .Count(number => _deduplicator.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(number)));
+            .Count(number => _deduplicator.ShouldLog((new ServerId($"x{number}"), "stranger"), Milliseconds(number), out _));
         Assert.InRange(logged, 1, 70);
         Assert.Equal(
             0,
             Enumerable.Range(0, 10_000)
-                .Count(number => _deduplicator.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(10_000))));
+                .Count(number => _deduplicator.ShouldLog((new ServerId($"x{number}"), "stranger"), Milliseconds(10_000), out _)));
     }
 
     /// <summary>
@@ -256,11 +256,11 @@ public sealed class PeerFilterTests
     {
         for (var number = 0; number < 10_000; number++)
         {
-            _deduplicator.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(0));
+            _deduplicator.ShouldLog((new ServerId($"x{number}"), "stranger"), Milliseconds(0), out _);
         }
 
-        Assert.True(_deduplicator.ShouldLog(Server2, "a", Milliseconds(60_000)));
-        Assert.True(_deduplicator.ShouldLog(Server3, "b", Milliseconds(60_000)), "more than one rejection must be logged");
+        Assert.True(_deduplicator.ShouldLog((Server2, "a"), Milliseconds(60_000), out _));
+        Assert.True(_deduplicator.ShouldLog((Server3, "b"), Milliseconds(60_000), out _), "more than one rejection must be logged");
     }
 
     private static PeerHeader NonMemberHeader => ValidHeader with { From = Server3 };

@@ -1,35 +1,79 @@
 namespace Raft.Actors.Common.Logging;
 
 /// <summary>
-/// Rate-limits a log message that peers can trigger, so that they cannot flood the log, and counts the suppressed messages.
-/// Not thread-safe.
+/// Rate-limits log messages that peers can trigger to one of each kind per <see cref="Interval"/>, and counts the suppressed
+/// ones. Thread-safe.
 /// </summary>
-/// <param name="interval">The minimum time between two messages.</param>
-internal sealed class LogRateLimiter(TimeSpan interval)
+/// <param name="maxKinds">
+/// The number of kinds that are tracked. Further ones count as one kind, because a spoofing sender can create any number.
+/// </param>
+internal sealed class LogRateLimiter(int maxKinds = 64)
 {
-    private TimeSpan? _lastLoggedAt;
-    private long _suppressed;
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
-    /// <summary>
-    /// Returns a suffix that reports the number of suppressed messages, or an empty string if there were none.
-    /// </summary>
+    private readonly Lock _lock = new();
+    private readonly Dictionary<object, Window> _kinds = [];
+    private readonly Window _overflow = new();
+
+    /// <summary>The time on a monotonic clock, for callers outside an actor.</summary>
+    public static TimeSpan SystemTime => TimeProvider.System.GetElapsedTime(0);
+
+    /// <summary>Returns a suffix that reports the number of suppressed messages, or an empty string if there were none.</summary>
     public static string FormatSuppressed(long suppressed) =>
         suppressed == 0 ? string.Empty : $" ({suppressed} similar messages suppressed)";
 
-    /// <summary>Returns whether to log the message now.</summary>
+    /// <summary>Returns whether to log a message now, for a limiter with only one kind.</summary>
+    public bool ShouldLog(TimeSpan now, out long suppressed) => ShouldLog(string.Empty, now, out suppressed);
+
+    /// <summary>Returns whether to log a message now.</summary>
+    /// <param name="kind">A key that is equal for similar messages.</param>
     /// <param name="now">The time on a monotonic clock.</param>
-    /// <param name="suppressed">The number of messages suppressed since the last one that was logged.</param>
-    public bool ShouldLog(TimeSpan now, out long suppressed)
+    /// <param name="suppressed">The number of such messages suppressed since the last one that was logged.</param>
+    public bool ShouldLog(object kind, TimeSpan now, out long suppressed)
     {
-        suppressed = _suppressed;
-        if (_lastLoggedAt is { } lastLoggedAt && now - lastLoggedAt < interval)
+        lock (_lock)
         {
-            _suppressed++;
-            return false;
+            var window = _kinds.GetValueOrDefault(kind) ?? Add(kind, now);
+            suppressed = window.Suppressed;
+            if (now < window.End)
+            {
+                window.Suppressed++;
+                return false;
+            }
+
+            window.End = now + Interval;
+            window.Suppressed = 0;
+            return true;
+        }
+    }
+
+    /// <summary>Forgets the kinds whose cause has ended, so that they are logged again. Returns whether there were any.</summary>
+    public bool Reset(Func<object, bool> hasEnded)
+    {
+        lock (_lock)
+        {
+            var ended = _kinds.Keys.Where(hasEnded).ToList();
+            ended.ForEach(kind => _kinds.Remove(kind));
+            return ended.Count > 0;
+        }
+    }
+
+    private Window Add(object kind, TimeSpan now)
+    {
+        if (_kinds.Count >= maxKinds && !Reset(known => _kinds[known].End <= now))
+        {
+            return _overflow;
         }
 
-        _lastLoggedAt = now;
-        _suppressed = 0;
-        return true;
+        var window = new Window();
+        _kinds.Add(kind, window);
+        return window;
+    }
+
+    private sealed class Window
+    {
+        public TimeSpan End { get; set; } = TimeSpan.MinValue;
+
+        public long Suppressed { get; set; }
     }
 }

@@ -15,9 +15,8 @@ internal sealed class RemoteWarnings
     public const int MaxMessagesPerTemplate = 10;
 
     private const int MaxKinds = 200;
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
-    private readonly Dictionary<string, Kind> _kinds = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, LogRateLimiter> _kinds = new(StringComparer.Ordinal);
 
     public static string GetText(LogEvent log)
     {
@@ -79,7 +78,7 @@ internal sealed class RemoteWarnings
     /// <param name="text">The full message.</param>
     /// <param name="now">The current time.</param>
     /// <param name="suppressed">
-    /// The number of warnings with this template that were suppressed since the last one that was logged.
+    /// The number of such warnings that were suppressed since the last one that was logged.
     /// </param>
     public bool ShouldLog(string template, string text, DateTime now, out long suppressed)
     {
@@ -91,51 +90,9 @@ internal sealed class RemoteWarnings
                 _kinds.Clear();
             }
 
-            _kinds[template] = kind = new Kind();
+            _kinds[template] = kind = new LogRateLimiter(MaxMessagesPerTemplate - 1);
         }
 
-        suppressed = kind.Suppressed;
-        if (!kind.TryAdd(text, now))
-        {
-            kind.Suppressed++;
-            return false;
-        }
-
-        kind.Suppressed = 0;
-        return true;
-    }
-
-    private sealed class Kind
-    {
-        private readonly Dictionary<string, DateTime> _texts = new(StringComparer.Ordinal);
-
-        public long Suppressed { get; set; }
-
-        public bool TryAdd(string text, DateTime now)
-        {
-            if (_texts.TryGetValue(text, out var last) && now - last < Interval)
-            {
-                return false;
-            }
-
-            if (_texts.Count >= MaxMessagesPerTemplate)
-            {
-                foreach (var (loggedText, loggedAt) in _texts.ToArray())
-                {
-                    if (now - loggedAt >= Interval)
-                    {
-                        _texts.Remove(loggedText);
-                    }
-                }
-            }
-
-            if (_texts.Count >= MaxMessagesPerTemplate)
-            {
-                return false;
-            }
-
-            _texts[text] = now;
-            return true;
-        }
+        return kind.ShouldLog(text, now - DateTime.UnixEpoch, out suppressed);
     }
 }

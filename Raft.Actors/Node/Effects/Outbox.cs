@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Effects;
 /// </summary>
 internal abstract class Outbox(NodeState state)
 {
-    private readonly LogDeduplicator _logLimiter = new();
+    private readonly LogRateLimiter _logLimiter = new();
 
     /// <summary>The node's actor reference.</summary>
     public abstract IActorRef Self { get; }
@@ -75,5 +75,5 @@ internal abstract class Outbox(NodeState state)
     /// <summary>
     /// Returns whether to log a message about a server now. Each combination of server and reason is rate-limited.
     /// </summary>
-    public bool ShouldLog(ServerId server, string reason) => _logLimiter.ShouldLog(server, reason, state.Now);
+    public bool ShouldLog(ServerId server, string reason) => _logLimiter.ShouldLog((server, reason), state.Now, out _);
 }

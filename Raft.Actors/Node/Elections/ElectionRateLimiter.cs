@@ -22,11 +22,9 @@ internal sealed class ElectionRateLimiter
     // The average also decays with time, because few timers expire once an overload has ended.
     private const double LagHalfLife = 2 * TimeSpan.TicksPerSecond;
 
-    private const long LogInterval = TimeSpan.TicksPerMinute;
-
     // The time at which all elections so far would have started if they were evenly spaced.
+    private readonly LogRateLimiter _logLimiter = new();
     private long _reservedUntil;
-    private long _nextLogAt;
     private volatile AverageLag _lag = new(0, TimeSpan.Zero);
 
     /// <summary>Acquires a permit to start an election. Returns false if the limit is reached.</summary>
@@ -52,11 +50,7 @@ internal sealed class ElectionRateLimiter
     }
 
     /// <summary>Returns whether to log a postponed election. All groups together log one per minute.</summary>
-    public bool ShouldLog(TimeSpan now)
-    {
-        var due = Volatile.Read(ref _nextLogAt);
-        return now.Ticks >= due && Interlocked.CompareExchange(ref _nextLogAt, now.Ticks + LogInterval, due) == due;
-    }
+    public bool ShouldLog(TimeSpan now) => _logLimiter.ShouldLog(now, out _);
 
     private long UpdateAverageLag(TimeSpan now, TimeSpan timerLag)
     {

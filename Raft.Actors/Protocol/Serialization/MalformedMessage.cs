@@ -15,7 +15,7 @@ internal sealed class MalformedMessageLog(ActorSystem? system)
 {
     private static readonly MalformedMessage Instance = new();
 
-    private readonly KeyedLogRateLimiter<string> _limit = new(TimeProvider.System);
+    private readonly LogRateLimiter _limit = new();
 
     /// <summary>Logs a malformed message, subject to the rate limit, and returns the placeholder.</summary>
     /// <param name="manifest">The manifest that the message claims.</param>
@@ -24,7 +24,7 @@ internal sealed class MalformedMessageLog(ActorSystem? system)
     {
         // A sender can invent any number of unknown manifests, so they all share one rate limit key.
         var kind = MessageTable.ByManifest.ContainsKey(manifest) ? manifest : string.Empty;
-        if (system is not null && _limit.ShouldLog(kind, out var suppressed))
+        if (system is not null && _limit.ShouldLog(kind, LogRateLimiter.SystemTime, out var suppressed))
         {
             Akka.Event.Logging.GetLogger(system, "raft").Warning(
                 "dropped a malformed message '{Manifest}': {Reason}{Suppressed}",

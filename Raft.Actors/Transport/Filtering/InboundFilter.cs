@@ -19,7 +19,7 @@ internal sealed class InboundFilter
 {
     private readonly FrameRules _rules;
     private readonly IdentityRules _identityRules;
-    private readonly KeyedLogRateLimiter<FrameRejectionKind> _logLimit = new(TimeProvider.System);
+    private readonly LogRateLimiter _logLimit = new();
     private readonly ExtendedActorSystem _system;
     private readonly ILoggingAdapter _log;
 
@@ -86,7 +86,7 @@ internal sealed class InboundFilter
         }
 
         var isOnlyLogged = refusal.IsIdentityViolation && _identityRules.Mode == IdentityMode.Log;
-        if (_logLimit.ShouldLog(refusal.Kind, out var suppressed))
+        if (_logLimit.ShouldLog(refusal.Kind, LogRateLimiter.SystemTime, out var suppressed))
         {
             _log.Warning(
                 isOnlyLogged

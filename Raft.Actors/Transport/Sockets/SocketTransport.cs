@@ -36,7 +36,7 @@ public sealed class SocketTransport : Akka.Remote.Transport.Transport
     // Compared by reference, because association handles with the same addresses are equal.
     private readonly ConcurrentDictionary<SocketConnection, bool> _connections = new(ReferenceEqualityComparer.Instance);
     private readonly PendingConnections _pending = new();
-    private readonly KeyedLogRateLimiter<(string Peer, string Reason)> _warnings = new(TimeProvider.System);
+    private readonly LogRateLimiter _warnings = new();
     private readonly TlsLayer? _tls;
     private readonly ILoggingAdapter _log;
     private readonly SocketFactory _sockets;
@@ -235,7 +235,7 @@ public sealed class SocketTransport : Akka.Remote.Transport.Transport
     internal void OnFirstRead(SocketConnection connection)
     {
         var remote = connection.RemoteAddress;
-        if (_warnings.Reset(warning => warning.Peer == remote.ToString()))
+        if (_warnings.Reset(warning => warning is (string peer, _) && peer == remote.ToString()))
         {
             _log.Info("{Connection} with {Peer} was restored", _tls is null ? "the connection" : "TLS", FormatAddress(remote));
         }
@@ -338,7 +338,7 @@ public sealed class SocketTransport : Akka.Remote.Transport.Transport
 
     private void LogWarning(string peer, string text, string? kind = null)
     {
-        if (!_isShutDown && _warnings.ShouldLog((peer, kind ?? text), out _))
+        if (!_isShutDown && _warnings.ShouldLog((peer, kind ?? text), LogRateLimiter.SystemTime, out _))
         {
             _log.Warning(text);
         }

@@ -354,33 +354,9 @@ public sealed class FrameRulesTests
         Assert.Contains("'json'", refusal.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void Rejections_are_logged_once_per_kind_and_interval_with_the_suppressed_count()
-    {
-        var clock = new ManualTime();
-        var limiter = new KeyedLogRateLimiter<FrameRejectionKind>(clock);
-        Assert.True(limiter.ShouldLog(FrameRejectionKind.Serializer, out var before));
-        Assert.Equal(0, before);
-        Assert.All(Enumerable.Range(0, 1000), _ => Assert.False(limiter.ShouldLog(FrameRejectionKind.Serializer, out var _)));
-        Assert.True(limiter.ShouldLog(FrameRejectionKind.Malformed, out _));
-        clock.Elapsed += KeyedLogRateLimiter<FrameRejectionKind>.Interval;
-        Assert.True(limiter.ShouldLog(FrameRejectionKind.Serializer, out before));
-        Assert.Equal(1000, before);
-        Assert.False(limiter.ShouldLog(FrameRejectionKind.Serializer, out _));
-    }
-
     private static FrameRules Rules(params int[] allowedSerializers) =>
         new(new InboundFilterSettings { Serializers = allowedSerializers.ToFrozenSet() });
 
     private static FrameRejection? Check(byte[] payload, params int[] allowedSerializers) =>
         Rules(allowedSerializers).Check(Frame(Envelope(payload)));
-
-    private sealed class ManualTime : TimeProvider
-    {
-        public TimeSpan Elapsed { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Elapsed.Ticks;
-    }
 }

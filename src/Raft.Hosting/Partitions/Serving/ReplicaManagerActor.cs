@@ -11,7 +11,7 @@ namespace Raft.Partitions.Serving;
 /// </summary>
 internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
-    private readonly LogRateLimiter _errors = new(TimeSpan.FromSeconds(30));
+    private readonly LogRateLimiter _errors = new();
 
     private enum Step
     {
