@@ -8,8 +8,8 @@ namespace Raft.Actors.Protocol.Serialization;
 /// </summary>
 internal static class JournalFormat
 {
-    /// <summary>The version that this library writes. Development versions wrote 1 to 3.</summary>
-    public const byte Version = 4;
+    /// <summary>The version that this library writes. Lower ones were never released.</summary>
+    public const byte Version = 5;
 
     public const string EarlierFormatRemedy =
         "Keep the data, read it with the version that wrote it, and copy it through the application into a new group";

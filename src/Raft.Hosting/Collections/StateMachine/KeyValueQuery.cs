@@ -30,7 +30,7 @@ internal readonly record struct KeyValueQuery(
     ReadOnlyMemory<byte> After = default,
     int Limit = 0)
 {
-    private const byte FormatVersion = 1;
+    private const byte FormatVersion = 2;
 
     public static KeyValueQuery Get(ReadOnlyMemory<byte> key) => new(KeyValueQueryKind.Get, key);
 
@@ -46,31 +46,28 @@ internal readonly record struct KeyValueQuery(
 
     public byte[] Encode()
     {
-        var bytes = new byte[2 + ByteWriter.SizeOf(Key.Span) + ByteWriter.SizeOf(After.Span) + sizeof(int)];
-        var writer = new ByteWriter(bytes);
-        writer.WriteByte(FormatVersion);
-        writer.WriteByte((byte)Kind);
-        writer.WriteBytes(Key.Span);
-        writer.WriteBytes(After.Span);
-        writer.WriteInt32(Limit);
-        return bytes;
+        var writer = new WireWriter(0);
+        writer.Byte(FormatVersion);
+        writer.Byte((byte)Kind);
+        writer.Bytes(Key.Span);
+        writer.Bytes(After.Span);
+        writer.Signed(Limit);
+        return writer.ToArray();
     }
 
     /// <summary>Decodes a query.</summary>
     /// <exception cref="FormatException">
     /// The bytes are not a valid query. Throwing is safe: a query changes nothing, and the error is returned to the client.
     /// </exception>
-    public static KeyValueQuery Decode(ReadOnlyMemory<byte> bytes)
+    public static KeyValueQuery Decode(ReadOnlyMemory<byte> bytes) => KeyValueFields.ReadOrDefault(bytes, FormatVersion, Read)
+        ?? throw new FormatException($"the query ({bytes.Length} bytes) is not a valid key-value store query");
+
+    private static KeyValueQuery? Read(ref WireReader reader)
     {
-        var reader = new ByteReader(bytes);
-        return reader.TryReadByte(out var format) && format == FormatVersion
-            && reader.TryReadByte(out var kind)
-            && kind is >= (byte)KeyValueQueryKind.Get and <= (byte)KeyValueQueryKind.Usage
-            && reader.TryReadBytes(0, KeyValueLimits.MaxKeyBytes, out var key)
-            && reader.TryReadBytes(0, KeyValueLimits.MaxKeyBytes, out var after)
-            && reader.TryReadInt32(out var limit) && limit >= 0
-            && reader.AtEnd
-                ? new KeyValueQuery((KeyValueQueryKind)kind, key, after, limit)
-                : throw new FormatException($"the query ({bytes.Length} bytes) is not a valid key-value store query");
+        var kind = (KeyValueQueryKind)reader.Byte();
+        var key = reader.Bytes(0, KeyValueLimits.MaxKeyBytes);
+        var after = reader.Bytes(0, KeyValueLimits.MaxKeyBytes);
+        var limit = reader.SignedInt();
+        return Enum.IsDefined(kind) && limit >= 0 ? new KeyValueQuery(kind, key, after, limit) : null;
     }
 }

@@ -3,7 +3,7 @@ namespace Raft.Collections.StateMachine;
 /// <summary>The result of a <see cref="KeyValueQuery"/>.</summary>
 internal abstract record KeyValueQueryResult
 {
-    private const byte FormatVersion = 1;
+    private const byte FormatVersion = 2;
     private const byte ValueKind = 1;
     private const byte CountKind = 2;
     private const byte KeysKind = 3;
@@ -49,129 +49,90 @@ internal abstract record KeyValueQueryResult
 
     public byte[] Encode()
     {
-        var size = 2 + this switch
-        {
-            Value value => sizeof(long) + ByteWriter.SizeOf(value.Bytes.Span),
-            Count => sizeof(long) + sizeof(long),
-            Usage => 3 * sizeof(long),
-            KeyList keys => 1 + sizeof(int) + keys.Entries.Sum(static entry => sizeof(long) + ByteWriter.SizeOf(entry.Key.Span)),
-            Page page => 1 + sizeof(long) + page.Entries.Sum(static entry =>
-                sizeof(long) + ByteWriter.SizeOf(entry.Key.Span) + ByteWriter.SizeOf(entry.Value.Span)),
-            _ => throw new NotSupportedException(GetType().Name),
-        };
-        var bytes = new byte[size];
-        var writer = new ByteWriter(bytes);
-        writer.WriteByte(FormatVersion);
+        var writer = new WireWriter(0);
+        writer.Byte(FormatVersion);
         switch (this)
         {
             case Value value:
-                writer.WriteByte(ValueKind);
-                writer.WriteInt64(value.Version);
-                writer.WriteBytes(value.Bytes.Span);
+                writer.Byte(ValueKind);
+                writer.Signed(value.Version);
+                writer.Bytes(value.Bytes.Span);
                 break;
             case Count count:
-                writer.WriteByte(CountKind);
-                writer.WriteInt64(count.KeyCount);
-                writer.WriteInt64(count.Bytes);
+                writer.Byte(CountKind);
+                writer.Signed(count.KeyCount);
+                writer.Signed(count.Bytes);
                 break;
             case Usage usage:
-                writer.WriteByte(UsageKind);
-                writer.WriteInt64(usage.KeyCount);
-                writer.WriteInt64(usage.UsedBytes);
-                writer.WriteInt64(usage.QuotaBytes);
+                writer.Byte(UsageKind);
+                writer.Signed(usage.KeyCount);
+                writer.Signed(usage.UsedBytes);
+                writer.Signed(usage.QuotaBytes);
                 break;
             case KeyList keys:
-                writer.WriteByte(KeysKind);
-                writer.WriteByte(keys.Truncated ? (byte)1 : (byte)0);
-                writer.WriteInt32(keys.Entries.Length);
+                writer.Byte(KeysKind);
+                writer.Bool(keys.Truncated);
+                writer.Index(keys.Entries.Length);
                 foreach (var entry in keys.Entries)
                 {
-                    writer.WriteInt64(entry.Version);
-                    writer.WriteBytes(entry.Key.Span);
+                    writer.Signed(entry.Version);
+                    writer.Bytes(entry.Key.Span);
                 }
 
                 break;
             case Page page:
-                writer.WriteByte(PageKind);
-                writer.WriteByte(page.Truncated ? (byte)1 : (byte)0);
-                writer.WriteInt64(page.LastCommand);
+                writer.Byte(PageKind);
+                writer.Bool(page.Truncated);
+                writer.Signed(page.LastCommand);
                 foreach (var entry in page.Entries)
                 {
-                    writer.WriteInt64(entry.Version);
-                    writer.WriteBytes(entry.Key.Span);
-                    writer.WriteBytes(entry.Value.Span);
+                    writer.Signed(entry.Version);
+                    writer.Bytes(entry.Key.Span);
+                    writer.Bytes(entry.Value.Span);
                 }
 
                 break;
         }
 
-        return bytes;
+        return writer.ToArray();
     }
 
     /// <summary>Decodes a query result, or returns null if the bytes are malformed.</summary>
-    public static KeyValueQueryResult? Decode(ReadOnlyMemory<byte> bytes)
+    public static KeyValueQueryResult? Decode(ReadOnlyMemory<byte> bytes) => KeyValueFields.ReadOrDefault(bytes, FormatVersion, Read);
+
+    private static KeyValueQueryResult? Read(ref WireReader reader) => reader.Byte() switch
     {
-        var reader = new ByteReader(bytes);
-        if (!reader.TryReadByte(out var format) || format != FormatVersion || !reader.TryReadByte(out var kind))
-        {
-            return null;
-        }
+        ValueKind => new Value(reader.Signed(), reader.Value()),
+        CountKind => new Count(reader.Signed(), reader.Signed()),
+        UsageKind => new Usage(reader.Signed(), reader.Signed(), reader.Signed()),
+        KeysKind => ReadKeys(ref reader),
+        PageKind => ReadPage(ref reader),
+        _ => null,
+    };
 
-        KeyValueQueryResult? result = null;
-        switch (kind)
-        {
-            case ValueKind when reader.TryReadInt64(out var version)
-                && reader.TryReadBytes(0, KeyValueLimits.MaxValueBytes, out var value):
-                result = new Value(version, value);
-                break;
-            case CountKind when reader.TryReadInt64(out var count) && reader.TryReadInt64(out var total):
-                result = new Count(count, total);
-                break;
-            case UsageKind when reader.TryReadInt64(out var count) && reader.TryReadInt64(out var used)
-                && reader.TryReadInt64(out var quota):
-                result = new Usage(count, used, quota);
-                break;
-            case KeysKind when reader.TryReadByte(out var truncated) && truncated <= 1
-                && reader.TryReadInt32(out var length) && length is >= 0 and <= KeyValueLimits.MaxListedKeys:
-                result = ReadKeys(ref reader, length, truncated == 1);
-                break;
-            case PageKind when reader.TryReadByte(out var truncated) && truncated <= 1 && reader.TryReadInt64(out var last):
-                result = ReadPage(ref reader, truncated == 1, last);
-                break;
-        }
-
-        return reader.AtEnd ? result : null;
-    }
-
-    private static Page? ReadPage(ref ByteReader reader, bool truncated, long lastCommand)
+    private static Page ReadPage(ref WireReader reader)
     {
+        var truncated = reader.Bool();
+        var lastCommand = reader.Signed();
         var entries = ImmutableArray.CreateBuilder<KeyValueEntry>();
-        while (!reader.AtEnd)
+        while (reader.Remaining > 0)
         {
-            if (!reader.TryReadInt64(out var version)
-                || !reader.TryReadBytes(1, KeyValueLimits.MaxKeyBytes, out var key)
-                || !reader.TryReadBytes(0, KeyValueLimits.MaxValueBytes, out var value))
-            {
-                return null;
-            }
-
-            entries.Add(new KeyValueEntry(key, value, version));
+            var version = reader.Signed();
+            entries.Add(new KeyValueEntry(reader.Key(), reader.Value(), version));
         }
 
         return new Page(entries.ToImmutable(), truncated, lastCommand);
     }
 
-    private static KeyList? ReadKeys(ref ByteReader reader, int length, bool truncated)
+    private static KeyList ReadKeys(ref WireReader reader)
     {
+        var truncated = reader.Bool();
+        var count = reader.Count(minimumSize: 3);
         var entries = ImmutableArray.CreateBuilder<ListedKey>();
-        for (var i = 0; i < length; i++)
+        while (entries.Count < count)
         {
-            if (!reader.TryReadInt64(out var version) || !reader.TryReadBytes(1, KeyValueLimits.MaxKeyBytes, out var key))
-            {
-                return null;
-            }
-
-            entries.Add(new ListedKey(key, version));
+            var version = reader.Signed();
+            entries.Add(new ListedKey(reader.Key(), version));
         }
 
         return new KeyList(entries.ToImmutable(), truncated);

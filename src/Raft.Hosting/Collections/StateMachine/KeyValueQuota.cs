@@ -23,18 +23,18 @@ internal static class KeyValueQuota
     /// <summary>Creates the request that sets the quota.</summary>
     public static Apply CreateRequest(long quotaBytes)
     {
-        var bytes = new byte[2 + sizeof(long)];
-        var writer = new ByteWriter(bytes);
-        writer.WriteByte(KeyValueCommandCodec.FormatVersion);
-        writer.WriteByte(Kind);
-        writer.WriteInt64(quotaBytes);
-        return new Apply(bytes);
+        var writer = new WireWriter(0);
+        writer.Byte(KeyValueCommandCodec.FormatVersion);
+        writer.Byte(Kind);
+        writer.Signed(quotaBytes);
+        return new Apply(writer.ToArray());
     }
 
     /// <summary>Decodes bytes for which <see cref="IsCommand"/> returns true.</summary>
     public static bool TryDecode(ReadOnlyMemory<byte> bytes, out long quotaBytes)
     {
-        var reader = new ByteReader(bytes[2..]);
-        return reader.TryReadInt64(out quotaBytes) && quotaBytes > 0 && reader.AtEnd;
+        quotaBytes = KeyValueFields.ReadOrDefault(
+            bytes, KeyValueCommandCodec.FormatVersion, static (ref reader) => reader.Byte() == Kind ? reader.Signed() : 0);
+        return quotaBytes > 0;
     }
 }

@@ -31,8 +31,7 @@ internal enum KeyValueResultKind : byte
 /// <param name="Reason">The error message for <see cref="KeyValueResultKind.Malformed"/>; otherwise empty.</param>
 internal sealed record KeyValueResult(KeyValueResultKind Kind, bool Existed, long Version, string Reason = "")
 {
-    private const byte FormatVersion = 1;
-    private const int MaxReasonBytes = 1024;
+    private const byte FormatVersion = 2;
 
     /// <summary>The failure for <see cref="KeyValueResultKind.QuotaExceeded"/>; otherwise null.</summary>
     public QuotaExceeded? Refusal { get; private init; }
@@ -42,46 +41,34 @@ internal sealed record KeyValueResult(KeyValueResultKind Kind, bool Existed, lon
 
     public byte[] Encode()
     {
-        var reason = Encoding.UTF8.GetBytes(Reason);
-        var bytes = new byte[3 + sizeof(long) + ByteWriter.SizeOf(reason) + (Refusal is null ? 0 : 3 * sizeof(long))];
-        var writer = new ByteWriter(bytes);
-        writer.WriteByte(FormatVersion);
-        writer.WriteByte((byte)Kind);
-        writer.WriteByte(Existed ? (byte)1 : (byte)0);
-        writer.WriteInt64(Version);
-        writer.WriteBytes(reason);
+        var writer = new WireWriter(0);
+        writer.Byte(FormatVersion);
+        writer.Byte((byte)Kind);
+        writer.Bool(Existed);
+        writer.Signed(Version);
+        writer.Text(Reason);
         if (Refusal is not null)
         {
-            writer.WriteInt64(Refusal.UsedBytes);
-            writer.WriteInt64(Refusal.AddedBytes);
-            writer.WriteInt64(Refusal.QuotaBytes);
+            writer.Signed(Refusal.UsedBytes);
+            writer.Signed(Refusal.AddedBytes);
+            writer.Signed(Refusal.QuotaBytes);
         }
 
-        return bytes;
+        return writer.ToArray();
     }
 
     /// <summary>Decodes a result, or returns null if the bytes are malformed.</summary>
-    public static KeyValueResult? Decode(ReadOnlyMemory<byte> bytes)
-    {
-        var reader = new ByteReader(bytes);
-        QuotaExceeded? refusal = null;
-        return reader.TryReadByte(out var format) && format == FormatVersion
-            && reader.TryReadByte(out var kind)
-            && kind is >= (byte)KeyValueResultKind.Written and <= (byte)KeyValueResultKind.QuotaExceeded
-            && reader.TryReadByte(out var existed) && existed <= 1
-            && reader.TryReadInt64(out var version) && version >= 0
-            && reader.TryReadBytes(0, MaxReasonBytes, out var reason)
-            && (kind != (byte)KeyValueResultKind.QuotaExceeded || (refusal = ReadRefusal(ref reader)) is not null)
-            && reader.AtEnd
-                ? new KeyValueResult((KeyValueResultKind)kind, existed == 1, version, Encoding.UTF8.GetString(reason.Span))
-                {
-                    Refusal = refusal,
-                }
-                : null;
-    }
+    public static KeyValueResult? Decode(ReadOnlyMemory<byte> bytes) => KeyValueFields.ReadOrDefault(bytes, FormatVersion, Read);
 
-    private static QuotaExceeded? ReadRefusal(ref ByteReader reader) =>
-        reader.TryReadInt64(out var used) && reader.TryReadInt64(out var added) && reader.TryReadInt64(out var quota)
-            ? new QuotaExceeded(used, added, quota)
-            : null;
+    private static KeyValueResult? Read(ref WireReader reader)
+    {
+        var kind = (KeyValueResultKind)reader.Byte();
+        var result = new KeyValueResult(kind, reader.Bool(), reader.Signed(), reader.Text());
+        if (kind == KeyValueResultKind.QuotaExceeded)
+        {
+            return result with { Refusal = new QuotaExceeded(reader.Signed(), reader.Signed(), reader.Signed()) };
+        }
+
+        return Enum.IsDefined(kind) && result.Version >= 0 ? result : null;
+    }
 }

@@ -15,17 +15,16 @@ internal static class KeyValueTransaction
     public static byte[] Encode(IEnumerable<KeyValueCommand> commands)
     {
         var parts = commands.Select(static command => KeyValueCommandCodec.Encode(command)).ToArray();
-        var bytes = new byte[2 + sizeof(int) + parts.Sum(static part => ByteWriter.SizeOf(part))];
-        var writer = new ByteWriter(bytes);
-        writer.WriteByte(KeyValueCommandCodec.FormatVersion);
-        writer.WriteByte(Kind);
-        writer.WriteInt32(parts.Length);
+        var writer = new WireWriter(0);
+        writer.Byte(KeyValueCommandCodec.FormatVersion);
+        writer.Byte(Kind);
+        writer.Index(parts.Length);
         foreach (var part in parts)
         {
-            writer.WriteBytes(part);
+            writer.Bytes(part);
         }
 
-        return bytes;
+        return writer.ToArray();
     }
 
     /// <summary>
@@ -34,35 +33,42 @@ internal static class KeyValueTransaction
     public static bool TryDecode(ReadOnlyMemory<byte> bytes, out ImmutableArray<KeyValueCommand> commands, out string error)
     {
         commands = [];
-        var reader = new ByteReader(bytes[2..]);
-        if (!reader.TryReadInt32(out var count) || count is < 0 or > KeyValueLimits.MaxTransactionKeys)
+        if (KeyValueFields.ReadOrDefault(bytes, KeyValueCommandCodec.FormatVersion, Read) is not { } read)
         {
-            error = $"the transaction is cut off or has more than {KeyValueLimits.MaxTransactionKeys} keys";
+            error = $"the transaction is malformed or has more than {KeyValueLimits.MaxTransactionKeys} keys";
             return false;
         }
 
-        var read = ImmutableArray.CreateBuilder<KeyValueCommand>();
         var keys = new SortedSet<KeyValueEntry>(KeyOrder.Instance);
-        while (read.Count < count)
+        if (!Array.TrueForAll(read, command => keys.Add(KeyValueEntry.Probe(command.Key))))
         {
-            error = "the transaction is cut off";
-            if (!reader.TryReadBytes(0, KeyValueLimits.MaxCommandBytes, out var part)
-                || !KeyValueCommandCodec.TryDecode(part, out var command, out error))
-            {
-                return false;
-            }
-
-            if (!keys.Add(KeyValueEntry.Probe(command.Key)))
-            {
-                error = "the transaction names a key twice";
-                return false;
-            }
-
-            read.Add(command);
+            error = "the transaction names a key twice";
+            return false;
         }
 
-        commands = read.DrainToImmutable();
-        error = reader.AtEnd ? string.Empty : "the transaction is followed by bytes that do not belong to it";
-        return reader.AtEnd;
+        commands = [.. read];
+        error = string.Empty;
+        return true;
+    }
+
+    private static KeyValueCommand[]? Read(ref WireReader reader)
+    {
+        var kind = reader.Byte();
+        var count = reader.Int();
+        if (kind != Kind || count > KeyValueLimits.MaxTransactionKeys)
+        {
+            return null;
+        }
+
+        var commands = new KeyValueCommand[count];
+        for (var i = 0; i < count; i++)
+        {
+            if (!KeyValueCommandCodec.TryDecode(reader.Bytes(), out commands[i], out _))
+            {
+                return null;
+            }
+        }
+
+        return commands;
     }
 }
