@@ -1,3 +1,4 @@
+using Akka.Event;
 using Raft.Actors.Node.Elections;
 
 namespace Raft.Actors.Node;
@@ -16,12 +17,10 @@ internal sealed partial class RaftNode
     private void OnRequestPreVote(RequestPreVote request)
     {
         var candidate = request.Header.From;
-        var granted = request.Header.Term >= _state.Term
-            && !_state.HasLiveLeader && !MayHaveLeaseFromBeforeRestart
-            && !_state.IsJournalStalled // A server with a stalled journal could not persist the real vote.
-            && MayVoteFor(request.Header, request.LastLogTerm, request.LastLogIndex)
-            && VotingRule.MayPreVote(request.Header.Term, _state.Term, _state.VotedFor, candidate)
-            && VotingRule.IsUpToDate(request.LastLogTerm, request.LastLogIndex, _state.Log.LastTerm, _state.Log.LastIndex);
+        var refusal = FindReasonToIgnore(request.Header, request.LastLogTerm, request.LastLogIndex, isTransfer: false)
+            ?? FindReasonToRefuse(request.Header, request.LastLogTerm, request.LastLogIndex);
+        LogRefusal("pre-vote", request.Header, refusal);
+        var granted = refusal is null;
         _outbox.Reply(new PreVoteResponse(_state.HeaderTo(candidate), request.Header.Term, granted));
         if (granted && _state.Role == RaftRole.PreCandidate
             && VotingRule.ShouldYield(
@@ -34,14 +33,9 @@ internal sealed partial class RaftNode
     private void OnRequestVote(RequestVote request)
     {
         var candidate = request.Header.From;
-        if (request.Header.Term < _state.Term
-            || ((_state.HasLiveLeader || MayHaveLeaseFromBeforeRestart) && !request.LeadershipTransfer)
-            || _state.IsJournalStalled || !MayVoteFor(request.Header, request.LastLogTerm, request.LastLogIndex))
+        if (FindReasonToIgnore(request.Header, request.LastLogTerm, request.LastLogIndex, request.LeadershipTransfer) is { } ignored)
         {
-            // Do not adopt the candidate's term if the request is rejected because a leader is alive or the candidate is not
-            // a voter. The same goes for a stalled journal: every candidate's term would queue up for writing, and the vote
-            // could not be granted anyway.
-            SendVoteResponse(candidate, granted: false);
+            RefuseVote(request.Header, ignored);
             return;
         }
 
@@ -50,10 +44,9 @@ internal sealed partial class RaftNode
             StepDownTo(request.Header.Term);
         }
 
-        if (!VotingRule.CanVoteFor(_state.VotedFor, candidate)
-            || !VotingRule.IsUpToDate(request.LastLogTerm, request.LastLogIndex, _state.Log.LastTerm, _state.Log.LastIndex))
+        if (FindReasonToRefuse(request.Header, request.LastLogTerm, request.LastLogIndex) is { } refused)
         {
-            SendVoteResponse(candidate, granted: false);
+            RefuseVote(request.Header, refused);
             return;
         }
 
@@ -69,16 +62,77 @@ internal sealed partial class RaftNode
         _state.Journal.WhenDurable(() => sender.Tell(new VoteResponse(header, Granted: true), Self));
     }
 
-    /// <summary>
-    /// Returns whether the configuration allows a vote for the candidate. A candidate that is not a voter in the local
-    /// configuration may be one in a later configuration, in which case its log is ahead of this server's (dissertation 4.1).
-    /// A server with an empty log may have lost its entries; the candidate decides whether that vote counts.
-    /// </summary>
-    private bool MayVoteFor(PeerHeader candidate, long lastLogTerm, long lastLogIndex) =>
-        _state.Configuration.IsVoter(candidate.From)
-        || !VotingRule.IsUpToDate(_state.Log.LastTerm, _state.Log.LastIndex, lastLogTerm, lastLogIndex);
+    /// <summary>Returns why a candidate gets no vote, and this server does not even adopt its term; null if neither applies.</summary>
+    private string? FindReasonToIgnore(PeerHeader candidate, long lastLogTerm, long lastLogIndex, bool isTransfer)
+    {
+        if (candidate.Term < _state.Term)
+        {
+            return "its term is stale";
+        }
 
-    private void SendVoteResponse(ServerId to, bool granted) => _outbox.Reply(new VoteResponse(_state.HeaderTo(to), granted));
+        // n1 leads n2, and n3 returns from a network partition with a higher term. If n2 adopted that term, it would depose a
+        // healthy leader (dissertation 4.2.3). In a leadership transfer, the leader itself has asked for the election.
+        if (_state.HasLiveLeader && !isTransfer)
+        {
+            return "the leader is alive";
+        }
+
+        if (MayHaveLeaseFromBeforeRestart && !isTransfer)
+        {
+            return "a leader lease from before this server's restart may still be valid";
+        }
+
+        // Every candidate's term would queue up for writing, and the vote could not be granted anyway.
+        if (_state.IsJournalStalled)
+        {
+            return "this server's journal is stalled";
+        }
+
+        // n1 promotes n3, and crashes before n2 has that entry. n3 needs the vote of n2, which still lists it as a nonvoter. So a
+        // candidate whose log is ahead may be a voter in a configuration that this server lacks (dissertation 4.1).
+        var isAhead = !VotingRule.IsUpToDate(_state.Log.LastTerm, _state.Log.LastIndex, lastLogTerm, lastLogIndex);
+        if (!_state.Configuration.IsVoter(candidate.From) && !isAhead)
+        {
+            return "it is not a voter";
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Returns why a legitimate candidate gets no vote, or null if it gets one. A server with an empty log may have lost its
+    /// entries; the candidate decides whether that vote counts.
+    /// </summary>
+    private string? FindReasonToRefuse(PeerHeader candidate, long lastLogTerm, long lastLogIndex)
+    {
+        if (!VotingRule.IsVoteAvailable(candidate.Term, _state.Term, _state.VotedFor, candidate.From))
+        {
+            return "this server has voted for another candidate";
+        }
+
+        if (!VotingRule.IsUpToDate(lastLogTerm, lastLogIndex, _state.Log.LastTerm, _state.Log.LastIndex))
+        {
+            return "its log is behind";
+        }
+
+        return null;
+    }
+
+    private void RefuseVote(PeerHeader candidate, string reason)
+    {
+        LogRefusal("vote", candidate, reason);
+        _outbox.Reply(new VoteResponse(_state.HeaderTo(candidate.From), Granted: false));
+    }
+
+    private void LogRefusal(string kind, PeerHeader candidate, string? reason)
+    {
+        if (reason is not null && _outbox.ShouldLog(candidate.From, reason))
+        {
+            _outbox.Logger.Info(
+                "{Server} refused its {Kind} to {Candidate} in term {Term}: {Reason}",
+                PersistenceId, kind, candidate.From, candidate.Term, reason);
+        }
+    }
 
     private void OnElectionTick()
     {

@@ -6,6 +6,16 @@ namespace Raft.Actors.Replication;
 /// entry of the leader's term. Entries from earlier terms commit only together with that entry (3.6.2; hashicorp/raft's
 /// startIndex).
 /// </summary>
+/// <example>
+/// A majority alone is not enough. The brackets list the terms of each server's entries:
+/// <code>
+/// n1 [1, 2, 4]   leads term 4, and has just copied its old entry 2 to n2
+/// n2 [1, 2]
+/// n3 [1, 3]      led term 3, and crashed before it replicated anything
+/// </code>
+/// Entry 2 is on a majority. But if n1 crashes now, n2 votes for n3, whose last term is higher, and n3 overwrites that entry.
+/// Once n2 also has the entry of term 4, n3 can no longer win, and both entries commit.
+/// </example>
 internal sealed class Commitment
 {
     private readonly Dictionary<ServerId, long> _matchIndexes = [];

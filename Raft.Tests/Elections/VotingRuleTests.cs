@@ -35,7 +35,7 @@ public sealed class VotingRuleTests
     [InlineData(5, "n2", false)]
     [InlineData(4, "", false)]
     public void Pre_vote_is_decided_by_the_term_of_the_prospective_election(long campaignTerm, string votedFor, bool granted) =>
-        Assert.Equal(granted, VotingRule.MayPreVote(
+        Assert.Equal(granted, VotingRule.IsVoteAvailable(
             campaignTerm, currentTerm: 5, votedFor.Length == 0 ? default : new ServerId(votedFor), Server1));
 
     [Theory]

@@ -7,6 +7,10 @@ internal static class VotingRule
     /// Returns whether a candidate's log is at least as up to date as the voter's: its last term is higher, or equal with a
     /// log at least as long. This election restriction ensures that a leader has all committed entries (dissertation 3.6.1).
     /// </summary>
+    /// <example>
+    /// n1 and n2 have entries of the terms [1, 2], and entry 2 is committed. n3 led term 1 and has [1, 1, 1]. Its log is the
+    /// longest, but it lacks a committed entry, which only the comparison of terms reveals.
+    /// </example>
     public static bool IsUpToDate(long candidateLastTerm, long candidateLastIndex, long lastTerm, long lastIndex) =>
         candidateLastTerm > lastTerm || (candidateLastTerm == lastTerm && candidateLastIndex >= lastIndex);
 
@@ -17,10 +21,10 @@ internal static class VotingRule
     public static bool CanVoteFor(ServerId votedFor, ServerId candidate) => votedFor.IsNone || votedFor == candidate;
 
     /// <summary>
-    /// Returns whether the terms allow a pre-vote: the election would be in a later term than the voter's, or in the same
-    /// term and the voter can still vote for the candidate. A pre-vote is not binding.
+    /// Returns whether the terms allow a vote or a pre-vote: the election would be in a later term than the voter's, or in the same
+    /// term and the voter can still vote for the candidate.
     /// </summary>
-    public static bool MayPreVote(long campaignTerm, long currentTerm, ServerId votedFor, ServerId candidate) =>
+    public static bool IsVoteAvailable(long campaignTerm, long currentTerm, ServerId votedFor, ServerId candidate) =>
         campaignTerm > currentTerm || (campaignTerm == currentTerm && CanVoteFor(votedFor, candidate));
 
     /// <summary>
