@@ -33,7 +33,8 @@ internal sealed partial class RaftNode
     private void OnRequestVote(RequestVote request)
     {
         var candidate = request.Header.From;
-        if (FindReasonToIgnore(request.Header, request.LastLogTerm, request.LastLogIndex, request.LeadershipTransfer) is { } ignored)
+        if (FindReasonToIgnore(
+            request.Header, request.LastLogTerm, request.LastLogIndex, request.LeadershipTransfer) is { } ignored)
         {
             RefuseVote(request.Header, ignored);
             return;
@@ -62,7 +63,9 @@ internal sealed partial class RaftNode
         _state.Journal.WhenDurable(() => sender.Tell(new VoteResponse(header, Granted: true), Self));
     }
 
-    /// <summary>Returns why a candidate gets no vote, and this server does not even adopt its term; null if neither applies.</summary>
+    /// <summary>
+    /// Returns why a candidate gets no vote, and this server does not even adopt its term; null if neither applies.
+    /// </summary>
     private string? FindReasonToIgnore(PeerHeader candidate, long lastLogTerm, long lastLogIndex, bool isTransfer)
     {
         if (candidate.Term < _state.Term)

@@ -14,7 +14,7 @@ namespace Raft.Actors.Protocol;
 /// machine does not publish changes. Continue from <see cref="ChangesRead.Next"/>, on this or another server, to receive
 /// every change exactly once. Changes are pulled, so a slow reader costs the server no memory.
 /// </remarks>
-public sealed record ReadChanges(long From, ReadOnlyMemory<byte> Prefix) : IRaftRequest
+internal sealed record ReadChanges(long From, ReadOnlyMemory<byte> Prefix) : IRaftRequest
 {
     /// <summary>The upper limit of <see cref="Wait"/>: one minute. Longer values are capped.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
@@ -30,7 +30,7 @@ public sealed record ReadChanges(long From, ReadOnlyMemory<byte> Prefix) : IRaft
 /// <summary>The response to a successful <see cref="ReadChanges"/>.</summary>
 /// <param name="Next">The index to pass in the next request. All matching changes below it have been returned.</param>
 /// <param name="Changes">A batch of changes in index order; empty if none occurred within the wait time.</param>
-public sealed record ChangesRead(long Next, ImmutableArray<KeyChange> Changes) : IRaftReply
+internal sealed record ChangesRead(long Next, ImmutableArray<KeyChange> Changes) : IRaftReply
 {
     /// <summary>The group's identity as known to the client. It is not serialized.</summary>
     internal string? GroupIdentity { get; init; }

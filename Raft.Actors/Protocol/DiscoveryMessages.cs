@@ -4,7 +4,7 @@ namespace Raft.Actors.Protocol;
 /// Requests a server's description for discovery. Send it to <c>/user/raft-{group}-discovery</c>, which responds with
 /// <see cref="ServerDescription"/>. There is no response while the server's node is not running.
 /// </summary>
-public sealed record DescribeServer : IRaftRequest;
+internal sealed record DescribeServer : IRaftRequest;
 
 /// <summary>A server's description of itself, used for discovery. It is only a hint; safety does not depend on it.</summary>
 /// <param name="ServerId">The server's id.</param>
@@ -15,7 +15,7 @@ public sealed record DescribeServer : IRaftRequest;
 /// (<see cref="DiscoveryVoteRequest"/>).
 /// </param>
 /// <param name="Configuration">The server's current configuration.</param>
-public sealed record ServerDescription(
+internal sealed record ServerDescription(
     ServerId ServerId, string Address, int BootstrapExpect, bool IsEmpty, Configuration Configuration) : IRaftReply
 {
     /// <summary>For an empty server, the coordinator that received its bootstrap vote; none if it has not voted.</summary>

@@ -13,7 +13,7 @@ internal sealed record InstallSnapshot(
     PeerHeader Header, long Sequence, SnapshotDescriptor Content, long Offset, ReadOnlyMemory<byte> Bytes) : IPeerMessage;
 
 /// <summary>A follower's status in a snapshot transfer.</summary>
-public enum InstallStatus : byte
+internal enum InstallStatus : byte
 {
     /// <summary>The follower is receiving chunks.</summary>
     Receiving = 0,

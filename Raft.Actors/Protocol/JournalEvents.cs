@@ -39,7 +39,7 @@ internal sealed record EntriesAppended(ImmutableArray<LogEntry> Entries) : IJour
 /// </summary>
 /// <param name="CommitIndex">The server's commit index when it detected the violation.</param>
 /// <param name="Reason">A description of the violation.</param>
-public sealed record SafetyBroken(long CommitIndex, string Reason) : IJournalEvent;
+internal sealed record SafetyBroken(long CommitIndex, string Reason) : IJournalEvent;
 
 /// <summary>
 /// Records that an operator has readmitted the server after a safety violation, even if its group has lost entries that the

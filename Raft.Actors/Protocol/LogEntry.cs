@@ -3,7 +3,7 @@ using Raft.Actors.Storage.Log;
 namespace Raft.Actors.Protocol;
 
 /// <summary>The kind of a log entry. The numeric values are part of the wire and journal formats.</summary>
-public enum EntryKind : byte
+internal enum EntryKind : byte
 {
     /// <summary>
     /// The no-op entry that a leader appends at the start of its term (dissertation 6.4). It changes no state.

@@ -10,7 +10,7 @@ namespace Raft.Actors.Protocol;
 /// group keeps serving the old state until the last step. The configuration and the client sessions are not changed.
 /// <see cref="RaftClient.RestoreSnapshotAsync"/> performs the whole sequence.
 /// </remarks>
-public abstract record RestoreRequest : IRaftRequest;
+internal abstract record RestoreRequest : IRaftRequest;
 
 /// <summary>
 /// Starts a restore, or resumes one in progress that has the same length and checksum. The request is idempotent.
@@ -22,7 +22,7 @@ public abstract record RestoreRequest : IRaftRequest;
 /// or <see cref="TooLarge"/> if the snapshot exceeds <c>raft.snapshots.max-restore-bytes</c>. A restore that no client
 /// continues gives way to another after one minute, and is abandoned after 30, measured by log timestamps.
 /// </remarks>
-public sealed record BeginRestore(long Bytes, uint Checksum) : RestoreRequest
+internal sealed record BeginRestore(long Bytes, uint Checksum) : RestoreRequest
 {
     /// <summary>The log time that the state's deadlines refer to. A group whose log time is lower continues from it.</summary>
     internal long LogTime { get; init; }
@@ -39,7 +39,7 @@ public sealed record BeginRestore(long Bytes, uint Checksum) : RestoreRequest
 /// The response is <see cref="RestoreBlockAccepted"/>, even for a duplicate or out-of-order chunk. Continue from its
 /// <see cref="RestoreBlockAccepted.Offset"/>.
 /// </remarks>
-public sealed record RestoreBlock(long RestoreId, long Offset, ReadOnlyMemory<byte> Bytes) : RestoreRequest;
+internal sealed record RestoreBlock(long RestoreId, long Offset, ReadOnlyMemory<byte> Bytes) : RestoreRequest;
 
 /// <summary>Replaces the group's state with the uploaded snapshot.</summary>
 /// <param name="RestoreId">The ID returned in <see cref="RestoreBegun"/>.</param>
@@ -48,7 +48,7 @@ public sealed record RestoreBlock(long RestoreId, long Offset, ReadOnlyMemory<by
 /// not match, or the leader's state machine cannot read the content. The request is idempotent: duplicates receive the same
 /// response until a later restore completes.
 /// </remarks>
-public sealed record CompleteRestore(long RestoreId) : RestoreRequest
+internal sealed record CompleteRestore(long RestoreId) : RestoreRequest
 {
     /// <summary>
     /// Whether the leader has verified that its state machine can read the uploaded snapshot. Only the leader sets this flag,
@@ -94,9 +94,9 @@ internal sealed record RestorePrepared : IRaftReply;
 /// <summary>The response to a successful <see cref="BeginRestore"/>.</summary>
 /// <param name="RestoreId">The ID of the restore, which is the index of its first log entry.</param>
 /// <param name="Offset">The number of bytes that the group already has. Upload from this offset.</param>
-public sealed record RestoreBegun(long RestoreId, long Offset) : IRaftReply;
+internal sealed record RestoreBegun(long RestoreId, long Offset) : IRaftReply;
 
 /// <summary>The response to <see cref="RestoreBlock"/>, which reports the upload's progress.</summary>
 /// <param name="RestoreId">The ID of the restore.</param>
 /// <param name="Offset">The number of bytes that the group has. The next chunk must start at this offset.</param>
-public sealed record RestoreBlockAccepted(long RestoreId, long Offset) : IRaftReply;
+internal sealed record RestoreBlockAccepted(long RestoreId, long Offset) : IRaftReply;

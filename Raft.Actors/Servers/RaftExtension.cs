@@ -21,17 +21,7 @@ namespace Raft;
 
 /// <summary>The Akka.NET extension that starts Raft servers in an actor system, one for each group.</summary>
 /// <remarks>This type is thread-safe. To send commands and queries to a group, use a <c>RaftClient</c>.</remarks>
-/// <example>
-/// Open the storage, create the actor system, and start a server. <c>Counter</c> is the application's state machine.
-/// <code>
-/// var config = ConfigurationFactory.ParseString(hocon).WithFallback(RaftRemoting.Defaults);
-/// var storage = RaftStorage.Open(config);
-/// var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
-/// storage.ReleaseWith(system);
-/// RaftExtension.Get(system).Start(RaftSettings.Create(config), () =&gt; new Counter());
-/// await system.WhenTerminated;
-/// </code>
-/// </example>
+/// <seealso cref="RaftSystem"/>
 public sealed class RaftExtension : IExtension
 {
     private readonly ExtendedActorSystem _system;
@@ -365,7 +355,7 @@ public sealed class RaftExtension : IExtension
 /// The Akka.NET extension provider that creates the <see cref="RaftExtension"/>. Applications call
 /// <see cref="RaftExtension.Get"/> instead.
 /// </summary>
-public sealed class RaftExtensionProvider : ExtensionIdProvider<RaftExtension>
+internal sealed class RaftExtensionProvider : ExtensionIdProvider<RaftExtension>
 {
     /// <inheritdoc />
     public override RaftExtension CreateExtension(ExtendedActorSystem system) => new(system);

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Reflection;
 using Akka.Configuration;
 using Akka.Remote.Transport;
+using Raft.Actors.Common;
 using Raft.Actors.Transport.Filtering;
 using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Sockets;
@@ -30,6 +31,7 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
     {
         ArgumentNullException.ThrowIfNull(system);
         ArgumentNullException.ThrowIfNull(config);
+        AkkaVersion.RequireSupported();
         System = system;
         Config = config;
         var identity = IdentitySettings.Create(system.Settings.Config);

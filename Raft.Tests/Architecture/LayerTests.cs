@@ -5,7 +5,7 @@ namespace Raft.Tests.Architecture;
 /// <summary>Tests the layers and namespaces that docs/internals/architecture.md describes.</summary>
 public sealed class LayerTests
 {
-    private static readonly string[] Libraries =
+    internal static readonly string[] Libraries =
     [
         "Raft.Actors", "Raft.Hosting", "Raft.AspNetCore", "Raft.Cluster", "Raft.Hyperion", "Raft.Persistence", "Raft.Sql",
         "Raft.TestKit",

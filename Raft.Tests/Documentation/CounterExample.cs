@@ -1,42 +1,36 @@
-using Akka.Configuration;
-using Raft.Settings;
-
 namespace Raft.Tests.Documentation;
 
 /// <summary>The README's example. <c>ReadmeTests</c> checks that it matches the README, and runs it.</summary>
 public static class CounterExample
 {
     // README.md: state machine
+    public sealed record Add(int Amount);
+
+    public sealed record Total(long Value);
+
     public sealed class Counter : IStateMachine
     {
-        private long _value;
+        private Total _total = new(0);
 
         // Return an error result instead of throwing: an exception would stop every replica at this command.
-        public object? Apply(in Command command) => command.Bytes.Length == sizeof(int)
-            ? _value += BitConverter.ToInt32(command.Bytes.Span)
-            : "refused: a command is four bytes";
+        public object? Apply(in Command command) =>
+            command.Value is Add add ? _total = new(_total.Value + add.Amount) : "unknown command";
 
-        public object? Query(object query) => _value;
+        public object? Query(object query) => _total;
 
-        public IStateMachineSnapshot TakeSnapshot() =>
-            new StreamSnapshot(stream => new BinaryWriter(stream).Write(_value));
+        public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(_total);
 
-        public IStateMachineRestore BeginRestore() =>
-            StreamRestore.Of(stream => new BinaryReader(stream).ReadInt64(), value => _value = value);
+        public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<Total>(total => _total = total);
     }
 
     // README.md: end
     public static async Task<long> RunAsync(string hocon)
     {
         // README.md: start and apply
-        var config = ConfigurationFactory.ParseString(hocon).WithFallback(RaftRemoting.Defaults);
-        var storage = RaftStorage.Open(config);
-        var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
-        storage.ReleaseWith(system);
+        var system = RaftSystem.Create("raft", hocon, typeof(Add), typeof(Total));
+        IActorRef raft = system.StartRaft(() => new Counter());
 
-        IActorRef raft = RaftExtension.Get(system).Start(RaftSettings.Create(config), () => new Counter());
-
-        var add = new Apply(BitConverter.GetBytes(5));
+        var add = new Apply(new Add(5));
         var response = await raft.Ask<object>(add, TimeSpan.FromSeconds(5));
         while (response is RaftFailure { Outcome: Outcome.NotDone, IsPermanent: false })
         {
@@ -45,13 +39,13 @@ public static class CounterExample
             response = await raft.Ask<object>(add, TimeSpan.FromSeconds(5));
         }
 
-        Console.WriteLine(response is Applied applied ? $"The counter is {applied.Result}." : response);
+        Console.WriteLine(response is Applied applied ? applied.Result : response);
 
         // README.md: end
         var read = await raft.Ask<object>(new Read(ReadOnlyMemory<byte>.Empty), TimeSpan.FromSeconds(5));
         await CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ActorSystemTerminateReason.Instance);
-        return response is Applied && read is ReadResult { Result: long value }
-            ? value
+        return response is Applied && read is ReadResult { Result: Total total }
+            ? total.Value
             : throw new InvalidOperationException($"{response}, {read}");
     }
 }

@@ -116,7 +116,7 @@ public sealed class ReadmeTests
         await app.StartAsync();
         using var http = new HttpClient { BaseAddress = new Uri(app.Urls.First()) };
         using var added = await http.PostAsync(new Uri("add/7", UriKind.Relative), null);
-        Assert.Equal("7", await added.Content.ReadAsStringAsync());
+        Assert.Equal("""{"value":7}""", await added.Content.ReadAsStringAsync());
         await app.StopAsync();
     }
 

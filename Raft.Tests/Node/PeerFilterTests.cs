@@ -260,7 +260,8 @@ public sealed class PeerFilterTests
         }
 
         Assert.True(_deduplicator.ShouldLog((Server2, "a"), Milliseconds(60_000), out _));
-        Assert.True(_deduplicator.ShouldLog((Server3, "b"), Milliseconds(60_000), out _), "more than one rejection must be logged");
+        Assert.True(
+            _deduplicator.ShouldLog((Server3, "b"), Milliseconds(60_000), out _), "more than one rejection must be logged");
     }
 
     private static PeerHeader NonMemberHeader => ValidHeader with { From = Server3 };

@@ -26,9 +26,9 @@ public sealed class FastPathTests : IAsyncLifetime
     public static TheoryData<string, bool> Receivers => new()
     {
         { "", true },
-        { "raft.remoting.transport = dot-netty", true },
+        { "raft.remoting.transport = dot-netty", false },
 
-        // With the inbound filter disabled, Akka.Remote reads every message itself, as in an older version.
+        // With the inbound filter disabled, Akka.Remote reads every message itself.
         { "raft.inbound-filter.enabled = off", false },
     };
 

@@ -1,3 +1,5 @@
+using Raft.Actors.Common.Logging;
+
 namespace Raft.Tests.Remoting;
 
 public sealed class LogRateLimiterTests
@@ -24,7 +26,8 @@ public sealed class LogRateLimiterTests
     }
 
     [Fact]
-    public void Kinds_beyond_the_limit_count_as_one() => Assert.Equal([true, true, true, false, false], Log("a", "b", "c", "d", "a"));
+    public void Kinds_beyond_the_limit_count_as_one() =>
+        Assert.Equal([true, true, true, false, false], Log("a", "b", "c", "d", "a"));
 
     private bool[] Log(params string[] kinds) => [.. kinds.Select(kind => _limiter.ShouldLog(kind, TimeSpan.Zero, out _))];
 }

@@ -63,7 +63,8 @@ public sealed class GroupSectionsTests
     [InlineData(
         "raft.groups.ledger.heartbeat-timeout = 1ms", "ledger", "raft.groups.ledger.heartbeat-timeout = '1 ms': must be")]
     [InlineData("raft.groups.ledger.election-timeout = soon", "ledger", "raft.groups.ledger.election-timeout = 'soon'")]
-    [InlineData("raft { snapshots.retain = 0, groups.ledger {} }", "ledger", "raft.snapshots.retain = '0': must be above zero (group")]
+    [InlineData(
+        "raft { snapshots.retain = 0, groups.ledger {} }", "ledger", "raft.snapshots.retain = '0': must be above zero (group")]
     [InlineData("raft.groups { ledger {} \n locks {} }", "ledgr", "raft.groups: there is no group 'ledgr', only ledger, locks")]
     [InlineData(
         "raft.groups { ledger {} \n locks {} }", null, "raft.group = 'default': is not listed in raft.groups (ledger, locks)")]

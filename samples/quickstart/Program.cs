@@ -4,7 +4,6 @@ using Akka.Configuration;
 using Raft;
 using Raft.Actors.Protocol;
 using Raft.Messages;
-using Raft.Settings;
 
 // A group of three processes keeps a running sum. This process starts them, writes a value, kills the leader, and reads the
 // value back.
@@ -86,7 +85,7 @@ internal static class Server
         var servers = Addresses.Select(server => $$"""{ id = {{server.Key}}, address = "{{server.Value}}" }""");
 
         // HOCON has no escapes between triple quotes, so a Windows path keeps its backslashes.
-        var config = ConfigurationFactory.ParseString($$""""
+        var system = RaftSystem.Create("raft", $$""""
             raft {
               group = sum
               server-id = {{id}}
@@ -95,12 +94,8 @@ internal static class Server
             }
             akka { loglevel = ERROR, actor.provider = remote }
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{new Uri(Addresses[id]).Port}} }
-            """").WithFallback(RaftRemoting.Defaults);
-
-        var storage = RaftStorage.Open(config);
-        var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
-        storage.ReleaseWith(system);
-        RaftExtension.Get(system).Start(RaftSettings.Create(config), () => new Sum());
+            """");
+        system.StartRaft(() => new Sum());
 
         await Task.WhenAny(Console.In.ReadToEndAsync(), system.WhenTerminated);
         await CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance);

@@ -10,7 +10,7 @@ namespace Raft.Messages;
 /// <param name="ConfigurationIndex">The log index of that configuration.</param>
 /// <param name="Bytes">The length of the snapshot's content, in bytes.</param>
 /// <param name="Checksum">The CRC-32C of the snapshot's content.</param>
-public sealed record SnapshotDescriptor(
+internal sealed record SnapshotDescriptor(
     long Index, long Term, Configuration Configuration, long ConfigurationIndex, long Bytes, uint Checksum);
 
 /// <summary>
@@ -22,7 +22,7 @@ public sealed record SnapshotDescriptor(
 /// </param>
 /// <param name="Chunks">The number of chunks.</param>
 /// <param name="ChunkBytes">The length of a chunk, in bytes.</param>
-public sealed record StoredSnapshot(SnapshotDescriptor Content, long Number, int Chunks, int ChunkBytes)
+internal sealed record StoredSnapshot(SnapshotDescriptor Content, long Number, int Chunks, int ChunkBytes)
 {
     /// <inheritdoc cref="SnapshotDescriptor.Index" />
     public long Index => Content.Index;

@@ -1,3 +1,5 @@
+using Raft.Actors.Common.Logging;
+
 namespace Raft.Actors.Node.Elections;
 
 /// <summary>

@@ -21,7 +21,8 @@ internal static class VotingRule
     public static bool CanVoteFor(ServerId votedFor, ServerId candidate) => votedFor.IsNone || votedFor == candidate;
 
     /// <summary>
-    /// Returns whether the terms allow a vote or a pre-vote: the election would be in a later term than the voter's, or in the same
+    /// Returns whether the terms allow a vote or a pre-vote: the election would be in a later term than the voter's, or in the
+    /// same
     /// term and the voter can still vote for the candidate.
     /// </summary>
     public static bool IsVoteAvailable(long campaignTerm, long currentTerm, ServerId votedFor, ServerId candidate) =>

@@ -8,7 +8,7 @@ namespace Raft.Actors.Protocol.Serialization;
 /// The hash that represents the type when servers announce their capabilities. It covers everything on which reader and
 /// writer must agree.
 /// </param>
-public record CarriedType(string Name, ulong Hash)
+internal record CarriedType(string Name, ulong Hash)
 {
     /// <summary>Creates a type whose hash covers only its name.</summary>
     /// <param name="name">The type's name in serialized payloads.</param>
@@ -24,7 +24,7 @@ public record CarriedType(string Name, ulong Hash)
 }
 
 /// <summary>The extension point through which the Raft.Hyperion package provides an object serialization format.</summary>
-public interface IObjectFormats
+internal interface IObjectFormats
 {
     /// <summary>Creates a format that supports the given types and the built-in ones.</summary>
     /// <param name="types">The types listed in <c>raft.types</c>, in sorted order.</param>
@@ -36,7 +36,7 @@ public interface IObjectFormats
 /// <summary>
 /// Serializes and deserializes objects of the types listed in <c>raft.types</c>. Implementations must be thread-safe.
 /// </summary>
-public interface IObjectFormat
+internal interface IObjectFormat
 {
     /// <summary>The types that this format can deserialize.</summary>
     IEnumerable<CarriedType> Types { get; }

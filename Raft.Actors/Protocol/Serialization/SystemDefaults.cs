@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Common;
 using Raft.Settings;
 
 namespace Raft.Actors.Protocol.Serialization;
@@ -8,6 +9,7 @@ internal sealed class SystemDefaults : IExtension
 {
     private SystemDefaults(ExtendedActorSystem system)
     {
+        AkkaVersion.RequireSupported();
         var isValidated = system.Settings.Setup.Get<ValidatedKeys>().HasValue;
         foreach (var unknown in isValidated ? [] : ConfigurationKeys.FindUnknown(system.Settings.Config))
         {

@@ -10,7 +10,7 @@ namespace Raft.Actors.Servers.Maintenance;
 /// The time at which the leader appended the entry, in milliseconds since the Unix epoch; 0 if it has no timestamp.
 /// </param>
 /// <param name="SequenceNr">The sequence number of the journal event that contains the entry.</param>
-public readonly record struct StoredEntry(
+internal readonly record struct StoredEntry(
     long Index, long Term, EntryKind Kind, int DataBytes, int ExtensionBytes, long Timestamp, long SequenceNr)
 {
     /// <summary>
@@ -23,20 +23,20 @@ public readonly record struct StoredEntry(
 /// <summary>A configuration in a stored log.</summary>
 /// <param name="Index">The index of the configuration's log entry.</param>
 /// <param name="Configuration">The configuration.</param>
-public sealed record StoredConfiguration(long Index, Configuration Configuration);
+internal sealed record StoredConfiguration(long Index, Configuration Configuration);
 
 /// <summary>
 /// Damage or an inconsistency in a journal. A node that finds such a problem does not participate in its group.
 /// </summary>
 /// <param name="SequenceNr">The sequence number of the affected event; 0 if the problem affects the whole journal.</param>
 /// <param name="Description">A description of the problem.</param>
-public sealed record JournalProblem(long SequenceNr, string Description);
+internal sealed record JournalProblem(long SequenceNr, string Description);
 
 /// <summary>
 /// The readable content of a stopped server's journal and the problems found in it, as returned by
 /// <see cref="StoppedServer.Read"/>.
 /// </summary>
-public sealed record JournalReport
+internal sealed record JournalReport
 {
     /// <summary>The sequence number of the first stored event; 0 if the journal is empty.</summary>
     public required long FirstSequenceNr { get; init; }

@@ -6,7 +6,7 @@ namespace Raft.Actors.Servers.Maintenance;
 
 /// <summary>The exception that is thrown when a server cannot be recovered with the requested configuration.</summary>
 /// <param name="message">The reason for the refusal.</param>
-public sealed class RecoveryRefusedException(string message) : Exception(message);
+internal sealed class RecoveryRefusedException(string message) : Exception(message);
 
 /// <summary>
 /// A plan to force a new configuration on a stopped server, like hashicorp/raft's <c>RecoverCluster</c>. The configuration is
@@ -19,7 +19,7 @@ public sealed class RecoveryRefusedException(string message) : Exception(message
 /// the next multiple of 2^20 plus a hash of the server's id. Even if two servers are recovered, which is not advised, their
 /// logs cannot mix.
 /// </remarks>
-public sealed record RecoveryPlan
+internal sealed record RecoveryPlan
 {
     private const int TermBits = TermLimits.ElectionBits;
 

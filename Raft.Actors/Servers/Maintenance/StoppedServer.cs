@@ -9,7 +9,7 @@ namespace Raft.Actors.Servers.Maintenance;
 /// Offline access to a stopped server's journal, for inspection and repair tools. The server cannot start while the journal
 /// is open. Opening and reading neither modify the journal nor create one.
 /// </summary>
-public sealed class StoppedServer : IDisposable
+internal sealed class StoppedServer : IDisposable
 {
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(60);
 

@@ -1,7 +1,7 @@
 namespace Raft;
 
 /// <summary>The outcome of a read from a <see cref="ChangeFeed"/>.</summary>
-public enum FeedState
+internal enum FeedState
 {
     /// <summary>The read succeeded. It may have returned no changes, if there are none yet.</summary>
     Current,

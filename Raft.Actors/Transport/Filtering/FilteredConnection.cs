@@ -45,6 +45,9 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
     /// <inheritdoc />
     public bool IsOpen => _isOpen;
 
+    // With Akka's own transport, every message passes through Akka.Remote's endpoints.
+    private bool HasFastPath => _connection is SocketConnection;
+
     /// <inheritdoc />
     public override bool Write(ByteString payload)
     {
@@ -52,7 +55,7 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
         // inbound connection, it responds to the handshake once it is ready to receive messages.
         if (_isOutgoing)
         {
-            if (!_isOpen && !_isClosed && InboundFilter.ContainsMessage(payload.Span))
+            if (HasFastPath && !_isOpen && !_isClosed && InboundFilter.ContainsMessage(payload.Span))
             {
                 _isOpen = true;
                 _filter.FastPath.Register(this);
@@ -74,9 +77,7 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
 
     /// <inheritdoc />
     public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message) =>
-        _isOpen && head.Length + message.Length <= _filter.MaxFrame && (_connection is SocketConnection sockets
-            ? sockets.Write(head, message)
-            : _connection.Write(UnsafeByteOperations.UnsafeWrap((byte[])[.. head, .. message])));
+        _isOpen && head.Length + message.Length <= _filter.MaxFrame && ((SocketConnection)_connection).Write(head, message);
 
     /// <inheritdoc />
     [Obsolete("As in the base class.")]
@@ -110,7 +111,7 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
             }
 
             if (connection._filter.Allows(frame.Payload.Span, connection.RemoteAddress, connection._peer, out var parts)
-                && !(connection._hasResponded && _fastPath.Deliver(frame.Payload.Memory, parts)))
+                && !(connection.HasFastPath && connection._hasResponded && _fastPath.Deliver(frame.Payload.Memory, parts)))
             {
                 reader.Notify(ev);
             }

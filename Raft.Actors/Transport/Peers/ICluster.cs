@@ -3,7 +3,7 @@ using Raft.Settings;
 namespace Raft.Actors.Transport.Peers;
 
 /// <summary>The extension point through which the package Raft.Cluster reports the members of an Akka.Cluster.</summary>
-public interface ICluster
+internal interface ICluster
 {
     /// <summary>Returns whether an actor system uses Akka.Cluster, even if it has not joined a cluster yet.</summary>
     /// <param name="system">The actor system.</param>

@@ -6,7 +6,7 @@ using Raft.Actors.Common.Dispatch;
 namespace Raft.Actors.Transport.Sockets;
 
 // The read side of a connection: chooses the reading thread and delivers frames to the listener.
-public sealed partial class SocketConnection
+internal sealed partial class SocketConnection
 {
     private void StartReading(IHandleEventListener listener)
     {

@@ -12,7 +12,7 @@ namespace Raft.Actors.Transport.Sockets;
 /// A TCP connection to another actor system, optionally secured by TLS. A frame written to an idle connection is sent
 /// on the caller's thread; frames written during a send, or in one turn of Raft's actors, are batched. Any thread may write.
 /// </summary>
-public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWorkItem, IFlushable
+internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolWorkItem, IFlushable
 {
     // A write this soon after the previous send is usually part of a burst. It is offloaded to another thread and batched
     // with the writes that follow, which is faster than one system call each.

@@ -27,7 +27,7 @@ namespace Raft.Actors.Transport.Sockets;
 /// </remarks>
 [SuppressMessage(
     "Design", "CA1001", Justification = "Akka.Remote stops a transport by calling Shutdown, which disposes everything.")]
-public sealed class SocketTransport : Akka.Remote.Transport.Transport
+internal sealed class SocketTransport : Akka.Remote.Transport.Transport
 {
     private static readonly TimeSpan PauseAfterFailedAccept = TimeSpan.FromMilliseconds(50);
 

@@ -7,7 +7,7 @@ namespace Raft.Actors.Transport.Tls;
 /// Application-defined requirements for peer certificates, in addition to <c>akka.remote.dot-netty.tcp.ssl</c>: the trusted
 /// issuers and the peer's identity. Implementations must be thread-safe.
 /// </summary>
-public interface IPeerPolicy
+internal interface IPeerPolicy
 {
     /// <summary>
     /// The PEM files of the only trusted certificate authorities; empty to use the machine's trust store. Changes to the
@@ -42,4 +42,4 @@ public interface IPeerPolicy
 /// <param name="Remark">
 /// A warning to log for an accepted connection, as a sentence fragment; <see langword="null"/> for none.
 /// </param>
-public readonly record struct PeerVerdict(object? Peer, string? Refusal = null, string? Remark = null);
+internal readonly record struct PeerVerdict(object? Peer, string? Refusal = null, string? Remark = null);

@@ -2,7 +2,6 @@ using System.Collections.Frozen;
 using Akka.Configuration;
 using Akka.Serialization;
 using CsCheck;
-using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.Filtering;
 using Raft.Tests.Infrastructure;

@@ -16,7 +16,7 @@ namespace Raft.Locks;
 [SuppressMessage(
     "Design", "CA1001",
     Justification = "Akka never disposes a lease; a semaphore and a CancellationTokenSource without a timer hold only memory")]
-public sealed class RaftLease : Lease
+internal sealed class RaftLease : Lease
 {
     private readonly Func<CoordinationClient> _client;
     private readonly TimeProvider _time;

@@ -1,3 +1,5 @@
+using Raft.Actors.Protocol.Serialization;
+
 namespace Raft.Collections.StateMachine;
 
 /// <summary>
@@ -46,7 +48,9 @@ internal static class KeyValueCommandCodec
     {
         var decoded = KeyValueFields.ReadOrDefault(bytes, FormatVersion, Read);
         command = decoded.GetValueOrDefault();
-        error = decoded is null ? $"the bytes are not a command of format {FormatVersion} within the store's limits" : string.Empty;
+        error = decoded is null
+            ? $"the bytes are not a command of format {FormatVersion} within the store's limits"
+            : string.Empty;
         return decoded is not null;
     }
 

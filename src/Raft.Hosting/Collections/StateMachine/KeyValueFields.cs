@@ -1,3 +1,5 @@
+using Raft.Actors.Protocol.Serialization;
+
 namespace Raft.Collections.StateMachine;
 
 /// <summary>Reads the fields that the store's commands, queries and results share, within the store's limits.</summary>

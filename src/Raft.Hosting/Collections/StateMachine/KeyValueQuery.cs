@@ -1,3 +1,5 @@
+using Raft.Actors.Protocol.Serialization;
+
 namespace Raft.Collections.StateMachine;
 
 /// <summary>The kind of a query. The numeric values are part of the query format.</summary>

@@ -1,3 +1,5 @@
+using Raft.Actors.Protocol.Serialization;
+
 namespace Raft.Collections.StateMachine;
 
 /// <summary>The result of a <see cref="KeyValueQuery"/>.</summary>
@@ -98,7 +100,8 @@ internal abstract record KeyValueQueryResult
     }
 
     /// <summary>Decodes a query result, or returns null if the bytes are malformed.</summary>
-    public static KeyValueQueryResult? Decode(ReadOnlyMemory<byte> bytes) => KeyValueFields.ReadOrDefault(bytes, FormatVersion, Read);
+    public static KeyValueQueryResult? Decode(ReadOnlyMemory<byte> bytes) =>
+        KeyValueFields.ReadOrDefault(bytes, FormatVersion, Read);
 
     private static KeyValueQueryResult? Read(ref WireReader reader) => reader.Byte() switch
     {

@@ -1,3 +1,5 @@
+using Raft.Actors.Protocol.Serialization;
+
 namespace Raft.Collections.StateMachine;
 
 /// <summary>

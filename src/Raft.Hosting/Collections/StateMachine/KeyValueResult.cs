@@ -1,4 +1,4 @@
-using System.Text;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Collections.StateMachine;
 

@@ -1,0 +1,71 @@
+using Akka.Configuration;
+using Raft.Settings;
+
+namespace Raft;
+
+/// <summary>Starts a Raft server with plain Akka.NET. In a .NET host, use <c>AddRaft</c> of Raft.Hosting instead.</summary>
+/// <example>
+/// <code>
+/// var system = RaftSystem.Create("raft", hocon, typeof(Add));
+/// IActorRef raft = system.StartRaft(() =&gt; new Counter());
+/// await system.WhenTerminated;
+/// </code>
+/// </example>
+public static class RaftSystem
+{
+    /// <summary>Opens the storage of the configured groups, and creates an actor system that owns it.</summary>
+    /// <param name="name">The actor system's name, as in the addresses of <c>raft.servers</c>.</param>
+    /// <param name="config">
+    /// The sections <c>raft</c> and <c>akka</c>, as HOCON. Akka.Remote is enabled, with <see cref="RaftRemoting.Defaults"/>.
+    /// </param>
+    /// <param name="types">The types of commands, queries and results, in addition to those in <c>raft.types</c>.</param>
+    /// <returns>The actor system. Its termination releases the storage.</returns>
+    /// <exception cref="RaftConfigurationException">A setting is unknown or invalid, or the storage is unusable.</exception>
+    /// <exception cref="JournalInUseException">The server is already running, in this or another process.</exception>
+    /// <remarks>For an actor system that needs further Akka setups, use <see cref="RaftStorage"/> directly.</remarks>
+    public static ActorSystem Create(string name, Config config, params Type[] types)
+    {
+        ArgumentNullException.ThrowIfNull(config);
+        ArgumentNullException.ThrowIfNull(types);
+        if (ConfigurationKeys.FindUnknown(config) is [var unknown, ..])
+        {
+            throw new RaftConfigurationException(unknown.ToString());
+        }
+
+        var listed = config.GetStringList("raft.types", []).Concat(types.Select(static type => type.AssemblyQualifiedName!));
+        var complete = ConfigurationFactory.ParseString($"raft.types = [{string.Join(", ", listed.Select(HoconText.Quote))}]")
+            .WithFallback(config)
+            .WithFallback("akka.actor.provider = remote")
+            .WithFallback(RaftRemoting.Defaults);
+        RaftRemoting.RequireCertificate(complete);
+
+        var storage = RaftStorage.Open(complete);
+        try
+        {
+            var system = ActorSystem.Create(name, storage.Apply(BootstrapSetup.Create().WithConfig(complete)));
+            storage.ReleaseWith(system);
+            return system;
+        }
+        catch
+        {
+            storage.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Starts this actor system's server of a group, with the settings in the system's configuration.</summary>
+    /// <param name="system">An actor system from <see cref="Create"/>.</param>
+    /// <param name="stateMachine">Creates an empty state machine. It is called again after each restart of the node.</param>
+    /// <param name="group">One of <c>raft.groups</c>. The default is <c>raft.group</c>.</param>
+    /// <returns>
+    /// The actor that accepts <see cref="Apply"/> and the other requests; see <see cref="RaftExtension.Start"/>.
+    /// </returns>
+    /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
+    /// <exception cref="InvalidActorNameException">The group has already been started in this actor system.</exception>
+    public static IActorRef StartRaft(this ActorSystem system, Func<IStateMachine> stateMachine, string? group = null)
+    {
+        ArgumentNullException.ThrowIfNull(system);
+        var config = system.Settings.Config;
+        return RaftExtension.Get(system).Start(RaftSettings.Create(config, group ?? GroupSections.Main(config)), stateMachine);
+    }
+}
