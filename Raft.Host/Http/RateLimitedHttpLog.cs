@@ -2,7 +2,7 @@ using Raft.Actors.Common.Logging;
 
 namespace Raft.Host.Http;
 
-/// <summary>Rate-limits warnings that untrusted clients can trigger, to one per minute.</summary>
+/// <summary>Rate-limits warnings that untrusted clients can trigger, to one per 30 seconds.</summary>
 internal sealed partial class RateLimitedHttpLog(ILogger logger)
 {
     private readonly LogRateLimiter _limit = new();

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Hosting;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Tests.Documentation;
+using Raft.Tests.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
@@ -61,7 +62,7 @@ public sealed class CollectionsGroup : IAsyncLifetime, IDisposable
             ["Shop:Discount"] = "1",
         });
         CollectionsExample.Add(builder);
-        builder.Services.AddRaft(static raft => raft.AddGroup("own", static () => new CounterExample.Counter()));
+        builder.Services.AddRaft(static raft => raft.AddGroup("own", static () => new BinaryCounter()));
         return (_hosts[server] = builder.Build()).StartAsync().WaitAsync(Timeout);
     });
 

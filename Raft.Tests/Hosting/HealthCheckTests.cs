@@ -29,7 +29,7 @@ public sealed class HealthCheckTests
                     }
                     akka { actor.provider = remote, loglevel = OFF, remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 } }
                     """))
-            .AddGroup("counter", static () => new CounterExample.Counter())
+            .AddGroup("counter", static () => new BinaryCounter())
             .ConfigureHealthChecks(new RaftHealthOptions { MinFreeBytes = long.MaxValue }));
         using var host = builder.Build();
         await host.StartAsync();

@@ -37,7 +37,7 @@ public sealed class HostedClientTests
             $$"""raft { client-only = on, servers = [{ id = n1, address = "{{address}}" }] }""" + $"\n{Remoting}");
         await worker.StartAsync();
 
-        var actor = worker.Services.GetRequiredService<IRequiredActor<CounterExample.Counter>>();
+        var actor = worker.Services.GetRequiredService<IRequiredActor<BinaryCounter>>();
         Assert.IsType<LeaderInfo>(await actor.ActorRef.Ask<object>(new ClientRequest(new GetLeader()), TimeSpan.FromSeconds(20)));
         var applied = await actor.ActorRef.Ask<Applied>(new Apply(BitConverter.GetBytes(2)), TimeSpan.FromSeconds(20));
         Assert.Equal(2L, applied.Result);
@@ -55,7 +55,7 @@ public sealed class HostedClientTests
             .AddAkka("raft", akka => akka.AddHocon(hocon, HoconAddMode.Prepend))
             .AddRaft(static raft => raft
                 .UseApplicationActorSystem("raft")
-                .AddGroup("counter", static () => new CounterExample.Counter()));
+                .AddGroup("counter", static () => new BinaryCounter()));
         return builder.Build();
     }
 }

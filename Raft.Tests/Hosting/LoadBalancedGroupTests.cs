@@ -200,7 +200,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
                 "Hocon=akka.loglevel = OFF"));
             builder.Services.AddRouting().AddRaft(raft => raft
                 .AddPartitionedGroup("notes", 1, () => new Notebook { Signature = $"n{server}" }, Notebook.Types)
-                .AddGroup("counter", static () => new CounterExample.Counter())
+                .AddGroup("counter", static () => new BinaryCounter())
                 .AddDictionary<string, string>("days"));
             builder.Services.AddAuthorizationBuilder()
                 .AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));

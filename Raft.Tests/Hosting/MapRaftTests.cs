@@ -189,9 +189,9 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
             builder.Configuration.AddConfiguration(Settings("counter"));
             builder.Services.AddRouting().AddAkka("shop", static _ => { }).AddRaft(raft => raft
                 .AddLocks(partitions: lockPartitions)
-                .AddGroup("counter", static () => new CounterExample.Counter())
+                .AddGroup("counter", static () => new BinaryCounter())
                 .AddGroup("fragile", static () => new Fragile())
-                .AddPartitionedGroup("orders", 2, static () => new CounterExample.Counter())
+                .AddPartitionedGroup("orders", 2, static () => new BinaryCounter())
                 .AddPersistence());
             builder.Services.AddDataProtection().PersistKeysToFileSystem(new DirectoryInfo(_directory["keys"]));
             builder.Services.AddAuthentication().AddCookie();

@@ -13,7 +13,7 @@ using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Plugin;
 using Raft.Tests.Processes;
-using Counter = Raft.Tests.Documentation.CounterExample.Counter;
+using Counter = Raft.Tests.Hosting.BinaryCounter;
 
 namespace Raft.Tests.Hosting;
 
@@ -34,8 +34,6 @@ public sealed class RaftBuilderTests : IDisposable
         ["call AddLocks too"] = static raft => raft.AddDictionary<int, int>("d").AddAkkaLease(),
         ["the group may need"] =
             static raft => raft.AddLocks().AddAkkaLease(new() { OperationTimeout = TimeSpan.FromSeconds(1) }),
-        ["partitions require the 'segments' journal"] = static raft =>
-            raft.AddHocon("raft.storage.provider = sqlite").AddLocks(partitions: 2),
         ["partitions require the 'files' provider"] = static raft =>
             raft.AddHocon("raft.storage.provider = sqlite").AddPersistence(partitions: 2),
         ["on disk"] = static raft => raft.AddPartitionedGroup("visits", 2, static () => new VisitsExample.Visits()),

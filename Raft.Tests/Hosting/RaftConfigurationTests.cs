@@ -47,7 +47,7 @@ public sealed class RaftConfigurationTests
             "ObjectFormats:0=Json", "Hocon=raft { pre-vote = on, snapshots.retain = 7 }");
 
         var (server, storage) = (RaftSettings.Create(config), RaftStorageSettings.Create(config));
-        Assert.Equal((1.5, false, 7), (server.ElectionTimeout.TotalSeconds, server.PreVote, server.MaxObservers));
+        Assert.Equal((1.5, false, 7), (server.ElectionTimeout.TotalSeconds, server.PreVote, server.Snapshots.Retain));
         Assert.Equal((@"C:\a ""b"" ${c}", StorageProvider.Files), (storage.Directory, storage.Provider));
         Assert.Equal(["json"], config.GetStringList("raft.object-formats"));
         Assert.Equal(
@@ -74,7 +74,7 @@ public sealed class RaftConfigurationTests
     [InlineData("HartbeatTimeout=1s", "Raft:HartbeatTimeout is not a known setting; the closest match is Raft:HeartbeatTimeout")]
     [InlineData("HeartbeatTimeout=5", "Raft:HeartbeatTimeout = '5': use a duration")]
     [InlineData("PreVote=maybe", "Raft:PreVote = 'maybe': use true or false")]
-    [InlineData("MaxObservers=many", "Raft:MaxObservers = 'many': use a whole number")]
+    [InlineData("Snapshots.Retain=many", "Raft:Snapshots.Retain = 'many': use a whole number")]
     [InlineData("Watch:MaxBytes=much", "Raft:Watch:MaxBytes = 'much'")]
     [InlineData("Storage=data", "Raft:Storage is a section")]
     [InlineData("Storage:Provider=Tape", "Raft:Storage:Provider = 'tape'")]

@@ -64,8 +64,8 @@ public sealed class SeveralGroupsTests
         builder.Services.AddRaft(raft => raft
             .UseApplicationActorSystem("raft")
             .AddHocon(hocon)
-            .AddGroup("ledger", static () => new CounterExample.Counter())
-            .AddGroup("locks", static () => new CounterExample.Counter()));
+            .AddGroup("ledger", static () => new BinaryCounter())
+            .AddGroup("locks", static () => new BinaryCounter()));
         builder.Services.AddAkka("raft", static akka => akka.AddHocon(Remoting, HoconAddMode.Prepend));
         return builder.Build();
     }

@@ -51,7 +51,7 @@ internal sealed class ElectionRateLimiter
         }
     }
 
-    /// <summary>Returns whether to log a postponed election. All groups together log one per minute.</summary>
+    /// <summary>Returns whether to log a postponed election. All groups together log one per 30 seconds.</summary>
     public bool ShouldLog(TimeSpan now) => _logLimiter.ShouldLog(now, out _);
 
     private long UpdateAverageLag(TimeSpan now, TimeSpan timerLag)

@@ -7,7 +7,7 @@ namespace Raft.Actors.Protocol.Serialization;
 internal sealed record MalformedMessage;
 
 /// <summary>
-/// Logs malformed messages at most once per minute for each message type, regardless of sender and recipient, with the number
+/// Logs malformed messages at most once per 30 seconds for each message type, regardless of sender and recipient, with the number
 /// of suppressed warnings.
 /// </summary>
 /// <param name="system">The actor system to log to; null in tests that have none.</param>

@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Raft.Settings;
 using Raft.Tests.Documentation;
+using Raft.Tests.Hosting;
 
 namespace Raft.Tests.Processes.Applications;
 
@@ -15,7 +16,7 @@ internal static class PlainApplication
         var storage = RaftStorage.Open(config);
         var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
         storage.ReleaseWith(system);
-        RaftExtension.Get(system).Start(RaftSettings.Create(config), static () => new CounterExample.Counter());
+        RaftExtension.Get(system).Start(RaftSettings.Create(config), static () => new BinaryCounter());
         Console.WriteLine("runs");
         await system.WhenTerminated;
         Console.WriteLine("has ended");
