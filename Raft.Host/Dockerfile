@@ -8,6 +8,7 @@ COPY Raft.Actors/Raft.Actors.csproj Raft.Actors/
 COPY src/Raft.AspNetCore/Raft.AspNetCore.csproj src/Raft.AspNetCore/
 COPY src/Raft.Hosting/Raft.Hosting.csproj src/Raft.Hosting/
 COPY src/Raft.Cluster/Raft.Cluster.csproj src/Raft.Cluster/
+COPY src/Raft.Commands/Raft.Commands.csproj src/Raft.Commands/
 COPY src/Raft.Hyperion/Raft.Hyperion.csproj src/Raft.Hyperion/
 COPY src/Raft.Sql/Raft.Sql.csproj src/Raft.Sql/
 COPY Raft.Host/Raft.Host.csproj Raft.Host/
@@ -19,6 +20,7 @@ COPY Raft.Actors/ Raft.Actors/
 COPY src/Raft.AspNetCore/ src/Raft.AspNetCore/
 COPY src/Raft.Hosting/ src/Raft.Hosting/
 COPY src/Raft.Cluster/ src/Raft.Cluster/
+COPY src/Raft.Commands/ src/Raft.Commands/
 COPY src/Raft.Hyperion/ src/Raft.Hyperion/
 COPY src/Raft.Sql/ src/Raft.Sql/
 COPY Raft.Host/ Raft.Host/

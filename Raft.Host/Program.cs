@@ -1,3 +1,4 @@
-using Raft.Host.CommandLine;
+using Raft.Commands;
+using Raft.Host.Commands;
 
 return await HostProgram.RunAsync(args, HostProgram.Variables(), Console.Out, Console.Error);

@@ -7,7 +7,7 @@ using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
-using Raft.Host.Access;
+using Raft.Host.Security;
 using Raft.Messages;
 
 namespace Raft.Host.Http;

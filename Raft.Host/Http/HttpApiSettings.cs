@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using Raft.AspNetCore.Requests;
-using Raft.Host.Access;
-using Raft.Host.Hosting;
+using Raft.Host.Security;
+using Raft.Host.Settings;
 
 namespace Raft.Host.Http;
 

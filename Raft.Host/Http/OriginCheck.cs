@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Raft.AspNetCore.Requests;
-using Raft.Host.Hosting;
+using Raft.Host.Settings;
 
 namespace Raft.Host.Http;
 

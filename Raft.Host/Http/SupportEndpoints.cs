@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Requests;
-using Raft.Host.Hosting;
+using Raft.Host.Telemetry;
 using Raft.Messages;
 using LogLevel = Akka.Event.LogLevel;
 

@@ -1,7 +1,7 @@
 using System.Runtime.Versioning;
 using System.Security.Cryptography.X509Certificates;
 using Raft.Actors.Transport.Identity;
-using Raft.Host.CommandLine;
+using Raft.Commands;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;

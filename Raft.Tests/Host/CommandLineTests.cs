@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using Raft.Host.CommandLine;
-using Raft.Host.Hosting;
-using Raft.Host.Running;
+using Raft.Commands;
+using Raft.Host.Commands;
+using Raft.Host.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;

@@ -2,9 +2,9 @@ using Akka.Configuration;
 using Raft.Actors.Transport;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
-using Raft.Host.Hosting;
+using Raft.Host.Commands;
 using Raft.Host.Http;
-using Raft.Host.Running;
+using Raft.Host.Settings;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
 

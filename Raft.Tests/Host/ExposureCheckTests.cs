@@ -1,5 +1,5 @@
 using Akka.Configuration;
-using Raft.Host.Hosting;
+using Raft.Host.Settings;
 
 namespace Raft.Tests.Host;
 

@@ -1,5 +1,5 @@
-using Raft.Host.Hosting;
-using Raft.Host.Running;
+using Raft.Host.Commands;
+using Raft.Host.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;

@@ -1,4 +1,4 @@
-using Raft.Host.Hosting;
+using Raft.Commands.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;

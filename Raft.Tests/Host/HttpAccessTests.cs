@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Http.Headers;
 using Akka.Configuration;
-using Raft.Host.Access;
-using Raft.Host.CommandLine;
-using Raft.Host.Hosting;
+using Raft.Commands;
 using Raft.Host.Http;
+using Raft.Host.Security;
+using Raft.Host.Settings;
 using Raft.Locks;
 using Raft.Settings;
 using Raft.Tests.Documentation;

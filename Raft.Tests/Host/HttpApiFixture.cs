@@ -9,8 +9,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Requests;
 using Raft.Collections;
-using Raft.Host.Hosting;
 using Raft.Host.Http;
+using Raft.Host.Settings;
 
 namespace Raft.Tests.Host;
 

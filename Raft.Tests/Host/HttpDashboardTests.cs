@@ -4,8 +4,8 @@ using Akka.Actor.Dsl;
 using Akka.Configuration;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
-using Raft.Host.Hosting;
 using Raft.Host.Http;
+using Raft.Host.Settings;
 using Raft.Settings;
 
 namespace Raft.Tests.Host;

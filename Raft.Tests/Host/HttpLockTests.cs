@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using Raft.Host.CommandLine;
+using Raft.Commands;
 using Raft.Host.Http;
 using Raft.Locks;
 using Raft.Tests.Infrastructure;

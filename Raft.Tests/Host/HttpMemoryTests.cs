@@ -3,8 +3,8 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Raft.AspNetCore.Requests;
-using Raft.Host.Hosting;
 using Raft.Host.Http;
+using Raft.Host.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using Raft.Collections.StateMachine;
-using Raft.Host.Hosting;
+using Raft.Host.Settings;
 
 namespace Raft.Tests.Host;
 

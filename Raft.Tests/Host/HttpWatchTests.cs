@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text;
-using Raft.Host.Hosting;
+using Raft.Host.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;

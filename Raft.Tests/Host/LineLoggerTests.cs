@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Logging;
-using Raft.Host.Hosting;
+using Raft.Host.Telemetry;
 
 namespace Raft.Tests.Host;
 

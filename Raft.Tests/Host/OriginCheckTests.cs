@@ -1,6 +1,6 @@
 using Raft.AspNetCore.Requests;
-using Raft.Host.Hosting;
 using Raft.Host.Http;
+using Raft.Host.Settings;
 
 namespace Raft.Tests.Host;
 

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text.Json;
 using Akka.Configuration;
-using Raft.Host.CommandLine;
-using Raft.Host.Hosting;
+using Raft.Commands;
 using Raft.Host.Http;
+using Raft.Host.Settings;
 
 namespace Raft.Tests.Host;
 

@@ -2,7 +2,7 @@ using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.Identity;
-using Raft.Host.Hosting;
+using Raft.Host.Settings;
 using Raft.Hosting;
 using Raft.Partitions.Messages;
 using Raft.Partitions.StateMachine;

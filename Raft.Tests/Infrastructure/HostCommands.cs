@@ -1,4 +1,5 @@
-using Raft.Host.CommandLine;
+using Raft.Commands;
+using Raft.Host.Commands;
 
 namespace Raft.Tests.Infrastructure;
 

@@ -1,7 +1,7 @@
 using Raft.Actors.Servers.Maintenance;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
-using Raft.Host.CommandLine;
+using Raft.Commands;
 using Raft.Settings;
 using Raft.Sql.Sqlite;
 using Raft.Tests.Fuzz;

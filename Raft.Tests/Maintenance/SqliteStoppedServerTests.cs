@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Microsoft.Data.Sqlite;
 using Raft.Actors.Servers.Maintenance;
-using Raft.Host.CommandLine;
+using Raft.Commands;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Maintenance.StoppedServerContract;

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Akka.Configuration;
 using Raft.Actors.Common.Dispatch;
-using Raft.Host.Hosting;
+using Raft.Host.Settings;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
 

@@ -8,7 +8,7 @@ using Raft.Benchmarks.Flood;
 using Raft.Benchmarks.Load;
 using Raft.Collections;
 using Raft.Collections.StateMachine;
-using Raft.Host.Hosting;
+using Raft.Host.Settings;
 using Raft.Host.Telemetry;
 using Raft.Messages;
 using Raft.Settings;

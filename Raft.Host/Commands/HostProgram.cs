@@ -1,0 +1,44 @@
+using System.Collections;
+using Raft.Commands;
+using Raft.Host.Settings;
+
+namespace Raft.Host.Commands;
+
+/// <summary>The command line of <c>Raft.Host</c>: the commands that run servers, and the operator commands.</summary>
+internal static class HostProgram
+{
+    /// <summary>Returns this process's environment variables.</summary>
+    public static Dictionary<string, string> Variables() => Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
+        .ToDictionary(static entry => (string)entry.Key, static entry => (string?)entry.Value ?? "", StringComparer.Ordinal);
+
+    /// <summary>Runs a command, and returns its <see cref="ExitCode"/>.</summary>
+    public static Task<int> RunAsync(
+        string[] arguments, IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter error)
+    {
+        var commands = new CommandSet(
+            "A key-value store that is replicated by Raft over Akka.NET and served over HTTP. The default command is dev.",
+            environment,
+            [.. HostCommand.Create(environment), HealthCheckCommand.Create(environment)])
+        {
+            MoreHelp = MoreHelp(),
+        };
+        return commands.RunAsync(arguments is [] ? ["dev"] : arguments, output, error);
+    }
+
+    private static IEnumerable<string> MoreHelp()
+    {
+        yield return """
+
+            HTTP: PUT, GET and DELETE /kv/{key}, GET /kv?prefix=, /locks/{name}, /members, /backup,
+                  /status, /health/live, /health/ready. With several groups (raft.groups), each group is
+                  under /groups/NAME; include that prefix in --url.
+
+            Environment variables (they override the files; dev ignores them):
+            """;
+        foreach (var variable in EnvironmentOverrides.Table)
+        {
+            yield return $"  {variable.Name,-31} {variable.Help}";
+            yield return $"  {string.Empty,-31} = {variable.Setting}";
+        }
+    }
+}

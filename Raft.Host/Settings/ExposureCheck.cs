@@ -1,0 +1,76 @@
+using System.Net;
+
+namespace Raft.Host.Settings;
+
+/// <summary>The unprotected traffic that a host may accept on non-loopback addresses (<c>host.insecure</c>).</summary>
+internal enum InsecureMode
+{
+    /// <summary>No unprotected traffic is allowed.</summary>
+    Off,
+
+    /// <summary>HTTP may be served without TLS or without authentication.</summary>
+    Http,
+
+    /// <summary>HTTP may be served without TLS or authentication, and peer traffic may run without mutual TLS.</summary>
+    On,
+}
+
+/// <summary>
+/// Prevents a host from listening unprotected on a non-loopback address, unless <c>host.insecure</c> allows it.
+/// </summary>
+internal static class ExposureCheck
+{
+    /// <summary>Checks the addresses that the hosts will listen on.</summary>
+    /// <returns>
+    /// A warning if <c>host.insecure</c> allows an unprotected listener; null if there is no such listener.
+    /// </returns>
+    /// <exception cref="HostStartException">
+    /// A listener is unprotected, and <c>host.insecure</c> does not allow it.
+    /// </exception>
+    public static string? Require(IReadOnlyList<NodeConfiguration> configurations)
+    {
+        var exposed = configurations
+            .SelectMany(static one => FindExposedListeners(one).Select(listener => (Listener: listener, one.Host.Insecure)))
+            .ToArray();
+        var refused = exposed.Where(static one => one.Insecure < one.Listener.RequiredMode).ToArray();
+        if (refused.Length > 0)
+        {
+            var mode = refused.Max(static one => one.Listener.RequiredMode) == InsecureMode.On ? "on" : "http";
+            throw new HostStartException(
+                $"{Text(refused)}: anyone who can reach it can read and change all data. Listen on 127.0.0.1, "
+                + (mode == "on"
+                    ? "give each server a certificate (Raft.Host certificates; docs/operations/security.md, Certificates), "
+                    : string.Empty)
+                + $"or, if the network is trusted, set host.insecure = {mode}, RAFT_INSECURE={mode} or --insecure");
+        }
+
+        return exposed.Length == 0 ? null
+            : $"INSECURE, allowed by host.insecure: {Text(exposed)}. Anyone who can reach it can read and change all data";
+    }
+
+    private static string Text((ExposedListener Listener, InsecureMode)[] listeners) =>
+        string.Join("; ", listeners.Select(static one => one.Listener.Text).Distinct());
+
+    private static IEnumerable<ExposedListener> FindExposedListeners(NodeConfiguration configuration)
+    {
+        if (RaftRemoting.ExposureOf(configuration.System) is { } remoting)
+        {
+            yield return new ExposedListener(remoting, InsecureMode.On);
+        }
+
+        var http = configuration.Host.Http;
+        var missing = (http.IsSecure, configuration.Host.Users.IsOpen) switch
+        {
+            (true, false) => null,
+            (true, true) => "no users (host.http.users)",
+            (false, true) => "no TLS (https://) and no users (host.http.users)",
+            _ => "no TLS (https://), so its users' tokens are sent in clear text",
+        };
+        if (missing is not null && (http.Address is not { } address || !IPAddress.IsLoopback(address)))
+        {
+            yield return new ExposedListener($"HTTP at {http} (host.http-url, RAFT_HTTP_URL) has {missing}", InsecureMode.Http);
+        }
+    }
+
+    private readonly record struct ExposedListener(string Text, InsecureMode RequiredMode);
+}

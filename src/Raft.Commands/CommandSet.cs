@@ -1,0 +1,137 @@
+using System.CommandLine;
+using System.CommandLine.Help;
+using System.CommandLine.Parsing;
+using System.Reflection;
+using Raft.Actors.Servers.Maintenance;
+using Raft.Host.Settings;
+
+namespace Raft.Commands;
+
+/// <summary>
+/// The commands of an executable. <c>Raft.Host</c> and <c>raftctl</c> share the operator commands; only the host can run
+/// servers. Usage and environment errors are reported as one line on standard error, never as a stack trace.
+/// </summary>
+internal sealed class CommandSet
+{
+    private readonly RootCommand _root;
+    private readonly ServerOptions _options;
+
+    // The commands that operate on the local machine and therefore have no --url.
+    private readonly CliCommand[] _local;
+
+    /// <summary>Creates the command set from the executable's own commands, followed by the operator commands.</summary>
+    public CommandSet(string description, IReadOnlyDictionary<string, string> environment, params CliCommand[] ownCommands)
+    {
+        _options = new ServerOptions(environment);
+        _root = new RootCommand(description);
+        _options.AddTo(_root);
+        CliCommand[] forRunningServers =
+        [
+            StatusCommand.Create(_options),
+            .. MemberCommands.Create(_options),
+            PartitionCommands.Create(_options),
+            .. BackupCommands.Create(_options),
+            VerifyCommand.Create(_options),
+            .. KeyCommands.Create(_options),
+            LockCommand.Create(_options),
+            .. SupportCommands.Create(_options),
+        ];
+        Array.ForEach(forRunningServers, _options.AddTo);
+        _local =
+        [
+            .. ownCommands,
+            InspectCommand.Create(environment, _options.AsJson),
+            RecoverCommand.Create(environment),
+            ReadmitCommand.Create(environment),
+            CertificatesCommand.Create(),
+        ];
+        Array.ForEach([.. _local, .. forRunningServers], _root.Add);
+    }
+
+    /// <summary>Additional help text, printed after the list of commands.</summary>
+    public IEnumerable<string> MoreHelp { get; init; } = [];
+
+    /// <summary>The product version without the commit hash.</summary>
+    private static string Version => typeof(CommandSet).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
+        ?.InformationalVersion.Split('+')[0] ?? "unknown";
+
+    /// <summary>Runs a command, and returns its <see cref="ExitCode"/>.</summary>
+    public async Task<int> RunAsync(string[] arguments, TextWriter output, TextWriter error)
+    {
+        try
+        {
+            if (arguments is ["--version"])
+            {
+                await output.WriteLineAsync(Version);
+                return ExitCode.Success;
+            }
+
+            var parsed = Parse(arguments is ["help", .. var topic] ? [.. topic, "--help"] : arguments);
+            return await InvokeAsync(parsed, output, error);
+        }
+        catch (UsageException exception)
+        {
+            await error.WriteLineAsync(OneLine.Of(exception.Message));
+            await error.WriteLineAsync($"{_root.Name} --help lists the commands, and {_root.Name} COMMAND --help their options");
+            return ExitCode.Usage;
+        }
+        catch (Exception failure) when (failure is RaftConfigurationException or HostStartException or JournalInUseException
+            or RecoveryRefusedException or HttpRequestException or IOException or UnauthorizedAccessException
+            or OperationCanceledException or Backups.BackupException)
+        {
+            await error.WriteLineAsync(OneLine.Of(failure.Message));
+            return ExitCode.Failure;
+        }
+    }
+
+    private ParseResult Parse(string[] arguments)
+    {
+        // Disable response files, so that a value that begins with @ is taken literally.
+        var parsed = _root.Parse(arguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        if (parsed.Errors.Count > 0)
+        {
+            throw new UsageException(string.Join(' ', parsed.Errors.Select(static wrong => wrong.Message)));
+        }
+
+        if (_root.Options.OfType<VersionOption>().Any(version => parsed.GetResult(version) is { Implicit: false }))
+        {
+            throw new UsageException("--version cannot be combined with other arguments");
+        }
+
+        // The parser treats an unknown option as an argument, so "backup --yes" would write a file of that name.
+        var unknown = parsed.CommandResult.Children.OfType<ArgumentResult>()
+            .SelectMany(static argument => argument.Tokens.Select(static token => token.Value))
+            .Intersect(arguments.TakeWhile(static argument => argument != "--"))
+            .FirstOrDefault(static word => word.StartsWith("--", StringComparison.Ordinal));
+        if (_local.Contains(parsed.CommandResult.Command) && parsed.GetResult(_options.Urls) is { Implicit: false })
+        {
+            unknown = _options.Urls.Name;
+        }
+
+        return unknown is null ? parsed : throw new UsageException($"the option '{unknown}' is unknown for this command");
+    }
+
+    private async Task<int> InvokeAsync(ParseResult parsed, TextWriter output, TextWriter error)
+    {
+        var command = parsed.CommandResult.Command;
+        var invocation = new InvocationConfiguration { EnableDefaultExceptionHandler = false, Output = output, Error = error };
+        if (_local.Contains(command) || command.Name == LockCommand.Name)
+        {
+            // By default the parser ends the process two seconds after a signal. Servers, and the child process of the lock
+            // command, need longer to shut down.
+            invocation.ProcessTerminationTimeout = null;
+        }
+
+        var exit = await parsed.InvokeAsync(invocation);
+        if (parsed.Action is HelpAction && command == _root)
+        {
+            await output.WriteLineAsync($"""
+                Commands that contact a running server authenticate with RAFT_HTTP_TOKEN or the certificate RAFT_TLS_CERTIFICATE,
+                and trust RAFT_TLS_AUTHORITY. Exit codes: 0 success, 1 failure, 2 invalid command line.
+                {string.Join(Environment.NewLine, MoreHelp)}
+                """);
+        }
+
+        return exit;
+    }
+}

@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using System.CommandLine;
+using System.Text.Json;
+
+namespace Raft.Commands;
+
+/// <summary>An HTTP client for a list of servers. Each request goes to the first reachable server.</summary>
+/// <param name="urls">The servers' URLs.</param>
+/// <param name="timeout">The timeout for receiving the response headers; null for no timeout.</param>
+internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? timeout = null) : IDisposable
+{
+    private readonly HttpClient _client = ServerClient.Create(timeout ?? Timeout.InfiniteTimeSpan);
+
+    /// <summary>Returns the URL of the first server that responds.</summary>
+    /// <exception cref="HttpRequestException">No server responded.</exception>
+    public async Task<Uri> FindReachableAsync()
+    {
+        using var response = await SendAsync(HttpMethod.Get, "health/live");
+        return new Uri(response.RequestMessage!.RequestUri!, "..");
+    }
+
+    /// <summary>
+    /// Sends a request. A request other than GET fails over to the next server only if it was certainly not sent.
+    /// </summary>
+    /// <exception cref="HttpRequestException">No server could be reached; the message lists each failure.</exception>
+    public async Task<HttpResponseMessage> SendAsync(
+        HttpMethod method, string path, byte[]? body = null, CancellationToken cancellationToken = default)
+    {
+        var reasons = new List<string>();
+        foreach (var url in urls)
+        {
+            try
+            {
+                using var request = new HttpRequestMessage(method, Resolve(url, path));
+                request.Content = body is null ? null : new ByteArrayContent(body);
+                return await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
+            }
+            catch (HttpRequestException failure)
+                when (method == HttpMethod.Get || failure.HttpRequestError is HttpRequestError.ConnectionError
+                    or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError)
+            {
+                reasons.Add($"{url} did not respond: {failure.GetBaseException().Message}");
+            }
+            catch (TaskCanceledException exception) when (exception.InnerException is TimeoutException)
+            {
+                throw new HttpRequestException($"{url} did not respond within {_client.Timeout.TotalSeconds:0} s", exception);
+            }
+        }
+
+        throw new HttpRequestException(string.Join("; ", reasons));
+    }
+
+    /// <summary>Sends a request and prints the response. An error response goes to standard error.</summary>
+    /// <param name="parsed">The parsed command line, which provides the output writers.</param>
+    /// <param name="method">The HTTP method.</param>
+    /// <param name="path">The path and query string.</param>
+    /// <param name="print">Prints a successful response; null to print it verbatim.</param>
+    /// <param name="body">The request body.</param>
+    /// <param name="cancellationToken">Cancels the request.</param>
+    public async Task<int> SendAndPrintAsync(
+        ParseResult parsed,
+        HttpMethod method,
+        string path,
+        Action<JsonElement>? print = null,
+        byte[]? body = null,
+        CancellationToken cancellationToken = default)
+    {
+        using var response = await SendAsync(method, path, body, cancellationToken);
+        var text = await response.Content.ReadAsStringAsync(cancellationToken);
+        var output = parsed.Output();
+        var error = parsed.Error();
+        if (!response.IsSuccessStatusCode)
+        {
+            await error.WriteAsync(text);
+            return ExitCode.Failure;
+        }
+
+        if (print is null)
+        {
+            await output.WriteAsync(text);
+        }
+        else
+        {
+            using var json = JsonDocument.Parse(text);
+            print(json.RootElement);
+        }
+
+        return ExitCode.Success;
+    }
+
+    public void Dispose() => _client.Dispose();
+
+    /// <summary>Returns the group that a base URL addresses; null if it addresses the process.</summary>
+    public static string? GroupOf(Uri url) => url.Segments is [.., "groups/", var group] ? group.TrimEnd('/') : null;
+
+    /// <summary>
+    /// Resolves a path against a base URL. A path with a leading slash addresses the process rather than a group. The result
+    /// stays under the prefix at which the Raft endpoints are mapped, because the same path at the root may belong to the
+    /// hosting application.
+    /// </summary>
+    public static Uri Resolve(Uri url, string path) =>
+        new(url, !path.StartsWith('/') ? path : (GroupOf(url) is null ? "." : "../..") + path);
+}

@@ -1,0 +1,117 @@
+using System.Globalization;
+using System.Text.Json;
+using Akka.Actor;
+using Akka.Configuration;
+using Raft.Actors.Servers.Maintenance;
+using Raft.Host.Settings;
+using Raft.Messages;
+using Raft.Settings;
+
+namespace Raft.Commands;
+
+/// <summary>
+/// The <c>recover</c> command: forces a new configuration on a stopped server after a majority of the voters was permanently
+/// lost.
+/// </summary>
+internal static class RecoverCommand
+{
+    private const string Warning = """
+        This makes this server's log the group's log, because the lost servers can no longer be consulted:
+        - Uncommitted entries in this log become committed. Entries that are missing from it are lost, even acknowledged
+          ones.
+        - Run it on exactly one server: the survivor whose last log entry has the highest term and, within that term,
+          the highest index (inspect --last 1). Restart the other survivors unchanged.
+        - List only servers that still have their data: an empty server cannot vote before it has a leader. Add empty
+          servers afterwards.
+        - The lost servers must never be restarted with their old data.
+        """;
+
+    public static CliCommand Create(IReadOnlyDictionary<string, string> environment)
+    {
+        var servers = CommandHelpers.NonEmpty<string>("--servers", "The new configuration: n1@host:port,...");
+        var peers = CommandHelpers.NonEmpty<string>("--peers", "A JSON file with the new configuration, instead of --servers");
+        var yes = CommandHelpers.Yes();
+        var command = new CliCommand(
+            "recover", "Force a new configuration on a stopped server after the permanent loss of a majority")
+        {
+            servers, peers, yes,
+        };
+        return StoppedServerCommand.Create(command, environment, (parsed, config) =>
+        {
+            var next = (parsed.GetValue(servers), parsed.GetValue(peers)) switch
+            {
+                ({ } list, null) => FromList(list, config),
+                (null, { } file) => FromFile(file),
+                _ => throw new UsageException(
+                    "recover needs the new configuration: either --servers n1@host:port,... or --peers FILE"),
+            };
+            return RunAsync(config, next, parsed.GetValue(yes), parsed.Output(), parsed.Error());
+        });
+    }
+
+    private static async Task<int> RunAsync(
+        Config config, Configuration next, bool isConfirmed, TextWriter output, TextWriter error)
+    {
+        using var server = StoppedServerCommand.Open(config);
+        var report = server.Read();
+        var plan = RecoveryPlan.Create(server.Server, report, next);
+        await output.WriteLineAsync(FormatPlan(server, report, plan));
+        if (!isConfirmed)
+        {
+            await output.WriteLineAsync(Warning);
+            await error.WriteLineAsync("nothing was changed; add --yes to proceed");
+            return ExitCode.Failure;
+        }
+
+        await server.RecoverAsync(plan, TimeProvider.System);
+        await output.WriteLineAsync($"done; you may start {server.Server} now");
+        return ExitCode.Success;
+    }
+
+    /// <summary>
+    /// Reads servers from a file: <c>[{ "id": "n1", "address": "akka.tcp://raft@host:port", "suffrage": "voter" }, …]</c>.
+    /// </summary>
+    /// <exception cref="RaftConfigurationException">The file cannot be read or has another form.</exception>
+    internal static Configuration FromFile(string file)
+    {
+        try
+        {
+            var servers = JsonSerializer.Deserialize<List<PeerEntry>>(File.ReadAllText(file), JsonSerializerOptions.Web) ?? [];
+            return new Configuration([.. servers.Select(static server => new Server(
+                new ServerId(server.Id),
+                Address.TryParse(server.Address, out var address) && address.Host is not null && address.Port is not null
+                    ? server.Address
+                    : throw new ArgumentException($"'{server.Address}' is not an address such as akka.tcp://raft@10.0.0.1:4053"),
+                server.Suffrage switch
+                {
+                    null or "voter" => Suffrage.Voter,
+                    "nonvoter" => Suffrage.Nonvoter,
+                    var other => throw new ArgumentException($"the suffrage '{other}' is unknown, use voter or nonvoter"),
+                }))]);
+        }
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or JsonException or ArgumentException)
+        {
+            throw new RaftConfigurationException($"the file '{file}': {exception.Message}", exception);
+        }
+    }
+
+    /// <summary>Reads servers from a list, <c>n1@host:port,…</c>, in the form of RAFT_SERVERS.</summary>
+    private static Configuration FromList(string servers, Config config)
+    {
+        var variables = new Dictionary<string, string>(StringComparer.Ordinal) { ["RAFT_SERVERS"] = servers };
+        return RaftSettings.Create(EnvironmentOverrides.Apply(config, variables)).InitialConfiguration;
+    }
+
+    private static string FormatPlan(StoppedServer server, JournalReport report, RecoveryPlan plan) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"""
+        server   {server.Server} of group {server.Group}, {server.Location}
+        log      ends with entry {report.LastIndex} of term {report.LastTerm}
+        before   {plan.Before.Configuration} (entry {plan.Before.Index})
+        after    {plan.Next} (entry {plan.Index})
+        term     {plan.TermBefore}, then {plan.Term}
+        """);
+
+    private sealed record PeerEntry(string Id, string Address, string? Suffrage);
+}

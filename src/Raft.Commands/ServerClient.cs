@@ -1,0 +1,94 @@
+using System.Net.Http.Headers;
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Raft.Host.Settings;
+
+namespace Raft.Commands;
+
+/// <summary>
+/// Creates the HTTP client with which commands contact running servers. The trusted CA and the client certificate come from
+/// the same environment variables that a server uses; the bearer token comes from
+/// <see cref="EnvironmentOverrides.TokenVariable"/>.
+/// </summary>
+internal static class ServerClient
+{
+    private const string AuthorityVariable = "RAFT_TLS_AUTHORITY";
+    private const string CertificateVariable = "RAFT_TLS_CERTIFICATE";
+    private const string PasswordVariable = "RAFT_TLS_PASSWORD";
+
+    /// <summary>Creates an HTTP client.</summary>
+    /// <param name="timeout">The request timeout.</param>
+    /// <param name="environment">Looks up an environment variable; null to use this process's environment.</param>
+    /// <exception cref="HttpRequestException">A certificate file is unusable; the message names its variable.</exception>
+    public static HttpClient Create(TimeSpan timeout, Func<string, string?>? environment = null)
+    {
+        environment ??= Environment.GetEnvironmentVariable;
+        var tls = new SslClientAuthenticationOptions();
+        if (Variable(AuthorityVariable) is { } authority)
+        {
+            tls.CertificateChainPolicy = new X509ChainPolicy
+            {
+                TrustMode = X509ChainTrustMode.CustomRootTrust,
+                RevocationMode = X509RevocationMode.NoCheck,
+            };
+            Read(AuthorityVariable, authority, tls.CertificateChainPolicy.CustomTrustStore.ImportFromPemFile);
+        }
+
+        if (Variable(CertificateVariable) is { } certificate)
+        {
+            Read(CertificateVariable, certificate, file => tls.ClientCertificates =
+                [X509CertificateLoader.LoadPkcs12FromFile(file, Variable(PasswordVariable))]);
+        }
+
+        var client = new HttpClient(new RaftResponseGuard(new SocketsHttpHandler { SslOptions = tls })) { Timeout = timeout };
+        if (Variable(EnvironmentOverrides.TokenVariable) is { } token)
+        {
+            client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
+        }
+
+        return client;
+
+        string? Variable(string name) => environment(name) is { Length: > 0 } value ? value : null;
+    }
+
+    private static void Read(string variable, string file, Action<string> read)
+    {
+        try
+        {
+            read(file);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or CryptographicException)
+        {
+            throw new HttpRequestException($"{variable} = '{file}': {exception.Message}", exception);
+        }
+    }
+
+    /// <summary>
+    /// Rejects responses that come from the surrounding application rather than from the Raft endpoints. A login page or
+    /// fallback page has status 200, so a command would otherwise report success although nothing was done.
+    /// </summary>
+    private sealed class RaftResponseGuard(HttpMessageHandler inner) : DelegatingHandler(inner)
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            var response = await base.SendAsync(request, cancellationToken);
+            var type = response.Content.Headers.ContentType?.MediaType;
+            if (type != "text/html" && (type is not null || response.IsSuccessStatusCode))
+            {
+                return response;
+            }
+
+            using (response)
+            {
+                throw new HttpRequestException(
+                    $"{request.RequestUri} returned {(int)response.StatusCode} with "
+                    + $"{(type is null ? "no content" : "a web page")}, which is not a response of the Raft endpoints; an "
+                    + "application's URL must include the MapRaft prefix, such as /raft",
+                    inner: null,
+                    response.StatusCode);
+            }
+        }
+    }
+}

@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using System.CommandLine;
+using Raft.AspNetCore.Endpoints;
+using Raft.Host.Settings;
+
+namespace Raft.Commands;
+
+/// <summary>The options shared by all commands that contact running servers.</summary>
+internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environment)
+{
+    private const string Variable = EnvironmentOverrides.UrlVariable;
+    private const string DefaultUrl = "http://127.0.0.1:8080";
+
+    // The command waits slightly longer than the server, so that it receives the server's own timeout error with its reason.
+    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
+
+    /// <summary>The client-side timeout for a membership change.</summary>
+    public static TimeSpan MembershipChangeTimeout => MemberEndpoints.ChangeTimeout + Margin;
+
+    public Option<string[]> Urls { get; } = new("--url", "-u")
+    {
+        Description = "The URL of a server, or of one of its groups: http://10.0.0.1:8080/groups/locks. Give several to fail "
+            + $"over if a server is down. Default: {Variable} (separated by spaces), or {DefaultUrl}",
+        Arity = ArgumentArity.OneOrMore,
+    };
+
+    public Option<bool> AsJson { get; } = new("--json") { Description = "Print machine-readable JSON" };
+
+    /// <summary>Adds the options to a command and to its existing subcommands.</summary>
+    public void AddTo(CliCommand command)
+    {
+        command.Add(Urls);
+        command.Add(AsJson);
+        foreach (var subcommand in command.Subcommands)
+        {
+            AddTo(subcommand);
+        }
+    }
+
+    /// <summary>Returns the base URLs for requests, each of a server or of one of its groups.</summary>
+    /// <exception cref="UsageException">A value is not a valid URL.</exception>
+    public ImmutableArray<Uri> UrlsOf(ParseResult parsed)
+    {
+        var (source, texts) = parsed.All(Urls) is [_, ..] optionValues
+            ? (Urls.Name, optionValues)
+            : (Variable, environment.GetValueOrDefault(Variable, DefaultUrl).Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        return
+        [
+            .. texts.DefaultIfEmpty(DefaultUrl).Select(text =>
+                Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
+                    ? url
+                    : throw new UsageException($"{source} '{text}' is not a URL such as {DefaultUrl}")),
+        ];
+    }
+
+    public FailoverHttpClient ServersOf(ParseResult parsed) => new(UrlsOf(parsed));
+
+    /// <summary>Sets a command's action to send one request and print the response.</summary>
+    /// <param name="command">The command, with its arguments and options.</param>
+    /// <param name="request">Builds the request from the parsed command line.</param>
+    /// <param name="timeout">The server-side timeout; null for that of a membership change.</param>
+    public CliCommand WithRequest(
+        CliCommand command, Func<ParseResult, (HttpMethod Method, string Path)> request, TimeSpan? timeout = null)
+    {
+        command.SetAction((parsed, cancellationToken) => RequestAsync(parsed, request(parsed), timeout, cancellationToken));
+        return command;
+    }
+
+    /// <summary>Sends a single request, and prints the response.</summary>
+    public async Task<int> RequestAsync(
+        ParseResult parsed, (HttpMethod Method, string Path) request, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        using var servers = new FailoverHttpClient(UrlsOf(parsed), timeout + Margin ?? MembershipChangeTimeout);
+        return await servers.SendAndPrintAsync(parsed, request.Method, request.Path, cancellationToken: cancellationToken);
+    }
+}
