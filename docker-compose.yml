@@ -29,16 +29,16 @@ x-node: &node
     start_period: 15s
 
 x-environment: &environment
-  RAFT_GROUP: kv
-  RAFT_SEEDS: n1:4053,n2:4053,n3:4053
-  RAFT_BOOTSTRAP_EXPECT: 3
+  Raft__Group: kv
+  Host__Seeds: n1:4053,n2:4053,n3:4053
+  Raft__Discovery__BootstrapExpect: 3
   # Listen on all of the container's interfaces. The container's host name is the server's advertised name and its id.
-  RAFT_BIND_HOST: 0.0.0.0
-  RAFT_HTTP_URL: http://*:8080
-  RAFT_DATA: /data
-  RAFT_TLS_AUTHORITY: /certificates/authority.pem
+  Raft__Listen: 0.0.0.0:4053
+  Host__HttpUrl: http://*:8080
+  Raft__Storage__Directory: /data
+  Raft__Tls__Authority: /certificates/authority.pem
   # HTTP also listens on all of the container's interfaces, without TLS or authentication. It is published on loopback only.
-  RAFT_INSECURE: http
+  Host__Insecure: http
 
 services:
   # Creates any missing certificates and exits. The CA's private key is in a volume that no server mounts.
@@ -60,7 +60,7 @@ services:
     hostname: n1
     environment:
       <<: *environment
-      RAFT_TLS_CERTIFICATE: /certificates/n1/n1.pfx
+      Raft__Tls__Certificate: /certificates/n1/n1.pfx
     ports: ["127.0.0.1:8080:8080"]
     volumes: ["n1-data:/data", "certificates:/certificates:ro"]
 
@@ -69,7 +69,7 @@ services:
     hostname: n2
     environment:
       <<: *environment
-      RAFT_TLS_CERTIFICATE: /certificates/n2/n2.pfx
+      Raft__Tls__Certificate: /certificates/n2/n2.pfx
     ports: ["127.0.0.1:8081:8080"]
     volumes: ["n2-data:/data", "certificates:/certificates:ro"]
 
@@ -78,7 +78,7 @@ services:
     hostname: n3
     environment:
       <<: *environment
-      RAFT_TLS_CERTIFICATE: /certificates/n3/n3.pfx
+      Raft__Tls__Certificate: /certificates/n3/n3.pfx
     ports: ["127.0.0.1:8082:8080"]
     volumes: ["n3-data:/data", "certificates:/certificates:ro"]
 
@@ -88,8 +88,8 @@ services:
     profiles: ["more"]
     environment:
       <<: *environment
-      RAFT_BOOTSTRAP_EXPECT: 0
-      RAFT_TLS_CERTIFICATE: /certificates/n4/n4.pfx
+      Raft__Discovery__BootstrapExpect: 0
+      Raft__Tls__Certificate: /certificates/n4/n4.pfx
     volumes: ["n4-data:/data", "certificates:/certificates:ro"]
 
   n5:
@@ -98,8 +98,8 @@ services:
     profiles: ["more"]
     environment:
       <<: *environment
-      RAFT_BOOTSTRAP_EXPECT: 0
-      RAFT_TLS_CERTIFICATE: /certificates/n5/n5.pfx
+      Raft__Discovery__BootstrapExpect: 0
+      Raft__Tls__Certificate: /certificates/n5/n5.pfx
     volumes: ["n5-data:/data", "certificates:/certificates:ro"]
 
 volumes:

@@ -36,9 +36,9 @@ COPY hocon/ /app/hocon/
 RUN mkdir -p /data /certificates /authority && chown "$APP_UID" /data /certificates /authority
 USER $APP_UID
 VOLUME /data
-# The host listens on all of the container's interfaces, so it refuses to start unless you set either RAFT_TLS_CERTIFICATE and
-# RAFT_INSECURE=http, or RAFT_INSECURE=on.
-ENV RAFT_DATA=/data RAFT_HTTP_URL=http://*:8080 RAFT_BIND_HOST=0.0.0.0
+# The host listens on all of the container's interfaces, so it refuses to start unless you set either Raft__Tls__Certificate and
+# Host__Insecure=http, or Host__Insecure=on.
+ENV Raft__Storage__Directory=/data Host__HttpUrl=http://*:8080 Raft__Listen=0.0.0.0:4053
 EXPOSE 8080 4053
 HEALTHCHECK --interval=5s --timeout=5s --start-period=15s --retries=3 CMD ["dotnet", "Raft.Host.dll", "healthcheck"]
 ENTRYPOINT ["dotnet", "Raft.Host.dll"]

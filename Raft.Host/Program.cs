@@ -1,4 +1,4 @@
-using Raft.Commands;
+using Raft.Commands.Settings;
 using Raft.Host.Commands;
 
-return await HostProgram.RunAsync(args, HostProgram.Variables(), Console.Out, Console.Error);
+return await HostProgram.RunAsync(args, ServerConfiguration.Variables(), Console.Out, Console.Error);

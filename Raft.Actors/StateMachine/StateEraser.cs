@@ -51,7 +51,7 @@ internal sealed class StateEraser(
         // The quarantine may hold the only correct state.
         if (state.Sessions.Dispute is not null || quarantine.IsWriting)
         {
-            return "the replicas differ; run 'raftctl verify'";
+            return "the replicas differ; run 'raftctl replica verify'";
         }
 
         if (state.Replacement.Status is not null)

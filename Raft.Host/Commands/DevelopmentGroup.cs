@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Akka.Configuration;
+using Raft.Commands.Settings;
 using Raft.Host.Settings;
 
 namespace Raft.Host.Commands;
@@ -32,7 +33,7 @@ internal static class DevelopmentGroup
             throw new RaftConfigurationException($"port {duplicate.Key} is given twice in {RemotePorts} and {HttpPorts}");
         }
 
-        var system = config.GetString("host.system-name");
+        var system = ServerConfiguration.SystemName;
         var host = config.GetString("akka.remote.dot-netty.tcp.hostname");
         var scheme = config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
         var http = HostSettings.Create(config).Http;

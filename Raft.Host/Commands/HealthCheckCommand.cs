@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using Raft.Commands;
+using Raft.Commands.Settings;
 using Raft.Host.Settings;
 
 namespace Raft.Host.Commands;
@@ -67,8 +68,9 @@ internal static class HealthCheckCommand
             return url.AbsolutePath == "/" ? new Uri(url, ReadyPath) : url;
         }
 
-        var config = EnvironmentOverrides.Apply(NodeConfiguration.Defaults(), environment);
-        var endpoint = HttpEndpoint.TryParse(config.GetString("host.http-url"), out var configured)
+        var listening = ServerConfiguration.Load(environment)["Host:HttpUrl"]
+            ?? NodeConfiguration.Defaults().GetString("host.http-url");
+        var endpoint = HttpEndpoint.TryParse(listening, out var configured)
             ? configured
             : new HttpEndpoint(null, 8080);
         var isWildcard = endpoint.Address is null

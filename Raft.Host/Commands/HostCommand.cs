@@ -1,8 +1,11 @@
 using System.CommandLine;
-using System.Runtime.InteropServices;
+using Akka.Actor;
 using Akka.Configuration;
 using Raft.Commands;
+using Raft.Commands.Settings;
 using Raft.Host.Settings;
+using Raft.Hosting;
+using Raft.Messages;
 
 namespace Raft.Host.Commands;
 
@@ -25,86 +28,90 @@ internal static class HostCommand
             files, insecure,
         };
         var node = new CliCommand("node", "Run one server, configured by files and the environment") { files, insecure };
-        yield return dev.WithAction(parsed => RunDevelopmentAsync(parsed.All(files), parsed.GetValue(insecure)));
+        yield return dev.WithAction(parsed => RunDevelopmentAsync(parsed.All(files), parsed.GetValue(insecure), environment));
         yield return node.WithAction(parsed => RunNodeAsync(parsed.All(files), parsed.GetValue(insecure), environment));
     }
 
     private static async Task<int> RunNodeAsync(string[] files, bool isInsecure, IReadOnlyDictionary<string, string> environment)
     {
-        foreach (var unknown in EnvironmentOverrides.Unknown(environment))
-        {
-            await Console.Error.WriteLineAsync(
-                $"ignored the unknown environment variable {unknown} (--help lists the supported ones)");
-        }
-
-        var config = NodeConfiguration.WithFiles(NodeConfiguration.Defaults(), files);
-        var configuration = NodeConfiguration.Create(WithOption(EnvironmentOverrides.Apply(config, environment), isInsecure));
-        await RequireProtectionAsync([configuration]);
-        return await RunAsync([configuration], welcome: null);
+        var configuration = ServerConfiguration.Load(environment);
+        var config = HostConfiguration.Apply(ServerConfiguration.WithFiles(NodeConfiguration.Defaults(), files), configuration);
+        NodeConfiguration[] nodes = [NodeConfiguration.Create(WithOption(config, isInsecure))];
+        await CheckPortsAsync(nodes);
+        return await RunAsync(nodes, LoggingOf(configuration), welcome: null);
     }
 
-    private static async Task<int> RunDevelopmentAsync(string[] files, bool isInsecure)
+    private static async Task<int> RunDevelopmentAsync(
+        string[] files, bool isInsecure, IReadOnlyDictionary<string, string> environment)
     {
+        var logging = LoggingOf(ServerConfiguration.Load(environment));
         var defaults = NodeConfiguration.Development().WithFallback(NodeConfiguration.Defaults());
-        var config = WithOption(NodeConfiguration.WithFiles(defaults, files), isInsecure);
-        var configurations = DevelopmentGroup.Configurations(config);
-        await RequireProtectionAsync(configurations);
-        RunningNode.RequireFreePorts(configurations);
-        Console.WriteLine(DevelopmentGroup.StartupMessage(configurations));
-        return await RunAsync(configurations, DevelopmentGroup.WelcomeMessage(configurations));
+        var config = HostConfiguration.Apply(ServerConfiguration.WithFiles(defaults, files), logging);
+        var nodes = DevelopmentGroup.Configurations(WithOption(config, isInsecure));
+        await CheckPortsAsync(nodes);
+        Console.WriteLine(DevelopmentGroup.StartupMessage(nodes));
+        return await RunAsync(nodes, logging, DevelopmentGroup.WelcomeMessage(nodes));
     }
 
-    private static Config WithOption(Config config, bool isInsecure) =>
-        isInsecure ? ConfigurationFactory.ParseString("host.insecure = on").WithFallback(config) : config;
+    private static IConfiguration LoggingOf(IConfiguration configuration) =>
+        new ConfigurationBuilder().AddInMemoryCollection(configuration.GetSection("Logging").AsEnumerable()).Build();
 
-    private static async Task RequireProtectionAsync(IReadOnlyList<NodeConfiguration> configurations)
+    private static async Task CheckPortsAsync(NodeConfiguration[] nodes)
     {
-        if (ExposureCheck.Require(configurations) is { } warning)
+        if (ExposureCheck.Require(nodes) is { } warning)
         {
             await Console.Error.WriteLineAsync(warning);
         }
+
+        PortCheck.RequireFree(nodes);
     }
 
-    private static async Task<int> RunAsync(IReadOnlyList<NodeConfiguration> configurations, string? welcome)
+    /// <summary>Runs servers until a signal arrives, or one of their actor systems terminates.</summary>
+    private static async Task<int> RunAsync(NodeConfiguration[] nodes, IConfiguration logging, string? welcome)
     {
         var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => StopOn(signal, stop));
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => StopOn(signal, stop));
-        var nodes = new List<RunningNode>();
+        var applications = new List<WebApplication>();
         try
         {
-            foreach (var configuration in configurations)
+            foreach (var node in nodes)
             {
-                nodes.Add(await RunningNode.StartAsync(configuration));
+                applications.Add(await HostApplication.StartAsync(node, logging));
+                applications[^1].Lifetime.ApplicationStopping.Register(() => stop.TrySetResult());
             }
 
-            var end = Task.WhenAny(nodes.Select(static node => node.Terminated).Prepend(stop.Task));
-            await AnnounceAsync(nodes, welcome, end);
+            var runtimes = applications.ConvertAll(HostApplication.RuntimeOf);
+            var end = Task.WhenAny(runtimes.Select(static runtime => runtime.ActorSystem.WhenTerminated).Prepend(stop.Task));
+            await AnnounceAsync(runtimes, nodes.Zip(runtimes, Describe).Append(welcome).OfType<string>(), end);
             if (await end == stop.Task)
             {
                 return ExitCode.Success;
             }
 
-            await Console.Error.WriteLineAsync(nodes.First(static node => node.Terminated.IsCompleted).TerminationReason);
+            var ended = runtimes.FindIndex(static runtime => runtime.ActorSystem.WhenTerminated.IsCompleted);
+            var reason = CoordinatedShutdown.Get(runtimes[ended].ActorSystem).ShutdownReason?.GetType().Name;
+            await Console.Error.WriteLineAsync(
+                $"{nodes[ended].Raft.ServerId}: the actor system has shut itself down, because of "
+                + (reason ?? "a call of ActorSystem.Terminate"));
             return ExitCode.Failure;
         }
         finally
         {
-            await Task.WhenAll(nodes.Select(static node => node.StopAsync()));
+            await Task.WhenAll(applications.Select(HostApplication.StopAsync));
         }
     }
 
-    private static void StopOn(PosixSignalContext signal, TaskCompletionSource stop)
-    {
-        // The first signal starts a graceful shutdown. The second keeps its default effect and terminates the process.
-        signal.Cancel = stop.TrySetResult();
-    }
+    private static string Describe(NodeConfiguration node, RaftRuntime runtime) =>
+        $"{node.Raft.ServerId}: {node.Host.Http}, {((ExtendedActorSystem)runtime.ActorSystem).Provider.DefaultAddress}, "
+        + $"group{(node.Groups.Length > 1 ? "s" : "")} {string.Join(", ", node.Groups.Select(static group => group.Group))}";
+
+    private static Config WithOption(Config config, bool isInsecure) =>
+        isInsecure ? ConfigurationFactory.ParseString("host.insecure = on").WithFallback(config) : config;
 
     /// <summary>Prints the servers' addresses once every server has a known leader.</summary>
-    private static async Task AnnounceAsync(List<RunningNode> nodes, string? welcome, Task end)
+    private static async Task AnnounceAsync(List<RaftRuntime> runtimes, IEnumerable<string> lines, Task end)
     {
         var timeout = Task.Delay(LeaderTimeout);
-        while (!end.IsCompleted && !await AllKnowLeaderAsync(nodes))
+        while (!end.IsCompleted && !await AllKnowLeaderAsync(runtimes))
         {
             if (timeout.IsCompleted)
             {
@@ -119,28 +126,21 @@ internal static class HostCommand
 
         if (!end.IsCompleted)
         {
-            foreach (var node in nodes)
-            {
-                Console.WriteLine(node.Description);
-            }
-
-            if (welcome is not null)
-            {
-                Console.WriteLine(welcome);
-            }
+            Console.WriteLine(string.Join(Environment.NewLine, lines));
         }
     }
 
-    private static async Task<bool> AllKnowLeaderAsync(List<RunningNode> nodes)
+    private static async Task<bool> AllKnowLeaderAsync(List<RaftRuntime> runtimes)
     {
-        foreach (var node in nodes)
+        try
         {
-            if (!await node.HasLeaderAsync())
-            {
-                return false;
-            }
+            var responses = await Task.WhenAll(runtimes.SelectMany(static runtime => runtime.Servers)
+                .Select(static server => server.Actor.Ask<object>(new GetStatus(), TimeSpan.FromSeconds(1))));
+            return responses.All(static response => response is RaftStatus { LeaderId.IsNone: false });
         }
-
-        return true;
+        catch (AskTimeoutException)
+        {
+            return false;
+        }
     }
 }

@@ -1,16 +1,10 @@
-using System.Collections;
 using Raft.Commands;
-using Raft.Host.Settings;
 
 namespace Raft.Host.Commands;
 
 /// <summary>The command line of <c>Raft.Host</c>: the commands that run servers, and the operator commands.</summary>
 internal static class HostProgram
 {
-    /// <summary>Returns this process's environment variables.</summary>
-    public static Dictionary<string, string> Variables() => Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
-        .ToDictionary(static entry => (string)entry.Key, static entry => (string?)entry.Value ?? "", StringComparer.Ordinal);
-
     /// <summary>Runs a command, and returns its <see cref="ExitCode"/>.</summary>
     public static Task<int> RunAsync(
         string[] arguments, IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter error)
@@ -33,12 +27,8 @@ internal static class HostProgram
                   /status, /health/live, /health/ready. With several groups (raft.groups), each group is
                   under /groups/NAME; include that prefix in --url.
 
-            Environment variables (they override the files; dev ignores them):
+            appsettings.json and environment variables override the HOCON files of node: raft.server-id is Raft__ServerId,
+            and host.http-url is Host__HttpUrl (docs/reference/host.md).
             """;
-        foreach (var variable in EnvironmentOverrides.Table)
-        {
-            yield return $"  {variable.Name,-31} {variable.Help}";
-            yield return $"  {string.Empty,-31} = {variable.Setting}";
-        }
     }
 }

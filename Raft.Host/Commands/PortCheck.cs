@@ -11,7 +11,9 @@ namespace Raft.Host.Commands;
 internal static class PortCheck
 {
     /// <summary>Verifies that this process can listen on a port.</summary>
-    /// <exception cref="HostStartException">The port is in use, or the address does not belong to this machine.</exception>
+    /// <exception cref="RaftConfigurationException">
+    /// The port is in use, or the address does not belong to this machine.
+    /// </exception>
     public static void RequireFree(string host, int port, string setting)
     {
         if (port == 0)
@@ -26,7 +28,7 @@ internal static class PortCheck
         }
         catch (Exception exception) when (exception is SocketException or ArgumentException or IndexOutOfRangeException)
         {
-            throw new HostStartException(
+            throw new RaftConfigurationException(
                 $"the host name '{host}' ({setting}) cannot be resolved: {exception.Message}", exception);
         }
 
@@ -49,13 +51,26 @@ internal static class PortCheck
         }
         catch (SocketException exception) when (exception.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
-            throw new HostStartException(
+            throw new RaftConfigurationException(
                 $"port {port} on {address} is in use ({setting}); stop the process that uses it, or set another port", exception);
         }
         catch (SocketException exception)
         {
-            throw new HostStartException(
+            throw new RaftConfigurationException(
                 $"cannot listen on port {port} of {address} ({setting}): {exception.Message}", exception);
+        }
+    }
+
+    /// <summary>Checks the ports of all nodes before any of them starts.</summary>
+    /// <exception cref="RaftConfigurationException">A port is in use; the message names it.</exception>
+    public static void RequireFree(params ReadOnlySpan<NodeConfiguration> configurations)
+    {
+        foreach (var configuration in configurations)
+        {
+            var http = configuration.Host.Http;
+            RequireFree(
+                configuration.RemoteHost, configuration.RemotePort, "akka.remote.dot-netty.tcp.port, Raft__Address");
+            RequireFree(http.Address ?? IPAddress.IPv6Any, http.Port, "host.http-url, Host__HttpUrl");
         }
     }
 }

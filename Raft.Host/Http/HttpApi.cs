@@ -1,18 +1,18 @@
-using Akka.Actor;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.Extensions.Logging.Console;
-using Raft.AspNetCore.Dashboard;
-using Raft.AspNetCore.Endpoints;
+using Raft.Actors.Servers;
+using Raft.AspNetCore;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
 using Raft.Host.Security;
+using Raft.Hosting;
 using Raft.Messages;
+using static Raft.Host.Security.UserAuthentication;
 
 namespace Raft.Host.Http;
 
-/// <summary>Builds the HTTP API of one node.</summary>
+/// <summary>The host's HTTP API: the endpoints of <c>MapRaft</c>, the key-value routes, and their protections.</summary>
 internal static class HttpApi
 {
     /// <summary>
@@ -30,114 +30,76 @@ internal static class HttpApi
     /// </summary>
     public const int MaxRequestBodyBytes = 8 * 1024 * 1024;
 
-    /// <summary>Builds the web application without starting it.</summary>
-    /// <param name="system">The actor system through which the leader is reached.</param>
-    /// <param name="settings">The HTTP settings.</param>
-    /// <param name="groups">
-    /// This server's groups. Each is served under <c>/groups/</c>, and the first also at the root.
-    /// </param>
-    public static WebApplication Build(ActorSystem system, HttpApiSettings settings, params IReadOnlyList<ServedGroup> groups)
+    /// <summary>Adds Kestrel with the host's limits, and the users.</summary>
+    public static void AddHttpApi(this WebApplicationBuilder builder, HttpApiSettings settings)
     {
-        // The empty builder ignores appsettings.json and ASPNETCORE_ variables. All settings come from the HOCON files.
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        AddConsole(builder.Logging, settings.LogsJson);
-        builder.Logging.SetMinimumLevel(Microsoft.Extensions.Logging.LogLevel.Warning);
-
-        // The host handles signals itself: it stops HTTP, the node and the actor system in that order.
-        builder.Services.AddSingleton<IHostLifetime, NoopHostLifetime>();
-        builder.Services.AddRoutingCore();
         var budget = new MemoryBudget(settings.Limits.MaxMemory);
-        builder.Services.AddSingleton(budget);
+        builder.Services.AddRoutingCore().AddSingleton(budget).AddSingleton<EndpointSettings>(settings);
+        UserAuthentication.AddTo(builder.Services, settings.Users);
         if (settings.Endpoint.IsSecure)
         {
-            builder.Services.AddSingleton(_ => new HttpsCertificates(system, settings.Users.AcceptsCertificates));
+            builder.Services.AddSingleton(services =>
+                new HttpsCertificates(ApplicationGroups.ServersOf(services)[0].System, settings.Users.AcceptsCertificates));
         }
 
         builder.WebHost.UseKestrelCore()
             .UseSockets(static sockets => sockets.MaxReadBufferSize = BudgetedHeaderReader.ReadAheadBytes)
             .ConfigureKestrel(kestrel => Configure(kestrel, settings, budget));
+    }
 
-        var application = builder.Build();
+    /// <summary>Maps all endpoints. This starts the Raft servers, because the key-value routes need their change feeds.</summary>
+    public static void MapHttpApi(this WebApplication application, HttpApiSettings settings)
+    {
+        UseProtections(application, settings);
+        application.MapRaft(prefix: string.Empty, ReadPolicy, WritePolicy, OperatePolicy);
+
+        var servers = ApplicationGroups.ServersOf(application.Services);
+        var stores = Array.FindAll(servers, static server => server.Changes is not null);
+        foreach (var store in stores)
+        {
+            var prefix = RequestTarget.GroupPrefix + store.Settings.Group;
+            MapKeys(application, store, settings, store == stores[0] ? [prefix, string.Empty] : [prefix]);
+        }
+
+        new SupportEndpoints(servers[0].System).Map(application);
+    }
+
+    private static void UseProtections(WebApplication application, HttpApiSettings settings)
+    {
+        var budget = application.Services.GetRequiredService<MemoryBudget>();
         var origins = new OriginCheck(settings.AllowedHosts);
         application.Use((context, next) => TrackMemoryAsync(context, next, budget));
         application.Use(ErrorMiddleware.InvokeAsync);
         application.Use(ExplainRoutingErrorsAsync);
         application.Use(RouteKeys);
         application.Use((context, next) => RejectCrossOrigin(context, next, origins));
-        application.UseRouting();
-        var access = new AccessCheck(settings.Users);
-        application.Use((context, next) => RequireRole(context, next, access));
-        var cluster = ClusterMembers.Of(system);
-        var process = new HostProcessInfo(
-            [.. groups.Select(static group => group.Name)],
-            context => Task.FromResult(RefusalOf(Role.Operate, context, access) is null))
+        application.UseRouting().UseAuthentication().UseAuthorization();
+
+        // MapRaft guards only its own endpoints. This guards every request, so that a new route cannot be left open.
+        var access = new PolicyAuthorizer(
+            application.Services, (Role.Read, ReadPolicy), (Role.Write, WritePolicy), (Role.Operate, OperatePolicy));
+        application.Use(async (context, next) =>
         {
-            DashboardUrlOf = (server, configuration) => DashboardLinks.UrlOf(server, configuration, settings),
-            Cluster = () => cluster?.View(),
-        };
-        foreach (var group in groups)
-        {
-            var groupRoutes = application.MapGroup(RequestTarget.GroupPrefix + group.Name);
-            var gateway = new RaftGateway(system, group.Name, group.Raft, settings);
-            var endpoints = new GroupEndpoints(system, gateway, group.History, settings, process);
-            Array.ForEach(
-                RouteBuilders(group == groups[0]), builderForGroup => GroupEndpoints.Map(builderForGroup, _ => endpoints));
-            var dataEndpoints = group.Feed is { } feed
-                ? KeyEndpoints(group, feed, gateway, settings, application)
-                : [routes => LockEndpoints.Map(routes, _ => new LockEndpoints(gateway, settings))];
-
-            // Key-value routes are mapped at the root for the first key-value group, and lock routes for the first lock
-            // group.
-            foreach (var builderForGroup in
-                RouteBuilders(group == groups.First(other => other.Feed is null == group.Feed is null)))
-            {
-                Array.ForEach(dataEndpoints, map => map(builderForGroup.WithRequiredRole(Role.Read, Role.Write)));
-            }
-
-            IEndpointRouteBuilder[] RouteBuilders(bool includeRoot) => includeRoot ? [groupRoutes, application] : [groupRoutes];
-        }
-
-        new SupportEndpoints(system).Map(application);
-        SettingsEndpoint.Map(application, _ => system, "host", "raft", "akka.remote");
-        DashboardPage.Map(application.WithRequiredRole(Role.None, Role.Operate));
-        return application;
-    }
-
-    private static void AddConsole(ILoggingBuilder logging, bool isJson)
-    {
-        if (isJson)
-        {
-            logging.AddJsonConsole(UseUtcTimestamps);
-            return;
-        }
-
-        logging.AddSimpleConsole(static console =>
-        {
-            UseUtcTimestamps(console);
-            console.SingleLine = true;
+            await access.RequireAsync(context, settings.Users.IsOpen ? Role.None : RequiredRole.For(context));
+            await next(context);
         });
-
-        static void UseUtcTimestamps(ConsoleFormatterOptions console)
-        {
-            console.UseUtcTimestamp = true;
-            console.TimestampFormat = "yyyy-MM-ddTHH:mm:ss.fffZ ";
-        }
     }
 
-    /// <summary>Creates the endpoints of a key-value group.</summary>
-    private static Action<IEndpointRouteBuilder>[] KeyEndpoints(
-        ServedGroup group, ChangeFeed feed, RaftGateway gateway, HttpApiSettings settings, WebApplication application)
+    private static void MapKeys(WebApplication application, StartedServer store, HttpApiSettings settings, string[] prefixes)
     {
-        var quota = new SessionQuota(settings.Limits.MaxSessionsPerClient, group.SessionTimeout, TimeProvider.System);
-        var log = LogOf(application.Services);
-        var stopping = application.Lifetime.ApplicationStopping;
-        return
-        [
-            new KeyValueEndpoints(gateway, settings, quota).Map,
-            routes => QuotaEndpoints.Map(routes, _ => QuotaEndpoints.OfGroup(gateway, settings)),
-            new SessionEndpoints(gateway, settings, quota).Map,
-            new WatchEndpoint(feed, gateway, settings, log, stopping).Map,
-        ];
+        var gateway = new RaftGateway(store.System, store.Settings.Group, store.Actor, settings);
+        var quota = new SessionQuota(settings.Limits.MaxSessionsPerClient, store.Settings.Sessions.Timeout, TimeProvider.System);
+        var keys = new KeyValueEndpoints(gateway, settings, quota);
+        var sessions = new SessionEndpoints(gateway, settings, quota);
+        var watch = new WatchEndpoint(
+            store.Changes!, gateway, settings, LogOf(application.Services), application.Lifetime.ApplicationStopping);
+        foreach (var prefix in prefixes)
+        {
+            var routes = application.MapGroup(prefix).WithRequiredRole(Role.Read, Role.Write);
+            keys.Map(routes);
+            sessions.Map(routes);
+            watch.Map(routes);
+        }
     }
 
     private static RateLimitedHttpLog LogOf(IServiceProvider services) =>
@@ -212,25 +174,6 @@ internal static class HttpApi
             : next(context);
     }
 
-    private static Task RequireRole(HttpContext context, RequestDelegate next, AccessCheck access)
-    {
-        if (RefusalOf(RequiredRole.For(context), context, access) is not { } refusal)
-        {
-            return next(context);
-        }
-
-        if (refusal.IsAuthenticated)
-        {
-            throw new RequestRefusedException(StatusCodes.Status403Forbidden, refusal.Reason);
-        }
-
-        context.Response.Headers.WWWAuthenticate = "Bearer";
-        throw new RequestRefusedException(StatusCodes.Status401Unauthorized, refusal.Reason);
-    }
-
-    private static AccessCheck.Refusal? RefusalOf(Role needed, HttpContext context, AccessCheck access) =>
-        access.Check(needed, context.Request.Headers.Authorization.ToString(), context.Connection.ClientCertificate);
-
     private static async Task ExplainRoutingErrorsAsync(HttpContext context, RequestDelegate next)
     {
         await next(context);
@@ -248,11 +191,4 @@ internal static class HttpApi
             : "there is nothing here; open / in a browser, or try /metrics, /kv/{key}, /kv, /watch, /sessions, /locks/{name}, "
                 + "/members, /status, /health/live or /health/ready, or these below /groups/{group}",
         Outcome.NotDone);
-
-    private sealed class NoopHostLifetime : IHostLifetime
-    {
-        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-    }
 }

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
+using Akka.Actor;
 using Raft.AspNetCore.Requests;
 using Raft.Host.Security;
 using Raft.Host.Settings;
+using Raft.Messages;
 
 namespace Raft.Host.Http;
 
@@ -11,20 +13,19 @@ internal sealed record HttpApiSettings : EndpointSettings
 {
     public override int ReadAheadBytes => HttpApi.MaxRequestLineBytes;
 
+    public override string[] ShownSections => ["host", .. base.ShownSections];
+
     /// <summary>The address and port to listen on.</summary>
     public required HttpEndpoint Endpoint { get; init; }
 
     /// <summary>The allowed host names, in addition to localhost and IP addresses.</summary>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
 
-    /// <summary>Whether the log is written as JSON rather than text.</summary>
-    public bool LogsJson { get; init; }
-
     /// <summary>The users and their roles.</summary>
     public UserList Users { get; init; } = new([]);
 
     /// <summary>The resource limits for clients.</summary>
-    public HttpLimits Limits { get; init; } = new();
+    public HttpLimits Limits { get; init; } = HttpLimits.Default;
 
     /// <summary>
     /// The idle time after which a watcher receives a keep-alive comment and the server checks that it still has a leader.
@@ -44,8 +45,13 @@ internal sealed record HttpApiSettings : EndpointSettings
             configuration.PublicHost,
             Dns.GetHostName(),
         ],
-        LogsJson = configuration.System.GetString("host.log-format") == "json",
         Users = configuration.Host.Users,
         Limits = configuration.Host.HttpLimits,
     };
+
+    public override Uri? DashboardUrlOf(Server server, Configuration configuration) =>
+        DashboardLinks.UrlOf(server, configuration, this);
+
+    public override Func<object?> ObserveCluster(ActorSystem system) =>
+        ClusterMembers.Of(system) is { } cluster ? cluster.View : base.ObserveCluster(system);
 }

@@ -19,7 +19,8 @@ internal sealed class SupportEndpoints(ActorSystem system)
         routes.MapPut("/log", (RequestDelegate)SetLevelAsync).WithMetadata(needed);
     }
 
-    private Task ShowLogAsync(HttpContext context) => SettingsEndpoint.WriteLinesAsync(context, LogTail.Of(system).Lines);
+    private Task ShowLogAsync(HttpContext context) =>
+        SettingsEndpoint.WriteLinesAsync(context, context.RequestServices.GetRequiredService<LogTail>().Lines);
 
     private async Task SetLevelAsync(HttpContext context)
     {

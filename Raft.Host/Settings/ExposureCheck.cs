@@ -24,7 +24,7 @@ internal static class ExposureCheck
     /// <returns>
     /// A warning if <c>host.insecure</c> allows an unprotected listener; null if there is no such listener.
     /// </returns>
-    /// <exception cref="HostStartException">
+    /// <exception cref="RaftConfigurationException">
     /// A listener is unprotected, and <c>host.insecure</c> does not allow it.
     /// </exception>
     public static string? Require(IReadOnlyList<NodeConfiguration> configurations)
@@ -36,12 +36,12 @@ internal static class ExposureCheck
         if (refused.Length > 0)
         {
             var mode = refused.Max(static one => one.Listener.RequiredMode) == InsecureMode.On ? "on" : "http";
-            throw new HostStartException(
+            throw new RaftConfigurationException(
                 $"{Text(refused)}: anyone who can reach it can read and change all data. Listen on 127.0.0.1, "
                 + (mode == "on"
                     ? "give each server a certificate (Raft.Host certificates; docs/operations/security.md, Certificates), "
                     : string.Empty)
-                + $"or, if the network is trusted, set host.insecure = {mode}, RAFT_INSECURE={mode} or --insecure");
+                + $"or, if the network is trusted, set host.insecure = {mode}, Host__Insecure={mode} or --insecure");
         }
 
         return exposed.Length == 0 ? null
@@ -68,7 +68,7 @@ internal static class ExposureCheck
         };
         if (missing is not null && (http.Address is not { } address || !IPAddress.IsLoopback(address)))
         {
-            yield return new ExposedListener($"HTTP at {http} (host.http-url, RAFT_HTTP_URL) has {missing}", InsecureMode.Http);
+            yield return new ExposedListener($"HTTP at {http} (host.http-url, Host__HttpUrl) has {missing}", InsecureMode.Http);
         }
     }
 

@@ -11,9 +11,6 @@ internal sealed record HostSettings
 {
     private const string Tcp = "akka.remote.dot-netty.tcp";
 
-    /// <summary>The name of the actor system (<c>host.system-name</c>).</summary>
-    public required string SystemName { get; init; }
-
     /// <summary>The address and port that the HTTP API listens on (<c>host.http-url</c>).</summary>
     public required HttpEndpoint Http { get; init; }
 
@@ -44,32 +41,20 @@ internal sealed record HostSettings
     public required InsecureMode Insecure { get; init; }
 
     /// <summary>
-    /// The time limit for a graceful shutdown, after which in-flight requests are aborted (<c>host.shutdown-timeout</c>).
-    /// </summary>
-    public required TimeSpan ShutdownTimeout { get; init; }
-
-    /// <summary>
     /// Reads the <c>host</c> section from a configuration to which <see cref="NodeConfiguration"/> has added the defaults.
     /// </summary>
     /// <exception cref="RaftConfigurationException">A setting is malformed; the message names it.</exception>
     public static HostSettings Create(Config config)
     {
-        var systemName = config.GetString("host.system-name");
         var httpUrl = config.GetString("host.http-url");
         var settings = new HostSettings
         {
-            SystemName = IsSystemName(systemName)
-                ? systemName
-                : throw Invalid(
-                    "host.system-name", systemName,
-                    "use 1 to 64 characters from A-Z a-z 0-9 _ -, starting with a letter or digit"),
             Http = HttpEndpoint.TryParse(httpUrl, out var http)
                 ? http
                 : throw Invalid(
                     "host.http-url", httpUrl,
                     "use http:// or https://, an IP address, localhost or *, and a port, such as http://127.0.0.1:8080"),
             RequestTimeout = Duration(config, "host.request-timeout"),
-            ShutdownTimeout = Duration(config, "host.shutdown-timeout"),
             WritesOnFollower = config.GetString("host.writes-on-follower") switch
             {
                 "forward" => WritesOnFollower.Forward,
@@ -89,17 +74,13 @@ internal sealed record HostSettings
             HttpLimits = HttpLimits.Create(config),
             Users = UserList.Create(config),
         };
-        if (config.GetString("host.log-format") is not ("text" or "json") and var format)
-        {
-            throw Invalid("host.log-format", format, "use text or json");
-        }
 
         if (settings.Http.IsSecure && !config.GetBoolean($"{Tcp}.enable-ssl", false))
         {
             throw Invalid(
                 "host.http-url", httpUrl,
                 $"https uses the same certificate as peer traffic; set {Tcp}.enable-ssl and ssl.certificate "
-                + "(RAFT_TLS_CERTIFICATE)");
+                + "(Raft__Tls__Certificate)");
         }
 
         if (settings.Users.AcceptsCertificates
@@ -119,9 +100,6 @@ internal sealed record HostSettings
 
     private static RaftConfigurationException Invalid(string setting, string? value, string rule) =>
         new($"{setting} = '{value}': {rule}");
-
-    private static bool IsSystemName(string name) =>
-        ServerId.IsValid(name) && char.IsAsciiLetterOrDigit(name[0]) && !name.Contains('.', StringComparison.Ordinal);
 
     private static TimeSpan Duration(Config config, string setting)
     {

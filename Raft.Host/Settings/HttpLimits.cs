@@ -7,20 +7,22 @@ internal sealed record HttpLimits
 {
     private const long MinMemory = 32 * 1024 * 1024;
 
+    public static HttpLimits Default { get; } = Create(NodeConfiguration.Defaults());
+
     /// <summary>The maximum number of concurrent HTTP connections (<c>host.http.max-connections</c>).</summary>
-    public int MaxConnections { get; init; } = 1000;
+    public required int MaxConnections { get; init; }
 
     /// <summary>The maximum number of concurrent <c>/watch</c> streams (<c>host.http.max-watchers</c>).</summary>
-    public int MaxWatchers { get; init; } = 500;
+    public required int MaxWatchers { get; init; }
 
     /// <summary>
     /// The maximum number of sessions that one client address may have on this server
     /// (<c>host.http.max-sessions-per-client</c>).
     /// </summary>
-    public int MaxSessionsPerClient { get; init; } = 1000;
+    public required int MaxSessionsPerClient { get; init; }
 
     /// <summary>The memory budget for all large requests and responses, in bytes (<c>host.http.max-memory</c>).</summary>
-    public long MaxMemory { get; init; } = 256 * 1024 * 1024;
+    public required long MaxMemory { get; init; }
 
     /// <summary>Reads the limits from the section <c>host.http</c>.</summary>
     /// <exception cref="RaftConfigurationException">A setting is malformed; the message names it.</exception>

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Net;
-using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote;
@@ -42,35 +40,6 @@ internal sealed record NodeConfiguration(
     /// <summary>Returns the development group's configuration, hocon/dev.conf.</summary>
     public static Config Development() => Resource("Raft.Host.dev.conf");
 
-    /// <summary>Loads configuration files. Each overrides the files before it and <paramref name="fallback"/>.</summary>
-    /// <exception cref="RaftConfigurationException">A file cannot be read or parsed; the message names it.</exception>
-    public static Config WithFiles(Config fallback, IEnumerable<string> files)
-    {
-        foreach (var file in files)
-        {
-            var text = string.Empty;
-            try
-            {
-                text = File.ReadAllText(file);
-                HoconSyntaxCheck.Require(text, file);
-                fallback = ConfigurationFactory.ParseString(text).WithFallback(fallback);
-            }
-            catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
-            {
-                throw new RaftConfigurationException(
-                    $"failed to read the configuration file '{file}': {unreadable.Message}", unreadable);
-            }
-            catch (Exception malformed) when (malformed is not RaftConfigurationException)
-            {
-                throw new RaftConfigurationException(
-                    $"the configuration file '{file}' is not valid HOCON: "
-                        + $"{LinePrefix(text, malformed)}{malformed.Message}", malformed);
-            }
-        }
-
-        return fallback;
-    }
-
     /// <summary>Reads the settings from a configuration, and validates them against each other.</summary>
     /// <exception cref="RaftConfigurationException">
     /// A setting is missing, malformed or inconsistent with the others.
@@ -104,7 +73,7 @@ internal sealed record NodeConfiguration(
                     static group => group.Group))}); add it to raft.groups");
         }
 
-        config = WithOwnAddress(config, groups, host, out var bindHost, out var port);
+        config = WithOwnAddress(config, groups, out var bindHost, out var port);
         config = UserList.Create(config).AddRolesTo(config);
         var remote = config.WithFallback(
             ConfigurationFactory.FromResource<RemoteActorRefProvider>("Akka.Remote.Configuration.Remote.conf"));
@@ -116,11 +85,6 @@ internal sealed record NodeConfiguration(
         // Suppress the library's warning about unprotected listeners, which ExposureCheck already rejects or reports.
         config = config.WithFallback(UntrustedModeConfig(groups))
             .WithFallback(ConfigurationFactory.ParseString("raft.tls.insecure = on"));
-
-        // The shutdown phase timeout is slightly longer than the host's own timeout, so that the host's expires first.
-        config = ConfigurationFactory.ParseString(
-            $"akka.coordinated-shutdown.default-phase-timeout = {(long)host.ShutdownTimeout.TotalMilliseconds + 1000}ms")
-            .WithFallback(config);
 
         // The builder would take the library's defaults, which are added below, for the user's choice, and keep them.
         config = config.WithFallback(GroupSections.WrapSection("raft", KeyValueLogLimits.Current.Root));
@@ -145,13 +109,6 @@ internal sealed record NodeConfiguration(
           ]
         }
         """);
-
-    // Converts the character offset that Akka's parser reports into a line number.
-    private static string LinePrefix(string text, Exception malformed) =>
-        Regex.Match(malformed.Message, @"\bposition (\d+)") is { Success: true } match
-        && int.TryParse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture, out var position) && position <= text.Length
-            ? $"line {text.AsSpan(0, position).Count('\n') + 1}: "
-            : string.Empty;
 
     /// <summary>Rejects unknown keys, because a misspelled setting would otherwise silently keep its default.</summary>
     private static void RequireKnownKeys(Config config)
@@ -196,7 +153,7 @@ internal sealed record NodeConfiguration(
     /// that entry, because Akka.Remote drops messages sent to any address but its own.
     /// </summary>
     private static Config WithOwnAddress(
-        Config config, ImmutableArray<RaftSettings> groups, HostSettings host, out string bindHost, out int port)
+        Config config, ImmutableArray<RaftSettings> groups, out string bindHost, out int port)
     {
         var raft = groups.FirstOrDefault(static group => OwnAddress(group) is not null) ?? groups[0];
         var ownAddress = OwnAddress(raft);
@@ -206,26 +163,26 @@ internal sealed record NodeConfiguration(
         {
             bindHost = publicHost.Length > 0 ? publicHost : ownAddress?.Host ?? throw new RaftConfigurationException(
                 $"{Tcp}.hostname is not set, and raft.servers has no entry for '{raft.ServerId}' to take it from; "
-                + "set it (RAFT_HOST) to the address at which the other servers reach this one");
+                + "set it (Raft__Address) to the address at which the other servers reach this one");
         }
 
         if (publicHost.Length == 0)
         {
             publicHost = bindHost is "0.0.0.0" or "::" ? ownAddress?.Host ?? throw new RaftConfigurationException(
                 $"{Tcp}.hostname = '{bindHost}' is not an address at which others can reach this server; "
-                + "set public-hostname (RAFT_HOST)") : bindHost;
+                + "set public-hostname (Raft__Address)") : bindHost;
         }
 
         port = Port(config, $"{Tcp}.port", ownAddress?.Port ?? DefaultRemotePort);
         var publicPort = Port(config, $"{Tcp}.public-port", 0);
         var scheme = config.GetBoolean($"{Tcp}.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
-        var advertised = new Address(scheme, host.SystemName, publicHost, publicPort == 0 ? port : publicPort);
+        var advertised = new Address(scheme, ServerConfiguration.SystemName, publicHost, publicPort == 0 ? port : publicPort);
         if (groups.FirstOrDefault(group => OwnAddress(group) is { } other && other != advertised) is { } mismatched)
         {
             throw new RaftConfigurationException(
                 $"raft.servers lists '{mismatched.ServerId}' at {OwnAddress(mismatched)}, "
                 + $"but this node would advertise {advertised} "
-                + $"(host.system-name, {Tcp}: hostname, public-hostname, port, public-port, enable-ssl); the two must match");
+                + $"({Tcp}: hostname, public-hostname, port, public-port, enable-ssl); the two must match");
         }
 
         RequireReachableSeeds(config, advertised);
@@ -251,7 +208,7 @@ internal sealed record NodeConfiguration(
             {
                 throw new RaftConfigurationException(
                     $"akka.cluster.seed-nodes has '{seed}', which this server at {ownAddress} could never join; "
-                    + $"write it as {ownAddress.Protocol}://{ownAddress.System}@host:port, or set RAFT_SEEDS=host:port,...");
+                    + $"write it as {ownAddress.Protocol}://{ownAddress.System}@host:port, or set Host__Seeds=host:port,...");
             }
         }
     }

@@ -1,56 +1,50 @@
-using OpenTelemetry;
+using Microsoft.Extensions.Logging.Console;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
-using Raft.Actors.Transport.Tls;
+using Raft.Commands.Settings;
 
 namespace Raft.Host.Telemetry;
 
-/// <summary>
-/// Exports this process's telemetry: to Prometheus at <c>/metrics</c>, and over OTLP if OpenTelemetry's standard environment
-/// variables specify a collector. It is created before the servers, so that their startup is measured too.
-/// </summary>
-internal sealed class HostTelemetry : IDisposable
+/// <summary>Configures the host's logs, metrics and traces.</summary>
+internal static class HostTelemetry
 {
-    // Includes the runtime's memory, garbage collection and thread metrics, and HTTP request metrics.
-    private static readonly string[] Meters =
-        [RaftTelemetry.MeterName, CertificateMeter.Name, "System.Runtime", "Microsoft.AspNetCore.Hosting"];
-
-    private readonly MeterProvider _metrics;
-    private readonly TracerProvider? _traces;
-
-    /// <summary>Starts collecting telemetry.</summary>
-    /// <param name="server">The server id, reported as the service instance id.</param>
-    public HostTelemetry(string server)
+    /// <summary>Logs to the console and to the <see cref="LogTail"/>, as the section <c>Logging</c> configures.</summary>
+    public static void AddLogging(this WebApplicationBuilder builder, string server)
     {
-        var metrics = Sdk.CreateMeterProviderBuilder()
-            .ConfigureResource(Describe)
-            .AddMeter(Meters)
-            .AddPrometheusExporter();
-        if (!string.IsNullOrEmpty(Environment.GetEnvironmentVariable("OTEL_EXPORTER_OTLP_ENDPOINT")))
-        {
-            metrics.AddOtlpExporter();
-            _traces = Sdk.CreateTracerProviderBuilder()
-                .ConfigureResource(Describe)
-                .AddSource(RaftTelemetry.ActivitySourceName, "Microsoft.AspNetCore")
-                .AddOtlpExporter()
-                .Build();
-        }
+        var format = new LineFormatter(server);
+        var tail = new LogTail(format);
+        builder.Services.AddSingleton<ConsoleFormatter>(format).AddSingleton(tail);
+        builder.Services.Configure<JsonConsoleFormatterOptions>(static json => json.TimestampFormat = "O");
 
-        _metrics = metrics.Build();
-
-        void Describe(ResourceBuilder resource) =>
-            resource.AddService("raft-host", serviceInstanceId: server).AddEnvironmentVariableDetector();
+        // Akka filters its own events, by a level that an operator can change at run time. The command line reports a failed
+        // start.
+        builder.Logging
+            .AddFilter("Akka", LogLevel.Debug)
+            .AddFilter("Microsoft", LogLevel.Warning)
+            .AddFilter("Microsoft.Extensions.Hosting", LogLevel.Critical)
+            .AddConfiguration(builder.Configuration.GetSection("Logging"))
+            .AddConsole(static console => console.FormatterName ??= LineFormatter.FormatName)
+            .AddProvider(tail);
     }
 
-    /// <summary>Maps the Prometheus endpoint <c>/metrics</c>.</summary>
-    public void Map(IEndpointRouteBuilder routes) => routes.MapPrometheusScrapingEndpoint(
-        path: null, _metrics, configureBranchedPipeline: null, optionsName: null);
-
-    /// <summary>Flushes pending telemetry to the collector for a few seconds at most, and stops collecting.</summary>
-    public void Dispose()
+    /// <summary>
+    /// Exports metrics to Prometheus, and metrics and traces over OTLP if the standard variables name a collector.
+    /// </summary>
+    public static void AddTelemetry(this WebApplicationBuilder builder, string server)
     {
-        _traces?.Dispose();
-        _metrics.Dispose();
+        var variables = ServerConfiguration.Variables().Where(static one =>
+            one.Key.StartsWith("OTEL_", StringComparison.Ordinal));
+        builder.Configuration.AddInMemoryCollection(variables!);
+        var telemetry = builder.Services.AddOpenTelemetry()
+            .ConfigureResource(resource =>
+                resource.AddService("raft-host", serviceInstanceId: server).AddEnvironmentVariableDetector())
+            .WithMetrics(static metrics =>
+                metrics.AddMeter("System.Runtime", "Microsoft.AspNetCore.Hosting").AddPrometheusExporter());
+        if (!string.IsNullOrEmpty(builder.Configuration["OTEL_EXPORTER_OTLP_ENDPOINT"]))
+        {
+            telemetry.WithMetrics(static metrics => metrics.AddOtlpExporter());
+            telemetry.WithTracing(static traces => traces.AddSource("Microsoft.AspNetCore").AddOtlpExporter());
+        }
     }
 }

@@ -1,34 +1,33 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
-using Akka.Actor;
 
 namespace Raft.Host.Telemetry;
 
-/// <summary>
-/// Buffers an actor system's most recent log lines, for operators who have no access to the process's output.
-/// </summary>
-internal sealed class LogTail : IExtension
+/// <summary>Buffers the most recent log lines, for operators who have no access to the process's output.</summary>
+internal sealed class LogTail(LineFormatter format) : ILoggerProvider, ILogger
 {
     private const int MaxLines = 1000;
 
     private readonly ConcurrentQueue<string> _lines = new();
 
     /// <summary>The buffered lines, oldest first.</summary>
-    public ImmutableArray<string> Lines => [.. _lines];
+    public IEnumerable<string> Lines => _lines;
 
-    public static LogTail Of(ActorSystem system) => system.WithExtension<LogTail, Provider>();
+    public ILogger CreateLogger(string categoryName) => this;
 
-    public void Add(string line)
+    public bool IsEnabled(LogLevel logLevel) => true;
+
+    public IDisposable? BeginScope<TState>(TState state)
+        where TState : notnull => null;
+
+    public void Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
-        _lines.Enqueue(line);
+        _lines.Enqueue(format.Format(logLevel, formatter(state, null), exception));
         if (_lines.Count > MaxLines)
         {
             _lines.TryDequeue(out _);
         }
     }
 
-    private sealed class Provider : ExtensionIdProvider<LogTail>
-    {
-        public override LogTail CreateExtension(ExtendedActorSystem system) => new();
-    }
+    public void Dispose() => _lines.Clear();
 }

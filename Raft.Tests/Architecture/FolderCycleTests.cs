@@ -16,6 +16,7 @@ public sealed class FolderCycleTests
         { "Raft.Hosting", [] },
         { "Raft.Persistence", [] },
         { "Raft.Sql", [] },
+        { "Raft.Commands", [] },
         { "Raft.Host", [] },
         { "Raft.Simulation", [] },
         { "Raft.TestKit", [] },

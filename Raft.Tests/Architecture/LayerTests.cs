@@ -17,7 +17,7 @@ public sealed class LayerTests
         "Raft.Persistence", "Raft.Settings", "Raft.TestKit",
     ];
 
-    public static TheoryData<string> Projects => [.. Libraries, "Raft.Host", "Raft.Simulation", "Raft.Fuzz"];
+    public static TheoryData<string> Projects => [.. Libraries, "Raft.Commands", "Raft.Host", "Raft.Simulation", "Raft.Fuzz"];
 
     [Theory]
     [InlineData("Raft.Actors", "Api Common Protocol Storage Transport StateMachine Replication Node Client Servers")]
@@ -62,7 +62,7 @@ public sealed class LayerTests
     [Fact]
     public void No_two_types_share_a_name()
     {
-        var duplicates = Libraries.Append("Raft.Host")
+        var duplicates = Libraries.Append("Raft.Commands").Append("Raft.Host")
             .SelectMany(static project => SourceFiles.FoldersOfTypes(project).Keys)
             .GroupBy(static name => name.Split('.')[^1])
             .Where(static names => names.Count() > 1);

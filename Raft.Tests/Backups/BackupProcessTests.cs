@@ -22,7 +22,7 @@ public sealed class BackupProcessTests(ITestOutputHelper output)
         var file = Path.Combine(Path.GetTempPath(), $"raft-test-{Environment.ProcessId}.raftbackup");
         try
         {
-            var backup = old.Hosts[0].Run("backup", file, "--url", old.Hosts[0].Options.Http.ToString());
+            var backup = old.Hosts[0].Run("backup", "create", file, "--url", old.Hosts[0].Options.Http.ToString());
             Assert.True(backup.ExitCode == 0, backup.Text);
             foreach (var host in old.Hosts)
             {
@@ -36,7 +36,7 @@ public sealed class BackupProcessTests(ITestOutputHelper output)
             var leader = await group.LeaderAsync();
             var follower = group.Hosts.First(host => host != leader);
 
-            var restored = follower.Run("restore", file, "--yes", "--url", follower.Options.Http.ToString());
+            var restored = follower.Run("backup", "restore", file, "--yes", "--url", follower.Options.Http.ToString());
 
             Assert.True(restored.ExitCode == 0, restored.Text);
             leader.Kill();

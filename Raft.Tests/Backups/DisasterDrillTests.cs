@@ -35,9 +35,9 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
         var url = UrlOf(fresh.Hosts[0]);
         using var http = new HttpClient();
         await fresh.EventuallyAsync(() => http.GetStringAsync($"{url}/health/ready"), Store.WaitTimeout);
-        Assert.Contains("add --yes", await RunAsync(1, "restore", Archive, "--url", url));
-        await RunAsync(0, "restore", Archive, "--url", url, "--yes");
-        Assert.Contains("already been restored", await RunAsync(1, "restore", Archive, "--url", url, "--yes"));
+        Assert.Contains("add --yes", await RunAsync(1, "backup", "restore", Archive, "--url", url));
+        await RunAsync(0, "backup", "restore", Archive, "--url", url, "--yes");
+        Assert.Contains("already been restored", await RunAsync(1, "backup", "restore", Archive, "--url", url, "--yes"));
 
         var restored = new Store(client);
         Assert.All(await restored.ReadAsync(), keys =>
@@ -116,7 +116,7 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
 
         // The kill hits the server that serves the backup, once the download has begun.
         string[] acknowledged = [.. _acknowledged];
-        var backup = RunAsync(0, "backup", Archive, "--url", UrlOf(group.Hosts[0]), "--url", UrlOf(group.Hosts[1]));
+        var backup = RunAsync(0, "backup", "create", Archive, "--url", UrlOf(group.Hosts[0]), "--url", UrlOf(group.Hosts[1]));
         while (!backup.IsCompleted && !new DirectoryInfo(_directory.Path).EnumerateFiles().Any(HasContent))
         {
             await Task.Delay(1);

@@ -114,7 +114,7 @@ public sealed class DictionaryQuotaTests
         await application.StopAsync();
 
         Task<(int Code, string Output, string Error)> QuotaAsync(params string[] arguments) =>
-            HostCommands.RunAsync(["quota", .. arguments, "--url", $"{application.Urls.Single()}/raft"]);
+            HostCommands.RunAsync(["kv", "quota", .. arguments, "--url", $"{application.Urls.Single()}/raft"]);
 
         async Task<HealthReportEntry> HealthAsync() => Assert.Single(
             (await application.Services.GetRequiredService<HealthCheckService>()

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Raft.Commands;
 using Raft.Host.Commands;
-using Raft.Host.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;
@@ -16,7 +15,8 @@ public sealed class CommandLineTests
         await File.WriteAllTextAsync(directory["a"], "raft.server-id = \"not a\"");
         await File.WriteAllTextAsync(directory["b"], "raft.server-id = \"not b\"");
 
-        var (code, _, error) = await HostCommands.RunAsync("inspect", "--config", directory["a"], $"--config={directory["b"]}");
+        var (code, _, error) = await HostCommands.RunAsync(
+            "offline", "inspect", "--config", directory["a"], $"--config={directory["b"]}");
 
         Assert.Equal(ExitCode.Failure, code);
         Assert.StartsWith("raft.server-id = 'not b'", error, StringComparison.Ordinal);
@@ -26,7 +26,7 @@ public sealed class CommandLineTests
     [InlineData(1, "member")]
     [InlineData(2, "--url", "http://127.0.0.1:2", "member", "list")]
     [InlineData(2, "member", "--url", "http://127.0.0.1:2", "transfer")]
-    [InlineData(2, "transfer", "-u", "http://127.0.0.1:2", "n1")]
+    [InlineData(2, "member", "transfer", "-u", "http://127.0.0.1:2", "n1")]
     public async Task Url_option_is_accepted_in_any_position_and_overrides_the_environment(int port, params string[] arguments)
     {
         var environment = new Dictionary<string, string> { ["RAFT_URL"] = "http://127.0.0.1:1" };
@@ -49,24 +49,24 @@ public sealed class CommandLineTests
     [InlineData("healthcheck", "not a url")]
     [InlineData("healthcheck", "ftp://a")]
     [InlineData("healthcheck", "http://a", "http://b")]
-    [InlineData("inspect", "--from", "0")]
-    [InlineData("inspect", "--to", "x")]
-    [InlineData("inspect", "--last")]
-    [InlineData("inspect", "--json=1")]
-    [InlineData("inspect", "n1")]
-    [InlineData("recover")]
-    [InlineData("readmit", "n1")]
-    [InlineData("recover", "--yes")]
-    [InlineData("recover", "--servers", "n1@a:1", "--peers", "f")]
-    [InlineData("readmit", "--url", "http://a")]
-    [InlineData("--url", "http://a", "readmit")]
-    [InlineData("inspect", "--config", "")]
-    [InlineData("backup", "--yes")]
-    [InlineData("restore", "file", "--group", "a", "--url", "http://127.0.0.1:1/groups/b")]
-    [InlineData("lock", "l", "true")]
-    [InlineData("lock", "l", "--wiat", "5", "--", "true")]
-    [InlineData("lock", "l", "--ttl", "0", "--", "true")]
-    [InlineData("lock", "--", "sleep", "1")]
+    [InlineData("offline", "inspect", "--from", "0")]
+    [InlineData("offline", "inspect", "--to", "x")]
+    [InlineData("offline", "inspect", "--last")]
+    [InlineData("offline", "inspect", "--json=1")]
+    [InlineData("offline", "inspect", "n1")]
+    [InlineData("offline", "recover")]
+    [InlineData("offline", "readmit", "n1")]
+    [InlineData("offline", "recover", "--yes")]
+    [InlineData("offline", "recover", "--servers", "n1@a:1", "--peers", "f")]
+    [InlineData("offline", "readmit", "--url", "http://a")]
+    [InlineData("--url", "http://a", "offline", "readmit")]
+    [InlineData("offline", "inspect", "--config", "")]
+    [InlineData("backup", "create", "--yes")]
+    [InlineData("backup", "restore", "file", "--group", "a", "--url", "http://127.0.0.1:1/groups/b")]
+    [InlineData("lock", "run", "l", "true")]
+    [InlineData("lock", "run", "l", "--wiat", "5", "--", "true")]
+    [InlineData("lock", "run", "l", "--ttl", "0", "--", "true")]
+    [InlineData("lock", "run", "--", "sleep", "1")]
     public Task Invalid_arguments_produce_a_usage_error(params string[] arguments) =>
         HostCommands.AssertUsageErrorAsync(arguments);
 
@@ -83,14 +83,6 @@ public sealed class CommandLineTests
         Assert.Contains(expected, output, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task Help_lists_every_environment_variable()
-    {
-        var (_, help, _) = await HostCommands.RunAsync("--help");
-
-        Assert.All(EnvironmentOverrides.Table, variable => Assert.Contains(variable.Name, help, StringComparison.Ordinal));
-    }
-
     [Theory]
     [InlineData(null, null, "http://127.0.0.1:8080/health/ready")]
     [InlineData(null, "http://*:80", "http://127.0.0.1/health/ready")]
@@ -99,7 +91,7 @@ public sealed class CommandLineTests
     [InlineData("http://a:82/health/live", null, "http://a:82/health/live")]
     public void Healthcheck_targets_the_given_url_or_else_the_configured_one(string? url, string? variable, string expected)
     {
-        Dictionary<string, string> environment = variable is null ? [] : new() { ["RAFT_HTTP_URL"] = variable };
+        Dictionary<string, string> environment = variable is null ? [] : new() { ["Host__HttpUrl"] = variable };
 
         Assert.Equal(new Uri(expected), HealthCheckCommand.Target(url is null ? null : new Uri(url), environment));
     }
@@ -128,7 +120,7 @@ public sealed class CommandLineTests
         listener.Start();
         var port = ((IPEndPoint)listener.LocalEndpoint).Port;
 
-        var refused = Assert.Throws<HostStartException>(() => PortCheck.RequireFree("127.0.0.1", port, "host.http-url"));
+        var refused = Assert.Throws<RaftConfigurationException>(() => PortCheck.RequireFree("127.0.0.1", port, "host.http-url"));
 
         Assert.Contains($"port {port}", refused.Message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', refused.Message);
@@ -136,4 +128,23 @@ public sealed class CommandLineTests
 
     [Fact]
     public void Multiline_message_is_collapsed_into_one_line() => Assert.Equal("a b c", OneLine.Of("a\r\n  b\n\nc\n"));
+
+    [Theory]
+    [InlineData("RAFT_TLS_CERTIFICATE", "replace RAFT_TLS_CERTIFICATE with Raft__Tls__Certificate")]
+    [InlineData("RAFT_HTTP_USERS", "replace RAFT_HTTP_USERS with Host__Http__Users")]
+    [InlineData("Raft__Tls__Certficate", "the closest match is Raft:Tls:Certificate")]
+    [InlineData("Host__Http__User", "the closest match is host.http.users")]
+    public async Task Removed_or_misspelled_security_setting_stops_the_start_before_any_file_exists(string name, string remedy)
+    {
+        using var directory = new TemporaryDirectory();
+        Dictionary<string, string> environment = new() { [name] = "secret", ["Raft__Storage__Directory"] = directory.Path };
+
+        var (code, _, error) = await HostCommands.RunAsync(environment, "node", "--config", HoconFiles.PathOf("node.conf"))
+            .WaitAsync(TimeSpan.FromMinutes(1));
+
+        Assert.Equal(ExitCode.Failure, code);
+        Assert.Contains(remedy, error, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", error, StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFileSystemEntries(directory.Path));
+    }
 }

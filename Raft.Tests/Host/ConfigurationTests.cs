@@ -2,6 +2,7 @@ using Akka.Configuration;
 using Raft.Actors.Transport;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
+using Raft.Commands.Settings;
 using Raft.Host.Commands;
 using Raft.Host.Http;
 using Raft.Host.Settings;
@@ -15,9 +16,9 @@ public sealed class ConfigurationTests
 {
     private static readonly Dictionary<string, string> ThreeServers = new()
     {
-        ["RAFT_SERVER_ID"] = "n2",
-        ["RAFT_GROUP"] = "kv",
-        ["RAFT_SERVERS"] = "n1@a.example:4053, n2@b.example:4063, n3@[::1]:4053",
+        ["Raft__ServerId"] = "n2",
+        ["Raft__Group"] = "kv",
+        ["Raft__Servers"] = "n1@a.example:4053, n2@b.example:4063, n3@[::1]:4053",
     };
 
     [Fact]
@@ -51,16 +52,16 @@ public sealed class ConfigurationTests
     {
         var node = FromEnvironment(new()
         {
-            ["RAFT_BIND_HOST"] = "0.0.0.0",
-            ["RAFT_HTTP_URL"] = "http://*:80",
-            ["RAFT_HTTP_PORT"] = "9000",
-            ["RAFT_HTTP_ADDRESSES"] = "n1=http://a.example:80,n2=http://b.example",
-            ["RAFT_HTTP_ALLOWED_HOSTS"] = "raft.example.com, *.svc.cluster.local",
-            ["RAFT_WRITES_ON_FOLLOWER"] = "redirect",
-            ["RAFT_DATA"] = "/a \"b\"\\c",
-            ["RAFT_STORAGE_PROVIDER"] = "postgres",
-            ["RAFT_STORAGE_CONNECTION_STRING"] = "Host=db;Password=a\"b\\n$c{}#",
-            ["RAFT_LOG_LEVEL"] = "debug",
+            ["Raft__Listen"] = "0.0.0.0:4063",
+            ["Host__HttpUrl"] = "http://*:9000",
+            ["Host__HttpAddresses__n1"] = "http://a.example:80",
+            ["HOST__HTTPADDRESSES__n2"] = "http://b.example",
+            ["Host__Http__AllowedHosts"] = "raft.example.com, *.svc.cluster.local",
+            ["Host__WritesOnFollower"] = "redirect",
+            ["Raft__Storage__Directory"] = "/a \"b\"\\c",
+            ["Raft__Storage__Provider"] = "postgres",
+            ["Raft__Storage__ConnectionString"] = "Host=db;Password=a\"b\\n$c{}#",
+            ["Logging__LogLevel__Default"] = "debug",
         });
 
         Assert.Equal("0.0.0.0", node.RemoteHost);
@@ -81,31 +82,28 @@ public sealed class ConfigurationTests
     }
 
     [Theory]
-    [InlineData("RAFT_SERVERS", "n1", "RAFT_SERVERS")]
-    [InlineData("RAFT_SERVERS", "n1@host", "RAFT_SERVERS")]
-    [InlineData("RAFT_SERVERS", "n1@host:0", "'0' is not a port")]
-    [InlineData("RAFT_SERVERS", "n 1@host:1", "RAFT_SERVERS")]
-    [InlineData("RAFT_SERVERS", "n1@host:1,n1@host:2", "n1")]
-    [InlineData("RAFT_SEEDS", "n1", "RAFT_SEEDS")]
-    [InlineData("RAFT_BOOTSTRAP_EXPECT", "three", "RAFT_BOOTSTRAP_EXPECT")]
-    [InlineData("RAFT_PORT", "tcp://10.0.0.1:4053", "RAFT_PORT")]
-    [InlineData("RAFT_PORT", "4054", "raft.servers lists 'n2' at")]
-    [InlineData("RAFT_HOST", "c.example", "raft.servers lists 'n2' at")]
-    [InlineData("RAFT_HTTP_PORT", "65536", "RAFT_HTTP_PORT")]
-    [InlineData("RAFT_HTTP_URL", "https://127.0.0.1:8080", "host.http-url")]
-    [InlineData("RAFT_HTTP_URL", "http://example.com:8080", "host.http-url")]
-    [InlineData("RAFT_HTTP_URL", "http://127.0.0.1", "host.http-url")]
-    [InlineData("RAFT_LOG_LEVEL", "loud", "RAFT_LOG_LEVEL")]
-    [InlineData("RAFT_SERVER_ID", "n/1", "raft.server-id")]
-    [InlineData("RAFT_SERVER_ID", "n9", "akka.remote.dot-netty.tcp.hostname")]
-    [InlineData("RAFT_GROUP", "a b", "raft.group")]
-    [InlineData("RAFT_WRITES_ON_FOLLOWER", "ignore", "host.writes-on-follower")]
-    [InlineData("RAFT_WRITES_ON_FOLLOWER", "redirect", "host.http-addresses")]
-    [InlineData("RAFT_HTTP_ADDRESSES", "n1", "RAFT_HTTP_ADDRESSES")]
-    [InlineData("RAFT_HTTP_ALLOWED_HOSTS", "http://raft.example.com", "host.http.allowed-hosts")]
-    [InlineData("RAFT_HTTP_ALLOWED_HOSTS", "raft.example.com:80", "host.http.allowed-hosts")]
-    [InlineData("RAFT_HTTP_ALLOWED_HOSTS", "*", "host.http.allowed-hosts")]
-    [InlineData("RAFT_HTTP_ADDRESSES", "n1=ftp://a", "host.http-addresses.n1")]
+    [InlineData("Raft__Servers", "n1", "Raft:Servers")]
+    [InlineData("Raft__Servers", "n1@host", "Raft:Servers")]
+    [InlineData("Raft__Servers", "n 1@host:1", "Raft:Servers")]
+    [InlineData("Raft__Servers", "n1@host:1,n1@host:2", "n1")]
+    [InlineData("Host__Seeds", "n1", "Host:Seeds")]
+    [InlineData("Raft__Discovery__BootstrapExpect", "three", "Raft:Discovery:BootstrapExpect")]
+    [InlineData("Raft__Address", "tcp://10.0.0.1:4053", "Raft:Address")]
+    [InlineData("Raft__Address", "b.example:4054", "raft.servers lists 'n2' at")]
+    [InlineData("Raft__Address", "c.example:4063", "raft.servers lists 'n2' at")]
+    [InlineData("Host__HttpUrl", "https://127.0.0.1:8080", "host.http-url")]
+    [InlineData("Host__HttpUrl", "http://example.com:8080", "host.http-url")]
+    [InlineData("Host__HttpUrl", "http://127.0.0.1", "host.http-url")]
+    [InlineData("Logging__LogLevel__Default", "loud", "Logging:LogLevel:Default")]
+    [InlineData("Raft__ServerId", "n/1", "raft.server-id")]
+    [InlineData("Raft__ServerId", "n9", "akka.remote.dot-netty.tcp.hostname")]
+    [InlineData("Raft__Group", "a b", "raft.group")]
+    [InlineData("Host__WritesOnFollower", "ignore", "host.writes-on-follower")]
+    [InlineData("Host__WritesOnFollower", "redirect", "host.http-addresses")]
+    [InlineData("Host__Http__AllowedHosts", "http://raft.example.com", "host.http.allowed-hosts")]
+    [InlineData("Host__Http__AllowedHosts", "raft.example.com:80", "host.http.allowed-hosts")]
+    [InlineData("Host__Http__AllowedHosts", "*", "host.http.allowed-hosts")]
+    [InlineData("Host__HttpAddresses__n1", "ftp://a", "host.http-addresses.n1")]
     public void Invalid_environment_variable_is_rejected_with_an_error_that_identifies_it(
         string variable, string value, string named)
     {
@@ -116,13 +114,7 @@ public sealed class ConfigurationTests
 
     [Fact]
     public void Empty_environment_variable_is_treated_as_unset() =>
-        Assert.Equal("kv", FromEnvironment(new() { ["RAFT_PORT"] = string.Empty }).Raft.Group);
-
-    [Fact]
-    public void Misspelled_environment_variable_is_reported_as_unknown() => Assert.Equal(
-        ["RAFT_SERVER"],
-        EnvironmentOverrides.Unknown(
-            new Dictionary<string, string> { ["RAFT_SERVER"] = "n1", ["RAFT_PORT"] = "1", ["PATH"] = "x" }));
+        Assert.Equal("kv", FromEnvironment(new() { ["Raft__Address"] = string.Empty }).Raft.Group);
 
     [Fact]
     public void Enabling_TLS_changes_the_scheme_of_server_addresses()
@@ -130,7 +122,7 @@ public sealed class ConfigurationTests
         var config = ConfigurationFactory.ParseString("akka.remote.dot-netty.tcp.enable-ssl = true")
             .WithFallback(NodeConfiguration.Defaults());
 
-        var node = NodeConfiguration.Create(EnvironmentOverrides.Apply(config, ThreeServers));
+        var node = NodeConfiguration.Create(HostCommands.WithEnvironment(config, ThreeServers));
 
         Assert.Equal("akka.ssl.tcp://raft@a.example:4053", node.Raft.InitialConfiguration.Servers[0].Address);
     }
@@ -144,7 +136,6 @@ public sealed class ConfigurationTests
     [InlineData("host.http.max-memory = 1MiB", "host.http.max-memory")]
     [InlineData("host.http.max-memory = much", "host.http.max-memory")]
     [InlineData("host.http.allowed-hosts = raft.example.com", "host.http.allowed-hosts")]
-    [InlineData("host.system-name = \"a b\"", "host.system-name")]
     [InlineData("akka.remote.dot-netty.tcp.port = many", "akka.remote.dot-netty.tcp.port")]
     [InlineData("akka.remote.dot-netty.tcp.maximum-frame-size = 128000b", "maximum-frame-size")]
     public void Invalid_setting_is_rejected_with_an_error_that_names_it(string hocon, string named)
@@ -152,7 +143,7 @@ public sealed class ConfigurationTests
         var config = ConfigurationFactory.ParseString(hocon).WithFallback(NodeConfiguration.Defaults());
 
         var refused = Assert.Throws<RaftConfigurationException>(
-            () => NodeConfiguration.Create(EnvironmentOverrides.Apply(config, ThreeServers)));
+            () => NodeConfiguration.Create(HostCommands.WithEnvironment(config, ThreeServers)));
 
         Assert.Contains(named, refused.Message, StringComparison.Ordinal);
     }
@@ -160,7 +151,7 @@ public sealed class ConfigurationTests
     [Fact]
     public void Shipped_node_conf_configures_one_of_three_voters()
     {
-        var config = NodeConfiguration.WithFiles(NodeConfiguration.Defaults(), [HoconFiles.PathOf("node.conf")]);
+        var config = ServerConfiguration.WithFiles(NodeConfiguration.Defaults(), [HoconFiles.PathOf("node.conf")]);
 
         var node = NodeConfiguration.Create(config);
 
@@ -171,14 +162,14 @@ public sealed class ConfigurationTests
     [Fact]
     public void Shipped_discovery_conf_needs_no_server_id_or_server_list()
     {
-        var file = NodeConfiguration.WithFiles(NodeConfiguration.Defaults(), [HoconFiles.PathOf("discovery.conf")]);
+        var file = ServerConfiguration.WithFiles(NodeConfiguration.Defaults(), [HoconFiles.PathOf("discovery.conf")]);
         var environment = new Dictionary<string, string>
         {
-            ["RAFT_SEEDS"] = "n1:4053, n2:4054",
-            ["RAFT_BIND_HOST"] = "0.0.0.0",
-            ["RAFT_BOOTSTRAP_EXPECT"] = "5",
+            ["Host__Seeds"] = "n1:4053, n2:4054",
+            ["Raft__Listen"] = "0.0.0.0:4053",
+            ["Raft__Discovery__BootstrapExpect"] = "5",
         };
-        var node = NodeConfiguration.Create(EnvironmentOverrides.Apply(file, environment));
+        var node = NodeConfiguration.Create(HostCommands.WithEnvironment(file, environment));
         Assert.Equal(System.Net.Dns.GetHostName(), node.Raft.ServerId.Value);
         Assert.Equal(
             (true, "raft", 5), (node.Raft.Discovery.Enabled, node.Raft.Discovery.Role, node.Raft.Discovery.BootstrapExpect));
@@ -187,9 +178,9 @@ public sealed class ConfigurationTests
         Assert.Equal(System.Net.Dns.GetHostName(), node.System.GetString("akka.remote.dot-netty.tcp.public-hostname"));
         Assert.Equal("", node.System.GetString("akka.cluster.downing-provider-class"));
 
-        environment["RAFT_SERVER_ID"] = "n7";
-        environment["RAFT_HOST"] = "n7.example";
-        var named = NodeConfiguration.Create(EnvironmentOverrides.Apply(file, environment));
+        environment["Raft__ServerId"] = "n7";
+        environment["Raft__Address"] = "n7.example:4053";
+        var named = NodeConfiguration.Create(HostCommands.WithEnvironment(file, environment));
         Assert.Equal(
             ("n7", "n7.example"),
             (named.Raft.ServerId.Value, named.System.GetString("akka.remote.dot-netty.tcp.public-hostname")));
@@ -202,7 +193,7 @@ public sealed class ConfigurationTests
         File.WriteAllText(directory["bad.conf"], "a = 1\nb { c { d = 1 }, e = 2 }\n");
 
         var refused = Assert.Throws<RaftConfigurationException>(
-            () => NodeConfiguration.WithFiles(Config.Empty, [directory["bad.conf"]]));
+            () => ServerConfiguration.WithFiles(Config.Empty, [directory["bad.conf"]]));
 
         Assert.Contains("bad.conf' is not valid HOCON: line 2: ", refused.Message, StringComparison.Ordinal);
     }
@@ -217,7 +208,7 @@ public sealed class ConfigurationTests
         var config = ConfigurationFactory.ParseString(hocon).WithFallback(NodeConfiguration.Defaults());
 
         var refused = Assert.Throws<RaftConfigurationException>(
-            () => NodeConfiguration.Create(EnvironmentOverrides.Apply(config, ThreeServers)));
+            () => NodeConfiguration.Create(HostCommands.WithEnvironment(config, ThreeServers)));
 
         Assert.Contains($"the closest match is {nearest}", refused.Message, StringComparison.Ordinal);
     }
@@ -226,7 +217,7 @@ public sealed class ConfigurationTests
     public void Missing_configuration_file_is_reported_with_its_path()
     {
         var refused = Assert.Throws<RaftConfigurationException>(
-            () => NodeConfiguration.WithFiles(Config.Empty, ["/no/such.conf"]));
+            () => ServerConfiguration.WithFiles(Config.Empty, ["/no/such.conf"]));
 
         Assert.Contains("/no/such.conf", refused.Message, StringComparison.Ordinal);
     }
@@ -305,6 +296,6 @@ public sealed class ConfigurationTests
             environment[name] = value;
         }
 
-        return NodeConfiguration.Create(EnvironmentOverrides.Apply(NodeConfiguration.Defaults(), environment));
+        return NodeConfiguration.Create(HostCommands.WithEnvironment(NodeConfiguration.Defaults(), environment));
     }
 }

@@ -45,7 +45,7 @@ public sealed class ExposureCheckTests
         {
             Assert.Contains(
                 expectedRemedy,
-                Assert.Throws<HostStartException>(() => ExposureCheck.Require([configuration])).Message,
+                Assert.Throws<RaftConfigurationException>(() => ExposureCheck.Require([configuration])).Message,
                 StringComparison.Ordinal);
         }
     }

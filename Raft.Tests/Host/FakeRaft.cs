@@ -7,7 +7,8 @@ internal sealed class FakeRaft : ReceiveActor
 {
     public FakeRaft(Func<IRaftRequest, object?> respond) => Receive<IRaftRequest>(request =>
     {
-        if (respond(request) is { } reply)
+        // The dashboard's history polls in the background, which no test expects.
+        if (!Sender.Path.Name.StartsWith("raft-history", StringComparison.Ordinal) && respond(request) is { } reply)
         {
             Sender.Tell(reply);
         }

@@ -1,3 +1,4 @@
+using Raft.Commands.Settings;
 using Raft.Host.Commands;
 using Raft.Host.Settings;
 using Raft.Tests.Infrastructure;
@@ -35,8 +36,8 @@ public sealed class HoconCombinationTests
             // Seed nodes with a different protocol could never be joined. This would go unnoticed, because Raft works without
             // them.
             var refused = Assert.Throws<RaftConfigurationException>(() => Create(all, environment));
-            Assert.Contains("set RAFT_SEEDS=host:port", refused.Message, StringComparison.Ordinal);
-            environment["RAFT_SEEDS"] = "n1.example:4053";
+            Assert.Contains("set Host__Seeds=host:port", refused.Message, StringComparison.Ordinal);
+            environment["Host__Seeds"] = "n1.example:4053";
         }
 
         Check(Create(all, environment), all);
@@ -47,11 +48,11 @@ public sealed class HoconCombinationTests
     public void Discovery_combines_with_the_other_configuration_files(string files)
     {
         string[] all = ["discovery.conf", .. Split(files).Where(static file => file is not "tls.conf")];
-        Dictionary<string, string> environment = new() { ["RAFT_SEEDS"] = "n1:4053", ["RAFT_BIND_HOST"] = "0.0.0.0" };
+        Dictionary<string, string> environment = new() { ["Host__Seeds"] = "n1:4053", ["Raft__Listen"] = "0.0.0.0:4053" };
         if (files.Contains("tls.conf", StringComparison.Ordinal))
         {
-            environment["RAFT_TLS_CERTIFICATE"] = "/certificates/n1/n1.pfx";
-            environment["RAFT_TLS_AUTHORITY"] = "/certificates/authority.pem";
+            environment["Raft__Tls__Certificate"] = "/certificates/n1/n1.pfx";
+            environment["Raft__Tls__Authority"] = "/certificates/authority.pem";
         }
 
         var node = Create(all, environment);
@@ -65,7 +66,7 @@ public sealed class HoconCombinationTests
     public void Development_cluster_combines_with_the_other_configuration_files(string files)
     {
         string[] all = [.. Split(files).Where(static file => file is not ("tls.conf" or "postgres.conf"))];
-        var config = NodeConfiguration.WithFiles(
+        var config = ServerConfiguration.WithFiles(
             NodeConfiguration.Development().WithFallback(NodeConfiguration.Defaults()), all.Select(HoconFiles.PathOf));
         Assert.All(DevelopmentGroup.Configurations(config), node => Check(node, all));
     }
@@ -78,8 +79,8 @@ public sealed class HoconCombinationTests
     }
 
     private static NodeConfiguration Create(string[] files, Dictionary<string, string> environment) =>
-        NodeConfiguration.Create(EnvironmentOverrides.Apply(
-            NodeConfiguration.WithFiles(NodeConfiguration.Defaults(), files.Select(HoconFiles.PathOf)), environment));
+        NodeConfiguration.Create(HostCommands.WithEnvironment(
+            ServerConfiguration.WithFiles(NodeConfiguration.Defaults(), files.Select(HoconFiles.PathOf)), environment));
 
     private static string[] Split(string files) => files.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 }

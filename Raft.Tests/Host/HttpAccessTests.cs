@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Http.Headers;
 using Akka.Configuration;
 using Raft.Commands;
-using Raft.Host.Http;
 using Raft.Host.Security;
 using Raft.Host.Settings;
 using Raft.Locks;
@@ -114,7 +113,7 @@ public sealed class HttpAccessTests
             {
                 Endpoint = new HttpEndpoint(IPAddress.Loopback, 0, IsSecure: true),
                 Users = UserList.Create(config),
-                Limits = new HttpLimits { MaxConnections = 3 },
+                Limits = settings.Limits with { MaxConnections = 3 },
             },
             config: config);
 
@@ -134,8 +133,8 @@ public sealed class HttpAccessTests
         {
             using var client = ServerClient.Create(TimeSpan.FromSeconds(30), variable => variable switch
             {
-                "RAFT_TLS_AUTHORITY" => authority,
-                "RAFT_TLS_CERTIFICATE" when name is not null => Path.Combine(directory.Path, name, name + ".pfx"),
+                "Raft__Tls__Authority" => authority,
+                "Raft__Tls__Certificate" when name is not null => Path.Combine(directory.Path, name, name + ".pfx"),
                 _ => null,
             });
             using var response = await client.GetAsync(new Uri(fixture.Client.BaseAddress!, "/status"));
@@ -160,9 +159,9 @@ public sealed class HttpAccessTests
     [Fact]
     public void Users_can_be_configured_by_an_environment_variable()
     {
-        var users = UserList.Create(EnvironmentOverrides.Apply(NodeConfiguration.Defaults(), new Dictionary<string, string>
+        var users = UserList.Create(HostCommands.WithEnvironment(NodeConfiguration.Defaults(), new Dictionary<string, string>
         {
-            ["RAFT_HTTP_USERS"] = "shop:write:0123456789:abcdef, n.2:read:fedcba9876543210",
+            ["Host__Http__Users"] = "shop:write:0123456789:abcdef, n.2:read:fedcba9876543210",
         }));
         Assert.Equal("shop", users.FindByToken("0123456789:abcdef")?.Name);
         Assert.Equal(

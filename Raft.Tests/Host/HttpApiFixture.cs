@@ -1,16 +1,18 @@
 using System.Net;
 using System.Net.Sockets;
-using Akka.Actor.Dsl;
 using Akka.Configuration;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
-using Raft.AspNetCore.Dashboard;
+using Raft.Actors.Servers;
 using Raft.AspNetCore.Requests;
 using Raft.Collections;
 using Raft.Host.Http;
 using Raft.Host.Settings;
+using Raft.Host.Telemetry;
+using Raft.Locks;
+using Raft.Settings;
 
 namespace Raft.Tests.Host;
 
@@ -61,12 +63,14 @@ internal sealed class HttpApiFixture : IAsyncDisposable
             Endpoint = new HttpEndpoint(IPAddress.Loopback, 0),
             RequestTimeout = TimeSpan.FromSeconds(5),
         };
-        var group = new ServedGroup("kv", raft, feed ?? new ChangeFeed(1 << 20))
-        {
-            History = system.ActorOf(static actor => actor.Receive<GetHistory>(
-                static (_, context) => context.Sender.Tell(GroupHistory.Empty))),
-        };
-        var application = HttpApi.Build(system, configure(settings), [group, .. others?.Invoke(system) ?? []]);
+        settings = configure(settings);
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.AddLogging("n1");
+        builder.AddHttpApi(settings);
+        ServedGroup[] groups = [new("kv", raft, feed ?? new ChangeFeed(1 << 20)), .. others?.Invoke(system) ?? []];
+        Array.ForEach(groups, group => builder.Services.AddSingleton(group.ToServer(system)));
+        var application = builder.Build();
+        application.MapHttpApi(settings);
         await application.StartAsync();
         return new HttpApiFixture(system, raft, application);
     }
@@ -126,5 +130,16 @@ internal sealed class HttpApiFixture : IAsyncDisposable
         await _application.StopAsync();
         await _application.DisposeAsync();
         await _system.Terminate();
+    }
+}
+
+/// <summary>A fake server. It holds keys if it has a change feed, and otherwise locks.</summary>
+internal sealed record ServedGroup(string Name, IActorRef Raft, ChangeFeed? Feed)
+{
+    public StartedServer ToServer(ActorSystem system)
+    {
+        var settings = new RaftSettings { Group = Name, ServerId = new("n1"), ApplyOnFollower = ApplyOnFollower.Forward };
+        var machine = Feed is null ? typeof(Coordinator) : typeof(KeyValueStateMachine);
+        return new StartedServer(system, settings, Raft, () => machine) { Changes = Feed };
     }
 }

@@ -2,7 +2,6 @@ using System.Net;
 using System.Text.Json;
 using Akka.Actor.Dsl;
 using Akka.Configuration;
-using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
 using Raft.Host.Http;
 using Raft.Host.Settings;
@@ -50,18 +49,21 @@ public sealed class HttpDashboardTests
 
     private static async Task<JsonElement> GetDashboardAsync(string members)
     {
-        var history = GroupHistory.Empty with { Own = HttpApiFixture.Status with { Configuration = Group(members) } };
+        var status = HttpApiFixture.Status with { Configuration = Group(members), LeaderAddress = null };
+        var responded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var host = await HttpApiFixture.StartAsync(
-            static _ => null, static settings => settings, config: Config, others: system =>
-            [
-                new ServedGroup("other", ActorRefs.Nobody, Feed: null)
-                {
-                    History = system.ActorOf(actor => actor.Receive<GetHistory>((_, context) => context.Sender.Tell(history))),
-                },
-            ]);
+            static _ => null, static settings => settings, config: Config,
+            others: system => [new("other", system.ActorOf(actor => actor.Receive<GetStatus>(Respond)), Feed: null)]);
+        await responded.Task.WaitAsync(TimeSpan.FromMinutes(1));
         using var response = await host.Client.GetAsync(new Uri("/groups/other/dashboard", UriKind.Relative));
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         using var json = JsonDocument.Parse(await response.Content.ReadAsStringAsync());
         return json.RootElement.Clone();
+
+        void Respond(GetStatus request, IActorContext context)
+        {
+            context.Sender.Tell(status);
+            responded.TrySetResult();
+        }
     }
 }

@@ -17,7 +17,8 @@ public sealed class HttpEntryTests
             return new EntrySkipped(7, 3, 9);
         });
 
-        var (code, output, error) = await HostCommands.RunAsync("entry", "skip", "7", "3", $"--url={fixture.Client.BaseAddress}");
+        var (code, output, error) = await HostCommands.RunAsync(
+            "replica", "skip", "7", "3", $"--url={fixture.Client.BaseAddress}");
 
         Assert.Equal((0, string.Empty), (code, error));
         Assert.Equal(new SkipEntry(7, 3), received);
@@ -69,5 +70,5 @@ public sealed class HttpEntryTests
     [InlineData("skip", "7")]
     [InlineData("drop", "7", "3")]
     public Task Invalid_arguments_produce_a_usage_error(params string[] arguments) =>
-        HostCommands.AssertUsageErrorAsync(["entry", .. arguments]);
+        HostCommands.AssertUsageErrorAsync(["replica", .. arguments]);
 }

@@ -2,7 +2,6 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using Raft.Commands;
-using Raft.Host.Http;
 using Raft.Locks;
 using Raft.Tests.Infrastructure;
 
@@ -228,21 +227,22 @@ public sealed class HttpLockTests : IAsyncLifetime
     [UnixFact(SkipReason.Shell)]
     public async Task Lock_command_runs_its_child_under_the_lock_and_then_releases_it()
     {
-        var (exit, error) = await RunAsync("lock", "l", "--", "sh", "-c", "exit $RAFT_LOCK_TOKEN");
+        var (exit, error) = await RunAsync("lock", "run", "l", "--", "sh", "-c", "exit $RAFT_LOCK_TOKEN");
         var token = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");
         Assert.Equal(string.Empty, error);
         Assert.InRange(exit, 1, token - 1);
 
-        Assert.Equal((1, "'l' is held by a\n"), await RunAsync("lock", "l", "--", "true"));
-        Assert.Equal((1, "'l' is held by a\n"), await RunAsync("lock", "l", "--wait", "1", "--", "true"), FailedAfterWaiting);
+        Assert.Equal((1, "'l' is held by a\n"), await RunAsync("lock", "run", "l", "--", "true"));
+        Assert.Equal(
+            (1, "'l' is held by a\n"), await RunAsync("lock", "run", "l", "--wait", "1", "--", "true"), FailedAfterWaiting);
         await SendAsync(HttpMethod.Delete, $"/locks/l?owner=a&token={token}");
-        Assert.Equal((0, string.Empty), await RunAsync("lock", "l", "--", "true"));
+        Assert.Equal((0, string.Empty), await RunAsync("lock", "run", "l", "--", "true"));
     }
 
     [UnixFact(SkipReason.Shell)]
     public async Task Lock_command_kills_its_child_when_the_lock_expires()
     {
-        var running = RunAsync("lock", "l", "--ttl", "5", "--", "sleep", "60");
+        var running = RunAsync("lock", "run", "l", "--ttl", "5", "--", "sleep", "60");
         while ((await SendAsync(HttpMethod.Get, "/locks/l")).Body.GetProperty("holders").GetArrayLength() == 0)
         {
             Assert.False(running.IsCompleted);

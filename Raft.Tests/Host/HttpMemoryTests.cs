@@ -119,7 +119,7 @@ public sealed class HttpMemoryTests
     [Fact]
     public async Task Connections_beyond_the_limit_are_closed()
     {
-        await using var fixture = await StartAsync(new HttpLimits { MaxConnections = 2 });
+        await using var fixture = await StartAsync(HttpLimits.Default with { MaxConnections = 2 });
         await using (var first = await fixture.ConnectAsync())
         {
             await using var second = await fixture.ConnectAsync();
@@ -142,7 +142,7 @@ public sealed class HttpMemoryTests
                 CloseSession close => new SessionClosed(close.SessionId),
                 _ => null,
             },
-            static settings => settings with { Limits = new HttpLimits { MaxSessionsPerClient = 2 } });
+            static settings => settings with { Limits = settings.Limits with { MaxSessionsPerClient = 2 } });
 
         Assert.Equal(HttpStatusCode.Created, (await fixture.Client.PostAsync("/sessions", null)).StatusCode);
         Assert.Equal(HttpStatusCode.Created, (await fixture.Client.PostAsync("/sessions", null)).StatusCode);
@@ -162,7 +162,7 @@ public sealed class HttpMemoryTests
         // More data than the operating system's socket buffers can hold.
         const int Changes = 12;
         var feed = new ChangeFeed(100 * MiB);
-        await using var fixture = await StartAsync(new HttpLimits { MaxWatchers = 2 }, feed);
+        await using var fixture = await StartAsync(HttpLimits.Default with { MaxWatchers = 2 }, feed);
         await using var idle = await fixture.ConnectAsync();
         idle.Socket.ReceiveBufferSize = 4 * KiB;
         await SendAsync(idle, "GET /watch?from=1 HTTP/1.1\r\nHost: localhost\r\n\r\n");
@@ -204,7 +204,7 @@ public sealed class HttpMemoryTests
         return [.. values.Select(static value => new WeakReference<byte[]>(value))];
     }
 
-    private static Task<HttpApiFixture> StartAsync() => StartAsync(new HttpLimits { MaxMemory = Memory });
+    private static Task<HttpApiFixture> StartAsync() => StartAsync(HttpLimits.Default with { MaxMemory = Memory });
 
     private static Task<HttpApiFixture> StartAsync(HttpLimits limits, ChangeFeed? feed = null) =>
         HttpApiFixture.StartWithStateMachineAsync(settings => settings with { Limits = limits }, feed);

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json;
 using Raft.Collections.StateMachine;
-using Raft.Host.Settings;
 
 namespace Raft.Tests.Host;
 
@@ -48,7 +47,7 @@ public sealed class HttpSessionTests
     {
         object response = new NotLeader(default, null);
         await using var fixture = await HttpApiFixture.StartAsync(
-            _ => response, static settings => settings with { Limits = new HttpLimits { MaxSessionsPerClient = 1 } });
+            _ => response, static settings => settings with { Limits = settings.Limits with { MaxSessionsPerClient = 1 } });
 
         using var refused = await fixture.Client.PostAsync("/sessions", null);
         response = new SessionRegistered(7, TimeSpan.FromMinutes(10), MaxResults: 256);

@@ -133,7 +133,7 @@ public sealed class HttpWatchTests
     [Fact]
     public async Task Disconnected_watcher_no_longer_counts_toward_the_watcher_limit()
     {
-        await using var fixture = await StartAsync(new HttpLimits { MaxWatchers = 1 });
+        await using var fixture = await StartAsync(HttpLimits.Default with { MaxWatchers = 1 });
         await using (var first = await fixture.ConnectAsync())
         {
             await first.WriteAsync("GET /watch?from=1 HTTP/1.1\r\nHost: localhost\r\n\r\n"u8.ToArray());
@@ -196,7 +196,7 @@ public sealed class HttpWatchTests
             static settings => settings with { WatchKeepAlive = TimeSpan.FromMilliseconds(20) });
 
         var (code, output, error) =
-            await HostCommands.RunAsync(["watch", "k", "--json", "--url", $"{fixture.Client.BaseAddress}"]);
+            await HostCommands.RunAsync(["kv", "watch", "k", "--json", "--url", $"{fixture.Client.BaseAddress}"]);
 
         Assert.Equal((1, string.Empty), (code, output));
         Assert.Contains("has no leader", error, StringComparison.Ordinal);

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Raft.Host.Http;
 using Raft.Locks;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
@@ -131,7 +130,7 @@ public sealed class LockWrapperTests : IAsyncLifetime
         "dotnet",
         [
             Path.Combine(RepositoryFiles.Root, program),
-            "lock", "l", "--url", _host.Client.BaseAddress!.ToString(), .. options, "--", "sh", "-c", command,
+            "lock", "run", "l", "--url", _host.Client.BaseAddress!.ToString(), .. options, "--", "sh", "-c", command,
         ])
     {
         RedirectStandardInput = true,

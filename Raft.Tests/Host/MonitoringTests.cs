@@ -1,6 +1,8 @@
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using OpenTelemetry.Metrics;
+using Raft.Actors.Transport.Tls;
 using Raft.Host.Telemetry;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
@@ -20,11 +22,13 @@ public sealed partial class MonitoringTests
     [Fact]
     public async Task Alerts_and_dashboard_query_only_exported_series_and_labels()
     {
-        using var telemetry = new HostTelemetry("n1");
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
+        builder.AddTelemetry("n1");
+        builder.Services.ConfigureOpenTelemetryMeterProvider(
+            static metrics => metrics.AddMeter(RaftTelemetry.MeterName, CertificateMeter.Name));
         await using var application = builder.Build();
-        telemetry.Map(application);
+        application.MapPrometheusScrapingEndpoint();
         await application.StartAsync();
         var server = MetricNamesTests.MeasureEverything("monitoring");
         using var backups = Raft.Backups.BackupSchedule.CreateMeter(static () => TimeSpan.FromHours(1), TimeSpan.FromHours(6));

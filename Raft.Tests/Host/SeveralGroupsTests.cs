@@ -2,7 +2,6 @@ using System.Net;
 using System.Text.Json;
 using Akka.Configuration;
 using Raft.Commands;
-using Raft.Host.Http;
 using Raft.Host.Settings;
 
 namespace Raft.Tests.Host;

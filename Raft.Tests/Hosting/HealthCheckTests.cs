@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Raft.Hosting;
 using Raft.Settings;
-using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting;

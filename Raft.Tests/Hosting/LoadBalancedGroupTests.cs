@@ -8,7 +8,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Partitions;
-using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Partitions;
 using Raft.Tests.Processes;
@@ -33,7 +32,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
             await days.SetAsync("today", day);
 
             var (code, _, error) = await RunAsync(
-                "collections", "backup", _directory[day], "--group", "collections", "--group", "notes");
+                "collections", "backup", "create", _directory[day], "--group", "collections", "--group", "notes");
 
             Assert.Equal((0, string.Empty), (code, error));
             Assert.Contains(day, await File.ReadAllTextAsync(_directory[day]), StringComparison.Ordinal);
@@ -46,10 +45,10 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
         var client = new RaftClient(deployment[0].GetRequiredKeyedService<RaftClient>("collections").Actor, Timeout);
         var days = new ReplicatedDictionary<string, string>(client, "days");
         await days.SetAsync("holiday", "friday");
-        var backup = await RunAsync("counter", "backup", _directory["all"]);
+        var backup = await RunAsync("counter", "backup", "create", _directory["all"]);
         await days.SetAsync("holiday", "never");
 
-        var restore = await RunAsync("collections", "restore", _directory["all"], "--yes");
+        var restore = await RunAsync("collections", "backup", "restore", _directory["all"], "--yes");
 
         Assert.Equal((0, string.Empty, 0, string.Empty), (backup.Code, backup.Error, restore.Code, restore.Error));
         Assert.Contains("1024 slots", backup.Output, StringComparison.Ordinal);
@@ -60,7 +59,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     [Fact]
     public async Task Diagnostic_bundle_through_a_proxy_fails_instead_of_mixing_data_of_several_servers()
     {
-        var (code, _, error) = await RunAsync("collections", "bundle", _directory["bundle.zip"]);
+        var (code, _, error) = await RunAsync("collections", "debug", "bundle", _directory["bundle.zip"]);
 
         Assert.Equal(1, code);
         Assert.Contains("load balancer", error, StringComparison.Ordinal);
@@ -70,8 +69,8 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     [Fact]
     public async Task Verify_succeeds_for_dictionaries_and_fails_for_a_state_without_a_canonical_snapshot()
     {
-        var verified = await RunUntilSuccessAsync("collections", "verify");
-        var (code, unverified, _) = await RunAsync("counter", "verify");
+        var verified = await RunUntilSuccessAsync("collections", "replica", "verify");
+        var (code, unverified, _) = await RunAsync("counter", "replica", "verify");
 
         Assert.Contains("the states of n0, n1, n2 were equal", verified, StringComparison.Ordinal);
         Assert.Equal(1, code);
@@ -83,17 +82,17 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     public async Task Partition_whose_replicas_all_differ_raises_an_alarm_and_is_repaired_from_the_chosen_source()
     {
         var slot = deployment[0].GetRequiredService<PartitionClient>().ForSlot(0);
-        await RunUntilSuccessAsync("notes", "verify");
+        await RunUntilSuccessAsync("notes", "replica", "verify");
         await slot.ApplyAsync(new Note(Notebook.SignedKey), Timeout);
 
-        var (code, output, _) = await RunAsync("notes", "verify");
+        var (code, output, _) = await RunAsync("notes", "replica", "verify");
 
         Assert.Equal(1, code);
         Assert.Contains("partition 1: the states of n0, n1, n2 differed", output, StringComparison.Ordinal);
         await deployment.AwaitAsync(0, "notes", "health", static health =>
-            $"{health["integrity"]}".Contains("raftctl verify --partition 1", StringComparison.Ordinal));
-        await RunUntilSuccessAsync("notes", "verify", "--partition", "1", "--source", "n1");
-        await RunUntilSuccessAsync("notes", "verify");
+            $"{health["integrity"]}".Contains("raftctl replica verify --partition 1", StringComparison.Ordinal));
+        await RunUntilSuccessAsync("notes", "replica", "verify", "--partition", "1", "--source", "n1");
+        await RunUntilSuccessAsync("notes", "replica", "verify");
         Assert.Equal("n1", Assert.Single(((Notes)(await slot.ReadAsync(new ReadNotes(), timeout: Timeout)).Result!).Keys));
         await deployment.AwaitAsync(0, "notes", "health", static health => (string?)health["integrity"] == "ok");
     }
@@ -109,7 +108,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
                 $"{health["replication"]}".Contains("know no leader: 1", StringComparison.Ordinal));
 
             var (code, output, error) = await HostCommands.RunAsync(
-                "backup", _directory["stale"], "--stale", "--group", "notes", "--url", deployment.UrlOf(0, "notes"));
+                "backup", "create", _directory["stale"], "--stale", "--group", "notes", "--url", deployment.UrlOf(0, "notes"));
 
             Assert.Equal((0, string.Empty), (code, error));
             Assert.Contains("may lack acknowledged writes", output, StringComparison.Ordinal);
@@ -129,7 +128,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
         await RetryAsync("member", "remove", "n2");
 
         // Only the leader that removed a server tries to notify it, so transfer leadership to prevent that notification.
-        await RetryAsync("transfer");
+        await RetryAsync("member", "transfer");
         await deployment.StartAsync(2);
         await deployment.AwaitReadyAsync();
 

@@ -13,7 +13,6 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Raft.Hosting;
 using Raft.Locks;
-using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

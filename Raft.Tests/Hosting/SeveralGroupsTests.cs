@@ -4,7 +4,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.Hosting;
 using Raft.Settings;
-using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting;

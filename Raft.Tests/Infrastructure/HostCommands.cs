@@ -1,5 +1,8 @@
+using Akka.Configuration;
 using Raft.Commands;
+using Raft.Commands.Settings;
 using Raft.Host.Commands;
+using Raft.Host.Settings;
 
 namespace Raft.Tests.Infrastructure;
 
@@ -27,4 +30,7 @@ internal static class HostCommands
         Assert.Equal((ExitCode.Usage, string.Empty), (code, output));
         Assert.Matches(@"^.+\n.+ --help .+\n$", error);
     }
+
+    public static Config WithEnvironment(Config hocon, IReadOnlyDictionary<string, string> environment) =>
+        HostConfiguration.Apply(hocon, ServerConfiguration.Load(environment));
 }

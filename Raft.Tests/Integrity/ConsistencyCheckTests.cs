@@ -177,7 +177,8 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         await ElapseTime(TimeSpan.FromSeconds(10));
         foreach (var (server, balance) in new[] { (leader, 100L), (follower, 99L), (other, 98L) })
         {
-            Assert.Contains("raftctl verify --source", (await StatusOf(server)).Integrity.Problem, StringComparison.Ordinal);
+            Assert.Contains(
+                "raftctl replica verify --source", (await StatusOf(server)).Integrity.Problem, StringComparison.Ordinal);
             Assert.Equal(balance, Assert.IsType<ReadResult>(await ReadStale(server)).Result);
         }
 

@@ -296,6 +296,7 @@ public sealed class DamagedStorageTests : IDisposable
         var file = _directory["node.conf"];
         await File.WriteAllTextAsync(
             file, $"raft.storage.provider = {(stored.Journal == StorageProvider.Sqlite ? "sqlite" : "files")}\n");
-        return await StoppedServerContract.RunAsync(stored.Settings(Root), StoredFiles.Group, "inspect", "--config", file);
+        return await StoppedServerContract.RunAsync(
+            stored.Settings(Root), StoredFiles.Group, "offline", "inspect", "--config", file);
     }
 }

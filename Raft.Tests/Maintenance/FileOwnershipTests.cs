@@ -31,8 +31,8 @@ public sealed class FileOwnershipTests : IDisposable
 
         foreach (var command in (string[][])
             [
-                ["recover", "--servers", "n1@127.0.0.1:4053", "--yes"],
-                ["recover", "--servers", "n1@127.0.0.1:4054", "--yes"],
+                ["offline", "recover", "--servers", "n1@127.0.0.1:4053", "--yes"],
+                ["offline", "recover", "--servers", "n1@127.0.0.1:4054", "--yes"],
             ])
         {
             var (code, output, error) = await StoppedServerContract.RunAsync(

@@ -30,7 +30,7 @@ public sealed class PostgresStoppedServerTests(PostgresFixture postgres)
         var group = JournalContract.NewGroup();
         await SeedAsync(Settings, group);
 
-        var (code, text, error) = await RunAsync(Settings, group, "inspect");
+        var (code, text, error) = await RunAsync(Settings, group, "offline", "inspect");
 
         Assert.Equal((0, string.Empty), (code, error));
         Assert.Contains("journal         database ", text, StringComparison.Ordinal);

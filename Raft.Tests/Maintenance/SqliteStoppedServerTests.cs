@@ -51,22 +51,22 @@ public sealed class SqliteStoppedServerTests : IDisposable
         await File.WriteAllTextAsync(file, $"raft.storage.provider = {journal.ToString().ToLowerInvariant()}\n");
         await SeedAsync(settings, "kv", new SafetyBroken(2, "two leaders"));
 
-        var (code, output, error) = await RunAsync(settings, "kv", "inspect", "--config", file);
+        var (code, output, error) = await RunAsync(settings, "kv", "offline", "inspect", "--config", file);
         Assert.Contains("two leaders; the known commit index was 2", output, StringComparison.Ordinal);
 
-        (code, output, error) = await RunAsync(settings, "kv", "readmit", "--config", file);
+        (code, output, error) = await RunAsync(settings, "kv", "offline", "readmit", "--config", file);
         Assert.Equal(ExitCode.Failure, code);
         Assert.Contains("two leaders", output, StringComparison.Ordinal);
         Assert.Contains("nothing was changed", error, StringComparison.Ordinal);
 
-        (code, output, _) = await RunAsync(settings, "kv", "readmit", "--config", file, "--yes");
+        (code, output, _) = await RunAsync(settings, "kv", "offline", "readmit", "--config", file, "--yes");
         Assert.Equal(ExitCode.Success, code);
         using (var server = StoppedServer.Open(settings, new ServerId("n1"), "kv"))
         {
             Assert.Null(server.Read().BrokenSafety);
         }
 
-        (code, _, error) = await RunAsync(settings, "kv", "readmit", "--config", file, "--yes");
+        (code, _, error) = await RunAsync(settings, "kv", "offline", "readmit", "--config", file, "--yes");
         Assert.Equal(ExitCode.Failure, code);
         Assert.Contains("nothing to readmit", error, StringComparison.Ordinal);
     }
@@ -76,7 +76,8 @@ public sealed class SqliteStoppedServerTests : IDisposable
     {
         await SeedAsync(Settings, "kv", new HardStateChanged(long.MaxValue - 1, default));
 
-        var (code, output, error) = await RunAsync(Settings, "kv", "recover", "--servers", "n1@127.0.0.1:4053", "--yes");
+        var (code, output, error) = await RunAsync(
+            Settings, "kv", "offline", "recover", "--servers", "n1@127.0.0.1:4053", "--yes");
 
         Assert.Equal((0, string.Empty), (code, error));
         Assert.DoesNotContain("then -", output, StringComparison.Ordinal);
@@ -95,7 +96,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
         DirectoryCopy.ResetCreationTime(Journal);
         Assert.Throws<RaftConfigurationException>(() => RaftStorage.Open(Settings, new ServerId("n1"), "kv"));
 
-        var (code, _, error) = await RunAsync(Settings, "kv", "recover", "--servers", "n1@127.0.0.1:4053", "--yes");
+        var (code, _, error) = await RunAsync(Settings, "kv", "offline", "recover", "--servers", "n1@127.0.0.1:4053", "--yes");
 
         Assert.Equal((0, string.Empty), (code, error));
         RaftStorage.Open(Settings, new ServerId("n1"), "kv").Dispose();
@@ -128,7 +129,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
     {
         await SeedAsync(Settings, "kv");
 
-        var (code, text, error) = await RunAsync(Settings, "kv", "inspect", "--from", "2");
+        var (code, text, error) = await RunAsync(Settings, "kv", "offline", "inspect", "--from", "2");
 
         Assert.Equal((0, string.Empty), (code, error));
         Assert.Contains("term            2, voted for n3", text, StringComparison.Ordinal);
@@ -145,7 +146,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
     {
         await SeedAsync(Settings, "kv");
 
-        var (code, text, _) = await RunAsync(Settings, "kv", "inspect", "--json", "--last", "1");
+        var (code, text, _) = await RunAsync(Settings, "kv", "offline", "inspect", "--json", "--last", "1");
 
         Assert.Equal(0, code);
         var root = JsonDocument.Parse(text).RootElement;
@@ -167,13 +168,13 @@ public sealed class SqliteStoppedServerTests : IDisposable
             Assert.Equal(1, command.ExecuteNonQuery());
         }
 
-        var (code, text, error) = await RunAsync(Settings, "kv", "inspect");
+        var (code, text, error) = await RunAsync(Settings, "kv", "offline", "inspect");
         Assert.Equal(1, code);
         Assert.Contains("PROBLEM         event 2: ", text, StringComparison.Ordinal);
         Assert.Matches(@"\n +3 +2 +command", text);
         Assert.StartsWith("the journal is damaged", error, StringComparison.Ordinal);
 
-        (code, _, error) = await RunAsync(Settings, "kv", "recover", "--servers", "n1@127.0.0.1:4053", "--yes");
+        (code, _, error) = await RunAsync(Settings, "kv", "offline", "recover", "--servers", "n1@127.0.0.1:4053", "--yes");
         Assert.Equal(1, code);
         Assert.StartsWith("the journal of n1 is damaged (event 2", error, StringComparison.Ordinal);
     }
@@ -184,7 +185,8 @@ public sealed class SqliteStoppedServerTests : IDisposable
         await SeedAsync(Settings, "kv");
         var before = await File.ReadAllBytesAsync(Journal);
 
-        var (code, text, error) = await RunAsync(Settings, "kv", "recover", "--servers", "n1@10.0.0.1:4053,n4@10.0.0.4:4053");
+        var (code, text, error) = await RunAsync(
+            Settings, "kv", "offline", "recover", "--servers", "n1@10.0.0.1:4053,n4@10.0.0.4:4053");
 
         Assert.Equal(1, code);
         Assert.Contains("nothing was changed", error, StringComparison.Ordinal);
@@ -201,7 +203,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
               { "id": "n5", "address": "akka.tcp://raft@10.0.0.5:4053", "suffrage": "nonvoter" }
             ]
             """);
-        (code, _, error) = await RunAsync(Settings, "kv", "recover", "--peers", _directory["peers.json"], "--yes");
+        (code, _, error) = await RunAsync(Settings, "kv", "offline", "recover", "--peers", _directory["peers.json"], "--yes");
         Assert.Equal((0, string.Empty), (code, error));
         using var server = StoppedServer.Open(Settings, new ServerId("n1"), "kv");
         Assert.Equal(
@@ -224,7 +226,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
         await SeedAsync(Settings, "kv");
         await File.WriteAllTextAsync(_directory["peers.json"], content);
 
-        var (code, _, error) = await RunAsync(Settings, "kv", "recover", "--peers", _directory["peers.json"], "--yes");
+        var (code, _, error) = await RunAsync(Settings, "kv", "offline", "recover", "--peers", _directory["peers.json"], "--yes");
 
         Assert.Equal(1, code);
         Assert.Contains(reason, Assert.Single(error.TrimEnd().Split('\n')), StringComparison.Ordinal);

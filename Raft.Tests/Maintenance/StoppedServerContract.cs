@@ -97,11 +97,11 @@ internal static class StoppedServerContract
     {
         Dictionary<string, string> environment = new(StringComparer.Ordinal)
         {
-            ["RAFT_SERVER_ID"] = "n1",
-            ["RAFT_GROUP"] = group,
-            ["RAFT_DATA"] = settings.Directory,
-            ["RAFT_STORAGE_PROVIDER"] = settings.Provider == StorageProvider.Postgres ? "postgres" : "files",
-            ["RAFT_STORAGE_CONNECTION_STRING"] = settings.ConnectionString,
+            ["Raft__ServerId"] = "n1",
+            ["Raft__Group"] = group,
+            ["Raft__Storage__Directory"] = settings.Directory,
+            ["Raft__Storage__Provider"] = settings.Provider.ToString(),
+            ["Raft__Storage__ConnectionString"] = settings.ConnectionString,
         };
         return await HostCommands.RunAsync(environment, arguments);
     }

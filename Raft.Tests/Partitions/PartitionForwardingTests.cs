@@ -36,10 +36,10 @@ public sealed class PartitionForwardingTests : IAsyncLifetime, IDisposable
         Assert.Matches(@"notes\.p1: n\d is the leader", await RunAsync("status"));
         var members = await AwaitAsync(_outsider, "members", static _ => true);
         Assert.Equal(_replicas.Order(), members["servers"]!.AsArray().Select(static server => $"{server!["id"]}").Order());
-        Assert.Contains("agrees", await RunAsync("verify"));
+        Assert.Contains("agrees", await RunAsync("replica", "verify"));
         var leader = $"{(await AwaitAsync(_outsider, "dashboard", static page => page["leader"] is not null))["leader"]}";
         var target = _replicas.First(replica => replica != leader);
-        Assert.Contains(target, await RunAsync("transfer", target));
+        Assert.Contains(target, await RunAsync("member", "transfer", target));
 
         var remedy = $"{_outsider} has no replica of 'notes.p1'; send it to one of {string.Join(", ", _replicas)}";
         await AssertRefusedAsync(HttpMethod.Get, "status", HttpStatusCode.NotFound, remedy);
@@ -68,7 +68,7 @@ public sealed class PartitionForwardingTests : IAsyncLifetime, IDisposable
 
         await AwaitAsync(
             _outsider, "dashboard", static page => page["leader"] is not null && $"{page["notServing"]}".Contains("poison"));
-        await RunAsync("entry", "skip", $"{failure["index"]}", $"{failure["term"]}");
+        await RunAsync("replica", "skip", $"{failure["index"]}", $"{failure["term"]}");
 
         await Client.ForSlot(1).ApplyAsync(new Note("after"), WaitTimeout);
     }

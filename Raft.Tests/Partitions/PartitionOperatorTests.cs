@@ -118,7 +118,7 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
         await AwaitAsync($"{partition}/dashboard", static page => $"{page["notServing"]}".Contains("this note is poison"));
 
         var (code, _, error) = await HostCommands.RunAsync(
-            ["entry", "skip", $"{failure["index"]}", $"{failure["term"]}", "--url", $"{Url}/{partition}"]);
+            ["replica", "skip", $"{failure["index"]}", $"{failure["term"]}", "--url", $"{Url}/{partition}"]);
 
         Assert.Equal((0, string.Empty), (code, error));
         await AwaitAsync("raft/health", static health => $"{health["replication"]}" == "ok");
@@ -214,7 +214,7 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
 
     private async Task<string> RunAsync(string path, int exitCode, params string[] arguments)
     {
-        var (code, text, error) = await HostCommands.RunAsync(["partitions", .. arguments, "--url", $"{Url}/{path}"]);
+        var (code, text, error) = await HostCommands.RunAsync(["partition", .. arguments, "--url", $"{Url}/{path}"]);
         output.WriteLine(text + error);
         Assert.Equal(exitCode, code);
         return text + error;

@@ -106,18 +106,17 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
             host.Reconfigure("# the variables say all\n");
             host.SetEnvironment(new Dictionary<string, string>
             {
-                ["RAFT_SERVER_ID"] = host.Id,
-                ["RAFT_GROUP"] = "kv",
-                ["RAFT_SEEDS"] = seeds,
-                ["RAFT_BOOTSTRAP_EXPECT"] = host == group.Hosts[3] ? "0" : "3",
-                ["RAFT_HOST"] = "127.0.0.1",
-                ["RAFT_BIND_HOST"] = "0.0.0.0",
-                ["RAFT_PORT"] = group.AddressOf(host).Port!.Value.ToString(CultureInfo.InvariantCulture),
-                ["RAFT_HTTP_URL"] = $"http://*:{host.Options.Http.Port}",
-                ["RAFT_DATA"] = "./data",
-                ["RAFT_INSECURE"] = "http",
-                ["RAFT_TLS_AUTHORITY"] = group.Path("certificates/authority.pem"),
-                ["RAFT_TLS_CERTIFICATE"] = group.Path($"certificates/{host.Id}/{host.Id}.pfx"),
+                ["Raft__ServerId"] = host.Id,
+                ["Raft__Group"] = "kv",
+                ["Host__Seeds"] = seeds,
+                ["Raft__Discovery__BootstrapExpect"] = host == group.Hosts[3] ? "0" : "3",
+                ["Raft__Address"] = $"127.0.0.1:{group.AddressOf(host).Port}",
+                ["Raft__Listen"] = $"0.0.0.0:{group.AddressOf(host).Port}",
+                ["Host__HttpUrl"] = $"http://*:{host.Options.Http.Port}",
+                ["Raft__Storage__Directory"] = "./data",
+                ["Host__Insecure"] = "http",
+                ["Raft__Tls__Authority"] = group.Path("certificates/authority.pem"),
+                ["Raft__Tls__Certificate"] = group.Path($"certificates/{host.Id}/{host.Id}.pfx"),
             }.ToImmutableDictionary());
         }
 

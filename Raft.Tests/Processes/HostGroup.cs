@@ -84,7 +84,7 @@ internal sealed class HostGroup : IDisposable
             Configuration = Configuration(number, Servers, Http) + configuration,
             Http = new Uri(Http),
             Wrapper = network[number].Wrapper,
-            Environment = ImmutableDictionary<string, string>.Empty.Add("RAFT_INSECURE", "on"),
+            Environment = ImmutableDictionary<string, string>.Empty.Add("Host__Insecure", "on"),
             Namespace = network[number],
         }))];
     }

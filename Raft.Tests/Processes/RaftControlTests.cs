@@ -39,13 +39,13 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         // The first server in the list is killed halfway through the test.
         _urls = string.Join(' ', others.Append(leader).Select(static host => host.Options.Http));
         await AssertSucceedsAsync("is the leader in term", "status");
-        await AssertSucceedsAsync("\"outcome\": \"done\"", "put", "a/b", "hello");
-        Assert.Equal("hello", await AssertSucceedsAsync("hello", "get", "a/b"));
-        await AssertSucceedsAsync("a/b = hello", "list", "a");
+        await AssertSucceedsAsync("\"outcome\": \"done\"", "kv", "put", "a/b", "hello");
+        Assert.Equal("hello", await AssertSucceedsAsync("hello", "kv", "get", "a/b"));
+        await AssertSucceedsAsync("a/b = hello", "kv", "list", "a");
         await WatchAsync();
-        await AssertFailsAsync(1, "\"outcome\": \"notDone\"", "put", "a/b", "again", "--expect", "other");
-        await AssertSucceedsAsync("\"leader\"", "transfer", others[1].Id);
-        await AssertSucceedsAsync("\"index\"", "snapshot", "take");
+        await AssertFailsAsync(1, "\"outcome\": \"notDone\"", "kv", "put", "a/b", "again", "--expect", "other");
+        await AssertSucceedsAsync("\"leader\"", "member", "transfer", others[1].Id);
+        await AssertSucceedsAsync("\"index\"", "replica", "snapshot");
 
         others[0].Kill();
         await group.LeaderAsync(others[1], leader);
@@ -58,19 +58,20 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         await AssertSucceedsAsync("nonvoter", "member", "demote", others[0].Id);
         await AssertSucceedsAsync("\"servers\"", "member", "remove", others[0].Id);
         await AssertFailsAsync(1, "n9", "member", "promote", "n9");
-        await AssertSucceedsAsync("kv: ", "backup", _directory["state"]);
+        await AssertSucceedsAsync("kv: ", "backup", "create", _directory["state"]);
         await AssertSucceedsAsync("valid", "backup", "verify", _directory["state"]);
-        await AssertFailsAsync(1, "add --yes", "restore", _directory["state"]);
-        await AssertSucceedsAsync("restored", "restore", _directory["state"], "--yes");
-        await AssertSucceedsAsync("\"outcome\": \"done\"", "delete", "a/b");
-        await AssertFailsAsync(1, "error", "get", "a/b");
-        await AssertSucceedsAsync("token ", "lock", "l", "--", "sh", "-c", "echo token $RAFT_LOCK_TOKEN");
-        await AssertFailsAsync(1, "was not skipped", "entry", "skip", "1", "1");
-        await AssertSucceedsAsync("\"holders\": []", "locks", "l");
-        await AssertSucceedsAsync("INFO", "log");
-        await AssertSucceedsAsync("done", "log", "--level", "warning");
-        Assert.DoesNotContain("unknown value", await AssertSucceedsAsync("raft.servers = [{ id = n1, address = ", "settings"));
-        await AssertSucceedsAsync("3 servers", "bundle", _directory["bundle.zip"]);
+        await AssertFailsAsync(1, "add --yes", "backup", "restore", _directory["state"]);
+        await AssertSucceedsAsync("restored", "backup", "restore", _directory["state"], "--yes");
+        await AssertSucceedsAsync("\"outcome\": \"done\"", "kv", "delete", "a/b");
+        await AssertFailsAsync(1, "error", "kv", "get", "a/b");
+        await AssertSucceedsAsync("token ", "lock", "run", "l", "--", "sh", "-c", "echo token $RAFT_LOCK_TOKEN");
+        await AssertFailsAsync(1, "was not skipped", "replica", "skip", "1", "1");
+        await AssertSucceedsAsync("\"holders\": []", "lock", "show", "l");
+        await AssertSucceedsAsync("INFO", "debug", "log");
+        await AssertSucceedsAsync("done", "debug", "log", "--level", "warning");
+        Assert.DoesNotContain(
+            "unknown value", await AssertSucceedsAsync("raft.servers = [{ id = n1, address = ", "debug", "settings"));
+        await AssertSucceedsAsync("3 servers", "debug", "bundle", _directory["bundle.zip"]);
         await using (var bundle = await ZipFile.OpenReadAsync(_directory["bundle.zip"]))
         {
             Assert.Equal(21, bundle.Entries.Count);
@@ -80,20 +81,20 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         await AssertFailsAsync(2, "'id'", "member", "remove");
         await AssertFailsAsync(2, "is not a URL", "status", "--url", "nowhere");
         await AssertFailsAsync(1, "did not respond", "status", "--url", others[0].Options.Http.ToString());
-        await AssertFailsAsync(1, "RAFT_SERVER_ID", "inspect");
+        await AssertFailsAsync(1, "Raft__ServerId", "offline", "inspect");
         await AssertSucceedsAsync("Commands:", "--help");
     }
 
     private async Task WatchAsync()
     {
-        var start = new ProcessStartInfo(_directory["tool/raftctl"], ["watch", "w"]) { RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(_directory["tool/raftctl"], ["kv", "watch", "w"]) { RedirectStandardOutput = true };
         start.Environment["RAFT_URL"] = _urls;
         using var watch = Spawner.Start(start);
         var change = watch.StandardOutput.ReadLineAsync();
         while (!change.IsCompleted)
         {
             // An argument that starts with @ must not be treated as a response file.
-            await AssertSucceedsAsync("\"outcome\": \"done\"", "put", "w/x", "@home");
+            await AssertSucceedsAsync("\"outcome\": \"done\"", "kv", "put", "w/x", "@home");
         }
 
         Assert.Equal("w/x = @home", await change);

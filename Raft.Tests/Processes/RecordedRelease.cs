@@ -48,7 +48,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
             await EventuallyAsync(group, host, HttpMethod.Post, "/groups/locks/snapshots");
         }
 
-        Run(first, "backup", Backup, $"--url={first.Options.Http}");
+        Run(first, "backup", "create", Backup, $"--url={first.Options.Http}");
         var inLog = await WriteAsync(group, "late");
         await File.WriteAllTextAsync(Facts, JsonSerializer.Serialize(new Written(inSnapshot, inLog)));
         foreach (var host in group.Hosts)
@@ -93,7 +93,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
             await EventuallyAsync(group, first, HttpMethod.Put, $"/locks/{round.Lock}?owner={round.Lock}&token={round.Token}");
         }
 
-        Run(first, "restore", Backup, "--yes", $"--url={first.Options.Http}");
+        Run(first, "backup", "restore", Backup, "--yes", $"--url={first.Options.Http}");
         await AssertHasKeysAsync(group, first, inSnapshot.Keys);
     }
 

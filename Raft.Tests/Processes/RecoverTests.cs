@@ -18,7 +18,8 @@ public sealed class RecoverTests(ITestOutputHelper output)
         var written = await group.ConvergedAsync(load.LastIndex, "", [.. group.Hosts.Take(3)]);
         load.Check(written);
         var (survivor, lost) = (group["n3"], new[] { group["n1"], group["n2"] });
-        Assert.Contains("is running server n3 of group kv", Run(group, survivor, 1, "inspect"), StringComparison.Ordinal);
+        Assert.Contains(
+            "is running server n3 of group kv", Run(group, survivor, 1, "offline", "inspect"), StringComparison.Ordinal);
         foreach (var host in lost)
         {
             host.Kill();
@@ -26,14 +27,15 @@ public sealed class RecoverTests(ITestOutputHelper output)
         }
 
         Assert.Equal(0, await survivor.TerminateAsync());
-        var before = JsonDocument.Parse(Run(group, survivor, 0, "inspect", "--json", "--last", "5")).RootElement;
+        var before = JsonDocument.Parse(Run(group, survivor, 0, "offline", "inspect", "--json", "--last", "5")).RootElement;
         Assert.Empty(before.GetProperty("problems").EnumerateArray());
         Assert.True(before.GetProperty("lastIndex").GetInt64() >= load.LastIndex);
         Assert.Equal(5, before.GetProperty("entries").GetArrayLength());
 
         Assert.Contains(
-            "add --yes", Run(group, survivor, 1, "recover", "--servers", Server(group, survivor)), StringComparison.Ordinal);
-        Run(group, survivor, 0, "recover", "--servers", Server(group, survivor), "--yes");
+            "add --yes", Run(group, survivor, 1, "offline", "recover", "--servers", Server(group, survivor)),
+            StringComparison.Ordinal);
+        Run(group, survivor, 0, "offline", "recover", "--servers", Server(group, survivor), "--yes");
         survivor.Start();
         await group.LeaderAsync(survivor);
         var recovered = await group.ConvergedAsync(load.LastIndex, "", survivor);
@@ -60,7 +62,7 @@ public sealed class RecoverTests(ITestOutputHelper output)
         var state = await group.ConvergedAsync(response.Index, "", [survivor, .. fresh]);
         Assert.All(recovered.Keys, key => Assert.Equal(key.Value, state.Keys[key.Key]));
         await survivor.TerminateAsync();
-        var after = JsonDocument.Parse(Run(group, survivor, 0, "inspect", "--json")).RootElement;
+        var after = JsonDocument.Parse(Run(group, survivor, 0, "offline", "inspect", "--json")).RootElement;
         Assert.Equal(6, after.GetProperty("configurations").GetArrayLength());
     }
 

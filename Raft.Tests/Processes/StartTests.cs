@@ -89,7 +89,7 @@ public sealed class StartTests(ITestOutputHelper output)
             options => options with
             {
                 Configuration = options.Configuration + string.Format(CultureInfo.InvariantCulture, setting, options.Http.Port),
-                Environment = options.Environment.Add("RAFT_INSECURE", insecureMode),
+                Environment = options.Environment.Add("Host__Insecure", insecureMode),
             },
             size: 1);
         var host = group.Hosts[0];
@@ -98,12 +98,12 @@ public sealed class StartTests(ITestOutputHelper output)
         Assert.Contains("anyone who can reach it can read and change all data", host.Error, StringComparison.Ordinal);
 
         host.Reconfigure(host.Options.Configuration + "\n" + remedy);
-        host.SetEnvironment(host.Options.Environment.Remove("RAFT_INSECURE"));
+        host.SetEnvironment(host.Options.Environment.Remove("Host__Insecure"));
         host.Start();
         await group.LeaderAsync();
         var warnings = (host.Error + host.Output).Split('\n').Where(
             static line => line.Contains("INSECURE", StringComparison.Ordinal) && !line.Contains(
-                "RAFT_INSECURE=", StringComparison.Ordinal));
+                "Host__Insecure=", StringComparison.Ordinal));
         Assert.Contains(listenerText, Assert.Single(warnings), StringComparison.Ordinal);
     }
 

@@ -87,16 +87,16 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
     {
         await RunAsync(null, "raft", 1, "authentication required", "status");
         await RunAsync(Clerk, "raft/groups/locks", 0, "locks: n", "status");
-        await RunAsync(Clerk, "raft", 1, "policy 'operators'", "transfer");
-        await RunAsync(Operator, "raft", 0, "\"leader\"", "transfer");
-        await RunAsync(Operator, "raft/groups/locks", 0, "raft.server-id", "settings");
-        await RunAsync(Operator, "raft", 0, "inside", "lock", "stocktaking", "--", "echo", "inside");
+        await RunAsync(Clerk, "raft", 1, "policy 'operators'", "member", "transfer");
+        await RunAsync(Operator, "raft", 0, "\"leader\"", "member", "transfer");
+        await RunAsync(Operator, "raft/groups/locks", 0, "raft.server-id", "debug", "settings");
+        await RunAsync(Operator, "raft", 0, "inside", "lock", "run", "stocktaking", "--", "echo", "inside");
 
         var (file, bolts) = (_group.Path("stock.raftbackup"), $"{_group["n1"].Options.Http}items/bolt");
-        await RunAsync(Operator, "raft", 0, "stock: ", "backup", file);
+        await RunAsync(Operator, "raft", 0, "stock: ", "backup", "create", file);
         await _group.EventuallyAsync(async () =>
             (await _http.PostAsync($"{bolts}/deliveries?count=7", null)).EnsureSuccessStatusCode().Dispose());
-        await RunAsync(Operator, "raft", 0, "restored", "restore", file, "--group", "stock", "--yes");
+        await RunAsync(Operator, "raft", 0, "restored", "backup", "restore", file, "--group", "stock", "--yes");
         await _group.EventuallyAsync(async () => Assert.Equal("0", await _http.GetStringAsync(bolts)));
     }
 

@@ -21,8 +21,8 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
             {
                 // As docs/operations/security.md states, these two variables are the only TLS settings needed.
                 Environment = options.Environment
-                    .Add("RAFT_TLS_CERTIFICATE", directory[$"certificates/{options.Id}/{options.Id}.pfx"])
-                    .Add("RAFT_TLS_AUTHORITY", directory["certificates/authority.pem"]),
+                    .Add("Raft__Tls__Certificate", directory[$"certificates/{options.Id}/{options.Id}.pfx"])
+                    .Add("Raft__Tls__Authority", directory["certificates/authority.pem"]),
             },
             scheme: "akka.ssl.tcp");
         await group.StartAsync();

@@ -40,7 +40,8 @@ public abstract class TransportTests : IAsyncLifetime
     protected static async Task<AssociationHandle> Next(ChannelReader<IAssociationEvent> arrivals) =>
         Assert.IsType<InboundAssociation>(await Next<IAssociationEvent>(arrivals)).Association;
 
-    private protected async Task<(SocketTransport Transport, Address Address, ChannelReader<IAssociationEvent> Arrivals)> ListenAsync(
+    private protected async Task<(SocketTransport Transport, Address Address,
+        ChannelReader<IAssociationEvent> Arrivals)> ListenAsync(
         string settings = "")
     {
         var config = ConfigurationFactory.ParseString(settings)

@@ -40,7 +40,6 @@ spec:
     metadata:
       labels: { app: kv }
     spec:
-      enableServiceLinks: false
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
       affinity:
@@ -63,26 +62,26 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: server
-          image: raftakka-host:0.2.0
+          image: raftakka-host:0.3.0
           ports:
             - { name: raft, containerPort: 4053 }
             - { name: https, containerPort: 8080 }
           env:
-            - name: RAFT_SERVER_ID
+            - name: Raft__ServerId
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
             - { name: DOMAIN, value: kv-servers.raft.svc.cluster.local }
-            - { name: RAFT_GROUP, value: kv }
-            - { name: RAFT_HOST, value: "$(RAFT_SERVER_ID).$(DOMAIN)" }
-            - { name: RAFT_SERVERS, value: "kv-0@kv-0.$(DOMAIN):4053,kv-1@kv-1.$(DOMAIN):4053,kv-2@kv-2.$(DOMAIN):4053" }
-            - { name: RAFT_TLS_CERTIFICATE, value: "/certificates/$(RAFT_SERVER_ID).pfx" }
-            - { name: RAFT_TLS_AUTHORITY, value: /certificates/authority.pem }
-            - { name: RAFT_HTTP_URL, value: "https://*:8080" }
-            - { name: RAFT_HTTP_ALLOWED_HOSTS, value: kv.raft.svc.cluster.local }
-            - name: RAFT_HTTP_USERS
+            - { name: Raft__Group, value: kv }
+            - { name: Raft__Address, value: "$(Raft__ServerId).$(DOMAIN):4053" }
+            - { name: Raft__Servers, value: "kv-0@kv-0.$(DOMAIN):4053,kv-1@kv-1.$(DOMAIN):4053,kv-2@kv-2.$(DOMAIN):4053" }
+            - { name: Raft__Tls__Certificate, value: "/certificates/$(Raft__ServerId).pfx" }
+            - { name: Raft__Tls__Authority, value: /certificates/authority.pem }
+            - { name: Host__HttpUrl, value: "https://*:8080" }
+            - { name: Host__Http__AllowedHosts, value: kv.raft.svc.cluster.local }
+            - name: Host__Http__Users
               valueFrom:
                 secretKeyRef: { name: kv-users, key: users }
-            - { name: RAFT_LOG_FORMAT, value: json }
+            - { name: Logging__Console__FormatterName, value: json }
           startupProbe:
             httpGet: { scheme: HTTPS, port: https, path: /health/live }
             periodSeconds: 2

@@ -7,6 +7,7 @@ using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
+using Raft.Collections;
 using Raft.Hosting;
 using Raft.Locks;
 using Raft.Messages;
@@ -23,8 +24,8 @@ internal sealed class ApplicationGroups
     /// <summary>The route parameter that holds the group name.</summary>
     public const string Parameter = "raftGroup";
 
-    private static readonly EndpointSettings Settings = new();
-
+    private readonly EndpointSettings _settings;
+    private readonly IServiceProvider _services;
     private readonly Lazy<ImmutableArray<Group>> _groups;
     private readonly Lazy<BackupEndpoints> _backups;
     private readonly CancellationToken _started;
@@ -35,28 +36,26 @@ internal sealed class ApplicationGroups
 
     public ApplicationGroups(IServiceProvider services, PolicyAuthorizer access)
     {
+        _services = services;
+        _settings = services.GetService<EndpointSettings>() ?? new();
         _groups = new(() =>
         {
-            var application = services.GetService<ActorSystem>();
             var runtime = RuntimeOf(services);
 
-            // The application's own actor system may also contain servers started with RaftExtension.Start.
-            var servers = new[] { runtime?.ActorSystem, application }.OfType<ActorSystem>().Distinct()
-                .Where(static system => system.HasExtension<RaftExtension>())
-                .SelectMany(static system => RaftExtension.Get(system).Servers)
-                .OrderBy(static server => server.System.Settings.Config.GetString("raft.group") != server.Settings.Group)
-                .ToArray();
+            var servers = ServersOf(services);
             var process = new HostProcessInfo(
                 [.. servers.Select(static server => server.Settings.Group)],
                 context => access.IsAuthorizedAsync(context, Role.Operate))
             {
                 MaySeeReasons = context => access.IsAuthorizedAsync(context, Role.Read),
+                DashboardUrlOf = _settings.DashboardUrlOf,
+                Cluster = servers.Length > 0 ? _settings.ObserveCluster(servers[0].System) : static () => null,
                 IsPartitioned = group => runtime?.Builder.FindGroup(group) is { IsPartitioned: true },
             };
             return [.. servers.Select(server => CreateGroup(server, process, runtime))];
         });
 
-        _backups = new(() => new BackupEndpoints(CreateBackupClient(RuntimeOf(services)), Settings));
+        _backups = new(() => new BackupEndpoints(CreateBackupClient(RuntimeOf(services)), _settings));
 
         // Initialize at startup, so that the dashboard's history includes events from before the first request.
         _started = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted;
@@ -67,8 +66,24 @@ internal sealed class ApplicationGroups
 
     public BackupEndpoints Backups => _started.IsCancellationRequested ? _backups.Value : throw Starting();
 
+    public string[] ShownSections => _settings.ShownSections;
+
     public static RaftRuntime? RuntimeOf(IServiceProvider services) => services.GetService<RaftRuntime>()
         ?? (services.GetService<ActorSystem>() is { } application ? RaftRuntime.Locate(application)?.Invoke() : null);
+
+    /// <summary>
+    /// Returns the servers of the builder, those started with <see cref="RaftExtension.Start"/> in the application's actor
+    /// system,
+    /// and those registered as services. The default group is first.
+    /// </summary>
+    public static StartedServer[] ServersOf(IServiceProvider services) =>
+    [
+        .. new[] { RuntimeOf(services)?.ActorSystem, services.GetService<ActorSystem>() }.OfType<ActorSystem>().Distinct()
+            .Where(static system => system.HasExtension<RaftExtension>())
+            .SelectMany(static system => RaftExtension.Get(system).Servers)
+            .OrderBy(static server => server.System.Settings.Config.GetString("raft.group") != server.Settings.Group),
+        .. services.GetServices<StartedServer>(),
+    ];
 
     /// <summary>
     /// Runs a request's endpoint. If the request addresses a partition, it first resolves this server's replica, or else
@@ -103,12 +118,22 @@ internal sealed class ApplicationGroups
 
     public PartitionEndpoints PartitionsOf(HttpContext context) => GroupOf(context) switch
     {
-        { Partitions: { } partitions } => new PartitionEndpoints(partitions, Settings),
+        { Partitions: { } partitions } => new PartitionEndpoints(partitions, _settings),
         var other => throw NotFound(
             $"group '{other.Gateway.Group}' is not partitioned; select another group with groups/NAME"),
     };
 
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;
+
+    /// <summary>Returns the quota endpoints of a group of plain keys, or else of the dictionary that the request names.</summary>
+    public QuotaEndpoints QuotaOf(HttpContext context)
+    {
+        var runtime = RuntimeOf(_services);
+        var group = GroupOf(context);
+        var hasPlainKeys = group.Server.StateMachineType() == typeof(KeyValueStateMachine)
+            && runtime?.Builder.Groups.Any(one => runtime.Builder.DictionariesOf(one.Name).Any()) != true;
+        return hasPlainKeys ? QuotaEndpoints.OfGroup(group.Gateway, _settings) : QuotaEndpoints.OfDictionary(context, runtime);
+    }
 
     /// <summary>
     /// Returns the lock endpoints of the requested group, or of the only lock group. Lock commands must never reach another
@@ -130,37 +155,39 @@ internal sealed class ApplicationGroups
         };
     }
 
-    private static Group CreateGroup(
+    private Group CreateGroup(
         StartedServer server, HostProcessInfo process, RaftRuntime? runtime, string? partitionOf = null)
     {
         var (system, settings, actor, _) = server;
-        var gateway = new RaftGateway(system, settings.Group, actor, Settings)
+        var gateway = new RaftGateway(system, settings.Group, actor, _settings)
         {
-            FollowsRedirects = settings.ApplyOnFollower == ApplyOnFollower.Redirect,
+            FollowsRedirects = settings.ApplyOnFollower == ApplyOnFollower.Redirect
+                && _settings.WritesOnFollower == WritesOnFollower.Forward,
         };
         var history = system.ActorOf(
-            Props.Create(() => new HistoryActor(settings.Group, settings.ServerId, actor, TimeProvider.System)));
-        var endpoints = new GroupEndpoints(system, gateway, history, Settings, process, partitionOf);
+            Props.Create(() => new HistoryActor(settings.Group, settings.ServerId, actor, TimeProvider.System)),
+            $"raft-history-{Guid.NewGuid():N}");
+        var endpoints = new GroupEndpoints(system, gateway, history, _settings, process, partitionOf);
         if (runtime is null || !process.IsPartitioned(settings.Group))
         {
-            return new(server, process, history, gateway, endpoints, new LockEndpoints(gateway, Settings));
+            return new(server, process, history, gateway, endpoints, new LockEndpoints(gateway, _settings));
         }
 
         var partitions = runtime.GetPartitionClient(settings.Group);
-        return new(server, process, history, gateway, endpoints, new LockEndpoints(partitions, Settings))
+        return new(server, process, history, gateway, endpoints, new LockEndpoints(partitions, _settings))
         {
             Partitions = partitions,
             HasPartitionedLocks = runtime.Builder.Locks?.Group == settings.Group,
         };
     }
 
-    private static async Task<Group> ConnectAsync(Group parent, string name, CancellationToken aborted)
+    private async Task<Group> ConnectAsync(Group parent, string name, CancellationToken aborted)
     {
         var (system, settings, _, _) = parent.Server;
         var remote = await RemoteReplica.FindAsync(system, settings.ServerId, parent.Partitions!, name, aborted);
-        var gateway = new RaftGateway(system, name, remote.Actor, Settings, remote) { FollowsRedirects = true };
-        var endpoints = new GroupEndpoints(system, gateway, ActorRefs.Nobody, Settings, parent.Process, settings.Group);
-        return new(parent.Server, parent.Process, ActorRefs.Nobody, gateway, endpoints, new LockEndpoints(gateway, Settings));
+        var gateway = new RaftGateway(system, name, remote.Actor, _settings, remote) { FollowsRedirects = true };
+        var endpoints = new GroupEndpoints(system, gateway, ActorRefs.Nobody, _settings, parent.Process, settings.Group);
+        return new(parent.Server, parent.Process, ActorRefs.Nobody, gateway, endpoints, new LockEndpoints(gateway, _settings));
     }
 
     private static RequestRefusedException Starting() =>

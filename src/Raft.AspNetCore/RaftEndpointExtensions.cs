@@ -63,10 +63,8 @@ public static class RaftEndpointExtensions
             GroupEndpoints.Map(groupRoutes, groups.EndpointsOf);
             LockEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Write), groups.LocksOf);
             PartitionEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Operate), groups.PartitionsOf);
-            QuotaEndpoints.Map(
-                groupRoutes,
-                context => QuotaEndpoints.OfDictionary(context, ApplicationGroups.RuntimeOf(routes.ServiceProvider)));
-            SettingsEndpoint.Map(groupRoutes, groups.SystemOf, "raft", "akka.remote");
+            QuotaEndpoints.Map(groupRoutes, groups.QuotaOf);
+            SettingsEndpoint.Map(groupRoutes, groups.SystemOf, groups.ShownSections);
         }
 
         BackupEndpoints.Map(all, _ => groups.Backups);

@@ -3,7 +3,6 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using Raft.Actors.Storage.Snapshots;
-using Raft.AspNetCore.Endpoints;
 using Raft.Backups;
 
 namespace Raft.Commands;
@@ -23,7 +22,7 @@ internal static class BackupCommands
     // A server stops reading while a group loads its state, which it allows ten minutes.
     private static readonly TimeSpan RestoreIdleTimeout = TimeSpan.FromMinutes(15);
 
-    public static IEnumerable<CliCommand> Create(ServerOptions options)
+    public static CliCommand Create(ServerOptions options)
     {
         var groups = CommandHelpers.NonEmpty<string[]>("--group", "Include only this group; may be repeated");
         var partition = CommandHelpers.Number("--partition", "Restore only this partition of the --group", 1, int.MaxValue);
@@ -33,32 +32,19 @@ internal static class BackupCommands
             Description = "Read groups without a leader from any replica, which may lack acknowledged writes",
         };
         var yes = CommandHelpers.Yes();
-        yield return new CliCommand("backup", "Write everything that the cluster holds to one archive")
-        {
-            groups,
-            stale,
-            new CliCommand("verify", "Verify an archive and list its contents, without contacting a server").WithFile(
-                async (parsed, file) => await PrintAsync(await VerifyAsync(file, parsed), $"{file}: valid", parsed)),
-        }.WithFile(async (parsed, file) =>
+        var verify = new CliCommand("verify", "Verify an archive and list its contents, without contacting a server").WithFile(
+            async (parsed, file) => await PrintAsync(await VerifyAsync(file, parsed), $"{file}: valid", parsed));
+        var create = new CliCommand("create", "Write everything that the cluster holds to one archive") { groups, stale };
+        create.WithFile(async (parsed, file) =>
         {
             var query = Query(parsed.All(groups), ("stale", parsed.GetValue(stale) ? "true" : null));
             var manifest = await BackUpAsync(options, parsed, file, query);
             var isConfirmed = manifest.Groups.All(static group => group.Unconfirmed is null);
             return await PrintAsync(manifest, $"{file}: written{(isConfirmed ? " and verified" : ", but unconfirmed")}", parsed);
         });
-        yield return new CliCommand("restore", "Replace the cluster's state with an archive's") { groups, from, partition, yes }
+        var restore = new CliCommand("restore", "Replace the cluster's state with an archive's") { groups, from, partition, yes }
             .WithFile(RestoreAsync);
-        yield return options.WithRequest(
-            new("erase", "Remove deleted data, and the quarantines, from the files of all servers") { groups },
-            parsed => (HttpMethod.Post, "/erase" + Query(TargetsOf(options.UrlsOf(parsed), parsed.All(groups)))),
-            EraseTimeout);
-        yield return new CliCommand("snapshot", "Manage a server's snapshots")
-        {
-            options.WithRequest(
-                new("take", "Take a snapshot on the server"),
-                static _ => (HttpMethod.Post, "snapshots"),
-                SnapshotEndpoints.SnapshotTimeout),
-        };
+        return new CliCommand("backup", "Back up and restore the cluster") { create, verify, restore };
 
         async Task<int> RestoreAsync(ParseResult parsed, string file)
         {
@@ -93,6 +79,15 @@ internal static class BackupCommands
                 : Describe(manifest, heading));
             return ExitCode.Success;
         }
+    }
+
+    public static CliCommand Erase(ServerOptions options)
+    {
+        var groups = CommandHelpers.NonEmpty<string[]>("--group", "Include only this group; may be repeated");
+        return options.WithRequest(
+            new("erase", "Remove deleted data, and the quarantines, from the files of all servers") { groups },
+            parsed => (HttpMethod.Post, "/erase" + Query(TargetsOf(options.UrlsOf(parsed), parsed.All(groups)))),
+            EraseTimeout);
     }
 
     private static string Query(string[] groups, params (string Name, string? Value)[] parameters) => "?" + string.Join(

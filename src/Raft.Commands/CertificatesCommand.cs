@@ -120,8 +120,8 @@ internal static class CertificatesCommand
             }
 
             await output.WriteLineAsync(
-                $"give each server and client its own directory and {directory.AuthorityFile}: RAFT_TLS_CERTIFICATE=…/n1.pfx "
-                + "RAFT_TLS_AUTHORITY=…/authority.pem (docs/operations/security.md, Certificates)");
+                $"give each server and client its own directory and {directory.AuthorityFile}: Raft__Tls__Certificate=…/n1.pfx "
+                + "Raft__Tls__Authority=…/authority.pem (docs/operations/security.md, Certificates)");
             return ExitCode.Success;
         }
         catch (CryptographicException exception)

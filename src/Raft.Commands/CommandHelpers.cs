@@ -55,10 +55,7 @@ internal static class CommandHelpers
     /// <summary>Adds a file argument to a command, and prefixes its I/O errors with the file name.</summary>
     public static CliCommand WithFile(this CliCommand command, Func<ParseResult, string, Task<int>> run)
     {
-        var file = new Argument<string>("file")
-        {
-            Arity = command.Subcommands.Count > 0 ? ArgumentArity.ZeroOrOne : ArgumentArity.ExactlyOne,
-        };
+        var file = new Argument<string>("file");
         command.Add(file);
         return command.WithAction(async parsed =>
         {

@@ -3,7 +3,7 @@ using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using System.Reflection;
 using Raft.Actors.Servers.Maintenance;
-using Raft.Host.Settings;
+using Raft.Commands.Settings;
 
 namespace Raft.Commands;
 
@@ -13,6 +13,7 @@ namespace Raft.Commands;
 /// </summary>
 internal sealed class CommandSet
 {
+    private readonly IReadOnlyDictionary<string, string> _environment;
     private readonly RootCommand _root;
     private readonly ServerOptions _options;
 
@@ -22,30 +23,34 @@ internal sealed class CommandSet
     /// <summary>Creates the command set from the executable's own commands, followed by the operator commands.</summary>
     public CommandSet(string description, IReadOnlyDictionary<string, string> environment, params CliCommand[] ownCommands)
     {
+        _environment = environment;
         _options = new ServerOptions(environment);
         _root = new RootCommand(description);
         _options.AddTo(_root);
         CliCommand[] forRunningServers =
         [
             StatusCommand.Create(_options),
-            .. MemberCommands.Create(_options),
+            MemberCommands.Create(_options),
+            ReplicaCommands.Create(_options),
             PartitionCommands.Create(_options),
-            .. BackupCommands.Create(_options),
-            VerifyCommand.Create(_options),
-            .. KeyCommands.Create(_options),
+            BackupCommands.Create(_options),
+            Parent("kv", "Read and write the keys of Raft.Host", KeyCommands.Create(_options)),
             LockCommand.Create(_options),
-            .. SupportCommands.Create(_options),
+            Parent("debug", "Collect diagnostics", SupportCommands.Create(_options)),
         ];
         Array.ForEach(forRunningServers, _options.AddTo);
         _local =
         [
             .. ownCommands,
-            InspectCommand.Create(environment, _options.AsJson),
-            RecoverCommand.Create(environment),
-            ReadmitCommand.Create(environment),
+            new CliCommand("offline", "Read or repair the journal of a stopped server")
+            {
+                InspectCommand.Create(environment, _options.AsJson),
+                RecoverCommand.Create(environment),
+                ReadmitCommand.Create(environment),
+            },
             CertificatesCommand.Create(),
         ];
-        Array.ForEach([.. _local, .. forRunningServers], _root.Add);
+        Array.ForEach([.. forRunningServers, .. _local], _root.Add);
     }
 
     /// <summary>Additional help text, printed after the list of commands.</summary>
@@ -67,6 +72,7 @@ internal sealed class CommandSet
             }
 
             var parsed = Parse(arguments is ["help", .. var topic] ? [.. topic, "--help"] : arguments);
+            ServerConfiguration.RefuseRemovedVariables(_environment);
             return await InvokeAsync(parsed, output, error);
         }
         catch (UsageException exception)
@@ -75,7 +81,7 @@ internal sealed class CommandSet
             await error.WriteLineAsync($"{_root.Name} --help lists the commands, and {_root.Name} COMMAND --help their options");
             return ExitCode.Usage;
         }
-        catch (Exception failure) when (failure is RaftConfigurationException or HostStartException or JournalInUseException
+        catch (Exception failure) when (failure is RaftConfigurationException or JournalInUseException
             or RecoveryRefusedException or HttpRequestException or IOException or UnauthorizedAccessException
             or OperationCanceledException or Backups.BackupException)
         {
@@ -83,6 +89,16 @@ internal sealed class CommandSet
             return ExitCode.Failure;
         }
     }
+
+    private static CliCommand Parent(string name, string description, IEnumerable<CliCommand> subcommands)
+    {
+        var parent = new CliCommand(name, description);
+        subcommands.ToList().ForEach(parent.Add);
+        return parent;
+    }
+
+    private static CliCommand TopLevelOf(CommandResult result) =>
+        result.Parent is CommandResult { Parent: not null } parent ? parent.Command : result.Command;
 
     private ParseResult Parse(string[] arguments)
     {
@@ -103,7 +119,7 @@ internal sealed class CommandSet
             .SelectMany(static argument => argument.Tokens.Select(static token => token.Value))
             .Intersect(arguments.TakeWhile(static argument => argument != "--"))
             .FirstOrDefault(static word => word.StartsWith("--", StringComparison.Ordinal));
-        if (_local.Contains(parsed.CommandResult.Command) && parsed.GetResult(_options.Urls) is { Implicit: false })
+        if (_local.Contains(TopLevelOf(parsed.CommandResult)) && parsed.GetResult(_options.Urls) is { Implicit: false })
         {
             unknown = _options.Urls.Name;
         }
@@ -113,7 +129,7 @@ internal sealed class CommandSet
 
     private async Task<int> InvokeAsync(ParseResult parsed, TextWriter output, TextWriter error)
     {
-        var command = parsed.CommandResult.Command;
+        var command = TopLevelOf(parsed.CommandResult);
         var invocation = new InvocationConfiguration { EnableDefaultExceptionHandler = false, Output = output, Error = error };
         if (_local.Contains(command) || command.Name == LockCommand.Name)
         {
@@ -126,8 +142,8 @@ internal sealed class CommandSet
         if (parsed.Action is HelpAction && command == _root)
         {
             await output.WriteLineAsync($"""
-                Commands that contact a running server authenticate with RAFT_HTTP_TOKEN or the certificate RAFT_TLS_CERTIFICATE,
-                and trust RAFT_TLS_AUTHORITY. Exit codes: 0 success, 1 failure, 2 invalid command line.
+                Commands that contact a running server authenticate with RAFT_HTTP_TOKEN or the certificate Raft__Tls__Certificate,
+                and trust Raft__Tls__Authority. Exit codes: 0 success, 1 failure, 2 invalid command line.
                 {string.Join(Environment.NewLine, MoreHelp)}
                 """);
         }

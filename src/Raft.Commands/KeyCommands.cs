@@ -67,9 +67,6 @@ internal static class KeyCommands
                 new[] { (Name: "size", Value: parsed.GetValue(size)), (Name: "dictionary", Value: parsed.GetValue(dictionary)) }
                     .Where(static parameter => parameter.Value is not null)
                     .Select(static parameter => $"{parameter.Name}={Uri.EscapeDataString(parameter.Value!)}"))));
-
-        yield return options.WithRequest(new("locks", "Show a lock's holders and waiters") { key }, parsed =>
-            (HttpMethod.Get, $"locks/{parsed.Escaped(key)}"));
     }
 
     private static async Task<byte[]> ReadStandardInputAsync(CancellationToken cancellationToken)

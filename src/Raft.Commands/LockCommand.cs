@@ -23,17 +23,17 @@ internal static class LockCommand
         var wait = CommandHelpers.Number("--wait", "Seconds to wait for the lock. Default: 0", 0, int.MaxValue);
         var ttl = CommandHelpers.Number(
             "--ttl", $"Seconds until the lock expires if this machine fails. Default: {DefaultTimeToLive}", 1, int.MaxValue);
-        var command = new CliCommand(Name, "NAME -- COMMAND: run a command while holding a lock; kill it if the lock is lost")
+        var command = new CliCommand("run", "NAME -- COMMAND: run a command while holding a lock; kill it if the lock is lost")
         {
             name, childCommand, wait, ttl,
         };
-        return command.WithAction(async parsed =>
+        command.WithAction(async parsed =>
         {
             // Require --, because the parser would otherwise treat the child command's options as our own.
             var commandLine = parsed.GetRequiredValue(childCommand);
             if (parsed.Tokens.SkipWhile(static token => token.Type != TokenType.DoubleDash).Count() != commandLine.Length + 1)
             {
-                throw new UsageException("use lock NAME -- COMMAND, such as lock backup -- ./backup.sh /data");
+                throw new UsageException("use lock run NAME -- COMMAND, such as lock run backup -- ./backup.sh /data");
             }
 
             using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
@@ -49,6 +49,10 @@ internal static class LockCommand
             await httpLock.ReleaseAsync();
             return exit;
         });
+        var show = options.WithRequest(
+            new("show", "Show a lock's holders and waiters") { name }, parsed =>
+                (HttpMethod.Get, $"locks/{parsed.Escaped(name)}"));
+        return new CliCommand(Name, "Use and show distributed locks") { command, show };
     }
 
     private static async Task<int> RunWhileHeldAsync(HttpLock httpLock, string[] command, TextWriter error)

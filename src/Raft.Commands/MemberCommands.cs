@@ -3,10 +3,10 @@ using Raft.Actors.Node.Membership;
 
 namespace Raft.Commands;
 
-/// <summary>The <c>member</c> and <c>transfer</c> commands, for membership changes and leadership transfer.</summary>
+/// <summary>The <c>member</c> commands, for membership changes and leadership transfer.</summary>
 internal static class MemberCommands
 {
-    public static IEnumerable<CliCommand> Create(ServerOptions options)
+    public static CliCommand Create(ServerOptions options)
     {
         var force = new Option<bool>("--force")
         {
@@ -36,7 +36,7 @@ internal static class MemberCommands
                 (HttpMethod.Post, $"members/{parsed.Escaped(id)}/demote?{Conditions(parsed)}")),
             Transfer(options),
         };
-        return [options.WithRequest(member, List), Transfer(options)];
+        return options.WithRequest(member, List);
 
         static (HttpMethod, string) List(ParseResult parsed) => (HttpMethod.Get, "members");
 

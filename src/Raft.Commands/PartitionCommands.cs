@@ -21,7 +21,7 @@ internal static class PartitionCommands
 
     private const string ResetWarning = $"""
         This gives the partition's slots to a new, empty partition.
-        - All data in these slots is lost. If a replica survives, use 'partitions recover' instead.
+        - All data in these slots is lost. If a replica survives, use 'partition recover' instead.
         {Precondition}
         """;
 
@@ -34,7 +34,7 @@ internal static class PartitionCommands
         var from = CommandHelpers.NonEmpty<string>("--from", "The server whose replica is kept; by default the newest");
         var force = new Option<bool>("--force") { Description = "Finish although partitions or slots are missing" };
         use.AcceptOnlyFromAmong(PartitionEndpoints.Uses);
-        var command = new CliCommand("partitions", "Show and change an application's partitions")
+        var command = new CliCommand("partition", "Show and change an application's partitions")
         {
             options.WithRequest(new("split", "Move half of a partition's slots to a new partition") { id }, parsed =>
                 (HttpMethod.Post, $"partitions/{parsed.GetValue(id)}/split")),

@@ -2,8 +2,9 @@ using System.Globalization;
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
+using Microsoft.Extensions.Configuration;
 using Raft.Actors.Servers.Maintenance;
-using Raft.Host.Settings;
+using Raft.Commands.Settings;
 using Raft.Messages;
 using Raft.Settings;
 
@@ -20,7 +21,7 @@ internal static class RecoverCommand
         - Uncommitted entries in this log become committed. Entries that are missing from it are lost, even acknowledged
           ones.
         - Run it on exactly one server: the survivor whose last log entry has the highest term and, within that term,
-          the highest index (inspect --last 1). Restart the other survivors unchanged.
+          the highest index (offline inspect --last 1). Restart the other survivors unchanged.
         - List only servers that still have their data: an empty server cannot vote before it has a leader. Add empty
           servers afterwards.
         - The lost servers must never be restarted with their old data.
@@ -96,11 +97,11 @@ internal static class RecoverCommand
         }
     }
 
-    /// <summary>Reads servers from a list, <c>n1@host:port,…</c>, in the form of RAFT_SERVERS.</summary>
+    /// <summary>Reads servers from a list, <c>n1@host:port,…</c>, in the form of Raft__Servers.</summary>
     private static Configuration FromList(string servers, Config config)
     {
-        var variables = new Dictionary<string, string>(StringComparer.Ordinal) { ["RAFT_SERVERS"] = servers };
-        return RaftSettings.Create(EnvironmentOverrides.Apply(config, variables)).InitialConfiguration;
+        var list = new ConfigurationBuilder().AddInMemoryCollection([new("Raft:Servers", servers)]).Build();
+        return RaftSettingsReader.ServersOf(ServerConfiguration.WithRaftSection(config, list));
     }
 
     private static string FormatPlan(StoppedServer server, JournalReport report, RecoveryPlan plan) => string.Create(

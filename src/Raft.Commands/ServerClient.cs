@@ -2,20 +2,20 @@ using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Raft.Host.Settings;
 
 namespace Raft.Commands;
 
 /// <summary>
 /// Creates the HTTP client with which commands contact running servers. The trusted CA and the client certificate come from
 /// the same environment variables that a server uses; the bearer token comes from
-/// <see cref="EnvironmentOverrides.TokenVariable"/>.
+/// <see cref="TokenVariable"/>.
 /// </summary>
 internal static class ServerClient
 {
-    private const string AuthorityVariable = "RAFT_TLS_AUTHORITY";
-    private const string CertificateVariable = "RAFT_TLS_CERTIFICATE";
-    private const string PasswordVariable = "RAFT_TLS_PASSWORD";
+    private const string TokenVariable = "RAFT_HTTP_TOKEN";
+    private const string AuthorityVariable = "Raft__Tls__Authority";
+    private const string CertificateVariable = "Raft__Tls__Certificate";
+    private const string PasswordVariable = "Raft__Tls__Password";
 
     /// <summary>Creates an HTTP client.</summary>
     /// <param name="timeout">The request timeout.</param>
@@ -42,7 +42,7 @@ internal static class ServerClient
         }
 
         var client = new HttpClient(new RaftResponseGuard(new SocketsHttpHandler { SslOptions = tls })) { Timeout = timeout };
-        if (Variable(EnvironmentOverrides.TokenVariable) is { } token)
+        if (Variable(TokenVariable) is { } token)
         {
             client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
         }

@@ -1,14 +1,13 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using Raft.AspNetCore.Endpoints;
-using Raft.Host.Settings;
 
 namespace Raft.Commands;
 
 /// <summary>The options shared by all commands that contact running servers.</summary>
 internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environment)
 {
-    private const string Variable = EnvironmentOverrides.UrlVariable;
+    private const string Variable = "RAFT_URL";
     private const string DefaultUrl = "http://127.0.0.1:8080";
 
     // The command waits slightly longer than the server, so that it receives the server's own timeout error with its reason.

@@ -1,7 +1,8 @@
 using System.CommandLine;
 using Akka.Configuration;
+using Microsoft.Extensions.Configuration;
 using Raft.Actors.Servers.Maintenance;
-using Raft.Host.Settings;
+using Raft.Commands.Settings;
 using Raft.Settings;
 
 namespace Raft.Commands;
@@ -20,8 +21,14 @@ internal static class StoppedServerCommand
         command.Add(files);
         return command.WithAction(parsed =>
         {
-            var config = NodeConfiguration.WithFiles(NodeConfiguration.Defaults(), parsed.All(files));
-            return run(parsed, EnvironmentOverrides.Apply(config, environment).WithFallback(RaftSettings.DefaultConfig()));
+            var hocon = ServerConfiguration.WithFiles(Config.Empty, parsed.All(files));
+            var settings = ServerConfiguration.Load(environment).AsEnumerable().Where(static setting => IsNeeded(setting.Key));
+            var config = ServerConfiguration.WithRaftSection(
+                hocon, new ConfigurationBuilder().AddInMemoryCollection(settings).Build());
+
+            // An application declares its groups in code, so the chosen one may have no section.
+            config = config.WithFallback(RaftSettings.DefaultConfig());
+            return run(parsed, config.WithFallback($"raft.groups {{ {HoconText.Quote(Group(config))} {{}} }}"));
         });
     }
 
@@ -46,6 +53,10 @@ internal static class StoppedServerCommand
         return ServerId.IsValid(server)
             ? new ServerId(server)
             : throw new RaftConfigurationException(
-                $"raft.server-id = '{server}': specify the server whose journal to open (RAFT_SERVER_ID)");
+                $"raft.server-id = '{server}': specify the server whose journal to open (Raft__ServerId)");
     }
+
+    // The other keys may belong to a package that only the application has.
+    private static bool IsNeeded(string key) =>
+        key.ToUpperInvariant().Split(':') is ["RAFT", "SERVERID" or "GROUP" or "GROUPS" or "STORAGE" or "TLS" or "HOCON", ..];
 }

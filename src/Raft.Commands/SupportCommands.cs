@@ -39,14 +39,6 @@ internal static class SupportCommands
         bundle.SetAction(
             (parsed, cancellationToken) => BundleAsync(options, parsed, parsed.GetRequiredValue(file), cancellationToken));
         yield return bundle;
-
-        var index = new Argument<long>("index") { Description = "The entry's index, as reported by status" };
-        var term = new Argument<long>("term") { Description = "The entry's term" };
-        yield return new CliCommand("entry", "Repair a group whose state machines cannot apply a command")
-        {
-            options.WithRequest(new("skip", "Skip the command on all replicas") { index, term }, parsed =>
-                (HttpMethod.Post, $"entries/{parsed.GetValue(index)}/skip?term={parsed.GetValue(term)}")),
-        };
     }
 
     private static async Task<int> BundleAsync(

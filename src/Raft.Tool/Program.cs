@@ -1,5 +1,6 @@
 using Raft.Commands;
-using Raft.Host.Commands;
+using Raft.Commands.Settings;
 
-var commands = new CommandSet("Administers Raft groups that run in Raft.Host.", HostProgram.Variables());
+var commands = new CommandSet(
+    "Administers Raft groups in Raft.Host, or in an application that calls MapRaft.", ServerConfiguration.Variables());
 return await commands.RunAsync(args, Console.Out, Console.Error);

@@ -81,7 +81,7 @@ public sealed record QuotaExceeded(long UsedBytes, long AddedBytes, long QuotaBy
     /// <inheritdoc />
     public override string Message =>
         $"the write needs {AddedBytes} more bytes, but {UsedBytes} bytes of the quota of {QuotaBytes} are in use; remove keys, "
-        + "or raise the quota ('raftctl quota --set' or SetQuotaAsync) if every server has the memory";
+        + "or raise the quota ('raftctl kv quota --set' or SetQuotaAsync) if every server has the memory";
 }
 
 /// <summary>

@@ -149,7 +149,7 @@ public sealed record ConsistencyCheck(long Index, CheckOutcome Outcome, Immutabl
             + Range(ReplicaOutcome.Outvoted),
         CheckOutcome.NoMajority =>
             $"the states of {Names(ReplicaOutcome.Differs)} differed {Range(ReplicaOutcome.Differs)}. {WhyNotRepaired}, "
-            + "so none is repaired: fix the cause, then run raftctl verify --source SERVER "
+            + "so none is repaired: fix the cause, then run raftctl replica verify --source SERVER "
             + "(docs/operations/troubleshooting.md, Damaged or diverged state)",
         CheckOutcome.Damaged => $"the state of {Names(ReplicaOutcome.Damaged)} was damaged at index {Index}",
         _ => $"too few replicas could be compared at index {Index}",

@@ -102,7 +102,8 @@ public interface IDurableStateMachine : IStateMachine, IDisposable
     bool ReleaseSpace() => false;
 
     /// <summary>
-    /// Takes one step in removing every trace of deleted data and of earlier bookmarks from the files, for <c>raftctl erase</c>.
+    /// Takes one step in removing every trace of deleted data and of earlier bookmarks from the files, for <c>raftctl replica
+    /// erase</c>.
     /// It must not change the state or its bookmark.
     /// </summary>
     /// <returns>True if no trace is left. Otherwise it is called again.</returns>

@@ -15,6 +15,7 @@ internal sealed class RemoteWarnings
     public const int MaxMessagesPerTemplate = 10;
 
     private const int MaxKinds = 200;
+    private const int MaxLength = 2048;
 
     private readonly Dictionary<string, LogRateLimiter> _kinds = new(StringComparer.Ordinal);
 
@@ -30,6 +31,19 @@ internal sealed class RemoteWarnings
 
         var lines = text.Split('\n', 3, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         return lines.Length > 1 && lines[0].EndsWith(':') ? $"{lines[0]} {lines[1]}" : lines.FirstOrDefault(string.Empty);
+    }
+
+    /// <summary>Removes the stack trace from a warning or an error of Akka.Remote, and limits its length.</summary>
+    public static LogEvent Shorten(LogEvent log, long suppressed)
+    {
+        if (!IsFromRemoting(log) || log.LogLevel() < LogLevel.WarningLevel)
+        {
+            return log;
+        }
+
+        var text = GetText(log);
+        text = text[..Math.Min(text.Length, MaxLength)] + LogRateLimiter.FormatSuppressed(suppressed);
+        return log is Error ? new Error(null, log.LogSource, log.LogClass, text) : new Warning(log.LogSource, log.LogClass, text);
     }
 
     /// <summary>

@@ -24,7 +24,7 @@ internal sealed class SafetyStatus
             if (Violation is { } broken)
             {
                 return $"it is excluded from its group because the group's safety is broken: {broken}. It stays excluded until "
-                    + "an operator readmits it (Raft.Host readmit)";
+                    + "an operator readmits it (Raft.Host offline readmit)";
             }
 
             if (Contradiction is { } contradiction)

@@ -39,7 +39,7 @@ internal static class LostMajority
         var adds = string.Join(", then ", empty.Select(static server => $"'member add {server.Id} {HostOf(server)}'"));
         return $"no leader can be elected: {lost} restarted with an empty disk and cannot vote, and {survivors} alone "
             + $"{(intact.Length == 1 ? "is" : "are")} not a majority. Stop {survivors}. On the server with the longest log, run "
-            + $"'recover --servers {servers} --yes' with its configuration. Start {survivors} again, and run {adds} "
+            + $"'offline recover --servers {servers} --yes' with its configuration. Start {survivors} again, and run {adds} "
             + "(docs/operations/troubleshooting.md, Lost quorum)";
     }
 

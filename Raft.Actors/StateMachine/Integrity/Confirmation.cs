@@ -61,7 +61,7 @@ internal sealed record Confirmation(StateWitnessed Entry) : INoSerializationVeri
         {
             CopyVerdict.NotHashable => NotHashableReason,
             CopyVerdict.Outvoted => $"the copied state differs from the majority's at index {Entry.Index} ({responses})",
-            _ => $"no majority confirmed the state at index {Entry.Index} ({responses}); run 'raftctl verify'",
+            _ => $"no majority confirmed the state at index {Entry.Index} ({responses}); run 'raftctl replica verify'",
         };
     }
 

@@ -3,7 +3,9 @@ using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine.Integrity;
 
-/// <summary>Encodes an outvoted in-memory state as a backup archive of one group, which <c>raftctl restore</c> reads.</summary>
+/// <summary>
+/// Encodes an outvoted in-memory state as a backup archive of one group, which <c>raftctl backup restore</c> reads.
+/// </summary>
 internal sealed record QuarantineArchive(
     string Group, GroupIdentity Identity, string StateMachine, long Index, int Version, DateTimeOffset Time)
 {

@@ -144,7 +144,8 @@ public sealed class ChangeFeed(long maxBytes)
     /// <see cref="FeedState.Compacted"/> if <paramref name="from"/> is no longer in the history; otherwise
     /// <see cref="FeedState.Current"/>.
     /// </returns>
-    internal FeedState Take(long from, ReadOnlySpan<byte> prefix, int maxBytes, List<KeyChange> taken, out Task more, out long next)
+    internal FeedState Take(
+        long from, ReadOnlySpan<byte> prefix, int maxBytes, List<KeyChange> taken, out Task more, out long next)
     {
         lock (_lock)
         {

@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Raft.Settings;
-using Raft.Tests.Documentation;
 using Raft.Tests.Hosting;
 
 namespace Raft.Tests.Processes.Applications;

@@ -178,7 +178,7 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
             throw new RequestRefusedException(
                 StatusCodes.Status409Conflict,
                 $"group '{gateway.Group}' is a partition, whose replicas are placed automatically; change the members of "
-                    + $"'{PartitionOf}', or drain a server with 'partitions use'");
+                    + $"'{PartitionOf}', or drain a server with 'partition use'");
         }
     }
 

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
+using Akka.Actor;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Requests;
 
-/// <summary>The endpoint settings shared by Raft.Host and ASP.NET Core applications.</summary>
+/// <summary>The settings of <c>MapRaft</c>. Raft.Host registers its own as a service.</summary>
 internal record EndpointSettings
 {
     /// <summary>The timeout for each request.</summary>
@@ -16,4 +18,13 @@ internal record EndpointSettings
 
     /// <summary>The number of request body bytes that the web server may read ahead. The default matches Kestrel's.</summary>
     public virtual int ReadAheadBytes => 1024 * 1024;
+
+    /// <summary>The HOCON sections that <c>/settings</c> shows.</summary>
+    public virtual string[] ShownSections => ["raft", "akka.remote"];
+
+    /// <summary>Returns the URL of another server's dashboard, or null if it is unknown.</summary>
+    public virtual Uri? DashboardUrlOf(Server server, Configuration configuration) => null;
+
+    /// <summary>Returns a function that describes the Akka.Cluster membership; its result is null if that is not shown.</summary>
+    public virtual Func<object?> ObserveCluster(ActorSystem system) => static () => null;
 }

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Raft.Actors.Storage.Files;
-using Raft.Host.Settings;
 
 namespace Raft.Commands.Certificates;
 
@@ -23,7 +22,7 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
     /// <summary>Loads the CA, or creates it if it does not exist.</summary>
     /// <param name="create">Creates a new CA.</param>
     /// <param name="isNew">Whether the CA was created by this call.</param>
-    /// <exception cref="HostStartException">
+    /// <exception cref="RaftConfigurationException">
     /// The CA's key or certificate is missing, or the output directory belongs to a different CA; the message names the file.
     /// </exception>
     public X509Certificate2 LoadOrCreateAuthority(Func<X509Certificate2> create, out bool isNew)
@@ -33,14 +32,14 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         isNew = !hasKey && !hasCertificate;
         if (isNew && File.Exists(AuthorityFile))
         {
-            throw new HostStartException(
+            throw new RaftConfigurationException(
                 $"'{AuthorityFile}' exists, but its key '{AuthorityKey}' is missing; pass the key's directory with "
                 + "--authority, or use another --out");
         }
 
         if (hasKey != hasCertificate)
         {
-            throw new HostStartException(
+            throw new RaftConfigurationException(
                 $"'{(hasKey ? AuthorityCertificate : AuthorityKey)}' is missing, but "
                 + $"'{(hasKey ? AuthorityKey : AuthorityCertificate)}' exists; restore the missing file, or use another "
                 + "--authority");
@@ -67,7 +66,7 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         }
         else if (!File.ReadAllText(AuthorityFile).Contains(pem.Trim(), StringComparison.Ordinal))
         {
-            throw new HostStartException(
+            throw new RaftConfigurationException(
                 $"'{AuthorityFile}' does not contain the CA certificate '{AuthorityCertificate}'; use another --out or "
                     + "--authority");
         }
@@ -104,7 +103,7 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         }
         catch (CryptographicException exception)
         {
-            throw new HostStartException(
+            throw new RaftConfigurationException(
                 $"'{AuthorityCertificate}' and '{AuthorityKey}' are not a certificate authority created by this command: "
                     + $"{exception.Message}",
                 exception);

@@ -58,7 +58,7 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
         if (map.Owners.IsEmpty || map.Reshaping is not null || map.Move is not null
             || map.Partitions.Any(static partition => !partition.IsBootstrapped || partition.UnfinishedMove is not null))
         {
-            throw new BackupException("its slots are moving or not yet served; see 'raftctl partitions'");
+            throw new BackupException("its slots are moving or not yet served; see 'raftctl partition'");
         }
 
         return map.Servers.FirstOrDefault(static server => !server.Discards.IsEmpty) is { } late

@@ -39,7 +39,7 @@ internal sealed class PartitionedBackup(ActorSystem system, string name, Func<Pa
             if (missing.Count > 0)
             {
                 throw new RaftRequestException(new SnapshotNotFound(
-                    $"{missing.Count} slots, such as {missing.Min}, are moving or not yet served; see 'raftctl partitions'"));
+                    $"{missing.Count} slots, such as {missing.Min}, are moving or not yet served; see 'raftctl partition'"));
             }
         });
     }
@@ -49,7 +49,7 @@ internal sealed class PartitionedBackup(ActorSystem system, string name, Func<Pa
         var (map, parts) = await run.SelectAsync(client(), source.Parts).ConfigureAwait(false);
         if (IsMoving(map))
         {
-            throw new BackupException("a split or merge is under way. Wait for its end, or run 'raftctl partitions cancel'");
+            throw new BackupException("a split or merge is under way. Wait for its end, or run 'raftctl partition cancel'");
         }
 
         var owners = parts.Select(part => OwnerOf(part, map)).Distinct()

@@ -114,7 +114,7 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
         {
             map = await client.GetMapAsync(CancellationToken).ConfigureAwait(false);
             return map.Owners.IsEmpty || !map.Owners.Distinct().All(owner => map.Find(owner)!.IsBootstrapped)
-                ? "its partitions have not been bootstrapped; see 'raftctl partitions'"
+                ? "its partitions have not been bootstrapped; see 'raftctl partition'"
                 : null;
         }).ConfigureAwait(false);
         if (Options.Partition is not { } partition)
@@ -127,7 +127,7 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
             return (map, parts.RemoveAll(part => map.Owners[part.Slot!.Value] != partition));
         }
 
-        throw new BackupException($"no partition {partition} has slots; see 'raftctl partitions'");
+        throw new BackupException($"no partition {partition} has slots; see 'raftctl partition'");
     }
 
     public async ValueTask DisposeAsync()

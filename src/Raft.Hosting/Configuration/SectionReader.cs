@@ -240,6 +240,13 @@ internal sealed partial class SectionReader(
         }
 
         var first = GroupSections.ForGroup(config, GroupSections.Names(config)[0]);
+        if (first.GetBoolean("raft.discovery.enabled", false))
+        {
+            advertised ??= bindAddress.Host is "0.0.0.0" or "[::]"
+                ? bindAddress.WithHost(System.Net.Dns.GetHostName())
+                : bindAddress;
+        }
+
         advertised ??= RaftSettingsReader.ServersOf(first).Servers
             .Where(server => server.Id.Value == first.GetString("raft.server-id", string.Empty))
             .Select(static server => Address.Parse(server.Address))

@@ -11,6 +11,13 @@ internal sealed class RateLimitingLogger : LoggerFactoryLogger
 {
     private readonly RemoteWarnings _warnings = new();
 
-    protected override bool Receive(object message) =>
-        (message is LogEvent log && !_warnings.ShouldLog(log, out _)) || base.Receive(message);
+    protected override bool Receive(object message)
+    {
+        if (message is not LogEvent log)
+        {
+            return base.Receive(message);
+        }
+
+        return !_warnings.ShouldLog(log, out var suppressed) || base.Receive(RemoteWarnings.Shorten(log, suppressed));
+    }
 }

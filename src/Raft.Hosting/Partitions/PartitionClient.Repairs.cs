@@ -83,7 +83,7 @@ public sealed partial class PartitionClient
         if (!force && plan.Gap is not null)
         {
             throw Refused($"the rebuild is unfinished: {plan.Gap}. Start the missing servers and add them to the map's group, "
-                + "or run 'raftctl partitions recover' for each partition that has lost its majority. Then try again; force the "
+                + "or run 'raftctl partition recover' for each partition that has lost its majority. Then try again; force the "
                 + "rebuild only if no replica of the missing slots is left");
         }
 

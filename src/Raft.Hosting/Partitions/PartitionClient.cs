@@ -188,7 +188,7 @@ public sealed partial class PartitionClient
     {
         var replicas = map.Find(partition) is { Replicas.IsEmpty: false } found
             ? found.Replicas
-            : throw new RaftRequestException(new InvalidRequest($"there is no partition {partition}; see raftctl partitions"));
+            : throw new RaftRequestException(new InvalidRequest($"there is no partition {partition}; see raftctl partition"));
         var group = Partition.GroupOf(_groups.Client.Group, partition);
         var settings = _groups.Client with { Group = group, Contacts = [.. map.AddressesOf(replicas)] };
         var name = $"{MapGroup.Actor.Path.Name}-p{partition}-{Interlocked.Increment(ref _connections)}";

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
+using OpenTelemetry.Metrics;
 using Raft.Actors.Node;
 using Raft.Benchmarks.Failover;
 using Raft.Benchmarks.Flood;
@@ -9,7 +10,6 @@ using Raft.Benchmarks.Load;
 using Raft.Collections;
 using Raft.Collections.StateMachine;
 using Raft.Host.Settings;
-using Raft.Host.Telemetry;
 using Raft.Messages;
 using Raft.Settings;
 
@@ -65,7 +65,8 @@ internal sealed class BenchmarkNode
         ];
 
         // Attach a metrics listener, as Raft.Host always does.
-        using var telemetry = new HostTelemetry(settings.ServerId.Value);
+        using var telemetry = OpenTelemetry.Sdk.CreateMeterProviderBuilder()
+            .AddMeter(RaftTelemetry.MeterName, "System.Runtime").AddPrometheusExporter().Build();
         using var storage = RaftStorage.Open(RaftStorageSettings.Create(config), settings.ServerId, groups);
         var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
         var isKeyValue = config.GetString("benchmark.state-machine", "count") == "key-value";

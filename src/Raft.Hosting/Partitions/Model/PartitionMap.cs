@@ -12,7 +12,7 @@ public sealed record PartitionMap
     public const int MaxPartitions = 256;
 
     internal const string RebuildAdvice = "the map was lost or recovered; add all servers that have replicas to its group, and "
-        + "run 'raftctl partitions rebuild'";
+        + "run 'raftctl partition rebuild'";
 
     /// <summary>The identity of the Raft group that replicates this map.</summary>
     public string Identity { get; init; } = string.Empty;

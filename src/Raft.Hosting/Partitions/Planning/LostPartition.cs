@@ -13,7 +13,7 @@ internal sealed record LostPartition(Partition Partition, int Slots, ImmutableAr
         {
             refusal = map.NeedsRebuild && !map.IsRebuilding
                 ? PartitionMap.RebuildAdvice
-                : $"no bootstrapped partition {id} has slots; see 'raftctl partitions'";
+                : $"no bootstrapped partition {id} has slots; see 'raftctl partition'";
             return null;
         }
 

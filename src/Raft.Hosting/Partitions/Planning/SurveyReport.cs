@@ -76,7 +76,7 @@ internal static class SurveyReport
     {
         if (map.NeedsRebuild && !partition.IsRecovering)
         {
-            return "waiting for 'partitions rebuild': the servers have replicas of a lost map";
+            return "waiting for 'partition rebuild': the servers have replicas of a lost map";
         }
 
         if (partition.IsRecovering)

@@ -118,7 +118,7 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         {
             throw new InvalidOperationException(
                 $"{directory} does not belong to the map {map.Identity}; restore the map that it belongs to, rebuild it "
-                    + "with 'raftctl partitions rebuild', or move the directory away");
+                    + "with 'raftctl partition rebuild', or move the directory away");
         }
     }
 

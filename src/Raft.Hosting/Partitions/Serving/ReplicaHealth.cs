@@ -100,12 +100,12 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             || (status.LeaderId.IsNone && status.Configuration.IsVoter(status.ServerId)));
         if (string.Join(", ", leaderless) is { Length: > 0 } ids)
         {
-            return $"the replicas of these partitions do not respond or know no leader: {ids}; see 'raftctl partitions'";
+            return $"the replicas of these partitions do not respond or know no leader: {ids}; see 'raftctl partition'";
         }
 
         if (map.ReshapingError is { } error)
         {
-            return $"the last split or merge was given up: {error}. Start another, or acknowledge it with 'raftctl partitions "
+            return $"the last split or merge was given up: {error}. Start another, or acknowledge it with 'raftctl partition "
                 + "cancel'";
         }
 
@@ -127,7 +127,7 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
         var problems = localPartitions.Zip(statuses, static (id, status) => (Id: id, (status as RaftStatus)?.Integrity.Problem))
             .Where(static replica => replica.Problem is not null).ToList();
         return problems is [var first, .. var others]
-            ? $"partition {first.Id} (raftctl verify --partition {first.Id}): {first.Problem}"
+            ? $"partition {first.Id} (raftctl replica verify --partition {first.Id}): {first.Problem}"
                 + (others is [] ? null : $"; also partitions {string.Join(", ", others.Select(static other => other.Id))}")
             : null;
     }

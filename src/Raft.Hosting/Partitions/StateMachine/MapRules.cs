@@ -92,7 +92,7 @@ internal static partial class MapRules
         if (listsNoReplicas && map.FindServer(server) is { Found: not null } or { Zone: null })
         {
             return $"server {server} may hold replicas that this map does not list yet, and their partitions could lose their "
-                + "majority. If the map was lost, run 'partitions rebuild' first. Force the removal only if the server is gone "
+                + "majority. If the map was lost, run 'partition rebuild' first. Force the removal only if the server is gone "
                 + "for good";
         }
 
@@ -104,7 +104,7 @@ internal static partial class MapRules
 
         var remedy = map.FindServer(server)!.Use == ServerUse.None
             ? "It is being drained: try again when 'partitions' shows no replica on it"
-            : $"Drain it first: 'partitions use {server} none', or PartitionClient.SetUseAsync with ServerUse.None";
+            : $"Drain it first: 'partition use {server} none', or PartitionClient.SetUseAsync with ServerUse.None";
         return $"server {server} still holds replicas of the partitions {string.Join(", ", held.Select(static one => one.Id))}, "
             + $"which could lose their majority when it stops. {remedy}. Replicas move only if another server can take them. "
             + "Force the removal only if the server is gone for good";

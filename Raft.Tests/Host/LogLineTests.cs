@@ -4,7 +4,7 @@ using Raft.Host.Telemetry;
 
 namespace Raft.Tests.Host;
 
-public sealed class LineLoggerTests
+public sealed class LogLineTests
 {
     [Fact]
     public void Log_event_and_its_exception_are_written_on_one_line()
@@ -12,14 +12,14 @@ public sealed class LineLoggerTests
         var log = new Error(
             new InvalidOperationException("a\nb"),
             "[akka://raft/user/raft-kv/node#12]",
-            typeof(LineLoggerTests),
+            typeof(LogLineTests),
             "failed\nbadly");
 
-        var line = LineLogger.Line(log, "n1");
+        var line = Line(log);
 
         Assert.DoesNotContain('\n', line);
         Assert.Contains(
-            "ERROR n1 /user/raft-kv/node: failed | badly | System.InvalidOperationException: a | b",
+            "ERROR n1 failed | badly | System.InvalidOperationException: a | b",
             line,
             StringComparison.Ordinal);
     }
@@ -28,9 +28,9 @@ public sealed class LineLoggerTests
     public void Remoting_messages_are_logged_without_their_stack_trace()
     {
         var log = new Warning(
-            "[akka://raft/system/endpointManager/writer-1]", typeof(LineLoggerTests), "peer is gone\n   at Somewhere()");
+            "[akka://raft/system/endpointManager/writer-1]", typeof(LogLineTests), "peer is gone\n   at Somewhere()");
 
-        Assert.EndsWith("WARN  n1 remoting: peer is gone", LineLogger.Line(log, "n1"), StringComparison.Ordinal);
+        Assert.EndsWith("WARN  n1 peer is gone", Line(log), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -51,20 +51,20 @@ public sealed class LineLoggerTests
     {
         var log = new Warning(
             "[akka://raft/system/endpointManager/x]",
-            typeof(LineLoggerTests),
+            typeof(LogLineTests),
             "Certificate chain validation failed for [::1]:5:\n  untrusted root\n  more");
-        Assert.EndsWith("failed for [::1]:5: untrusted root", LineLogger.Line(log, "n1"), StringComparison.Ordinal);
+        Assert.EndsWith("failed for [::1]:5: untrusted root", Line(log), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Untrusted_text_is_truncated_and_its_control_characters_are_replaced()
     {
-        var log = new Warning("[akka://raft/user/x]", typeof(LineLoggerTests), "\u001b[2J\u0007" + new string('x', 100_000));
+        var log = new Warning("[akka://raft/user/x]", typeof(LogLineTests), "\u001b[2J\u0007" + new string('x', 100_000));
 
-        var line = LineLogger.Line(log, "n1");
+        var line = Line(log);
 
-        Assert.Contains("/user/x: ?[2J?xxx", line, StringComparison.Ordinal);
-        Assert.Equal(LineLogger.MaxLength + 1, line.Length);
+        Assert.Contains("?[2J?xxx", line, StringComparison.Ordinal);
+        Assert.Equal(LineFormatter.MaxLength + 1, line.Length);
         Assert.DoesNotContain(line, char.IsControl);
     }
 
@@ -85,30 +85,10 @@ public sealed class LineLoggerTests
         bool Write(string text, DateTime now) => warnings.ShouldLog("format {0}", text, now, out _);
     }
 
-    [Fact]
-    public void JSON_line_contains_the_message_template_and_its_values()
+    private static string Line(LogEvent log)
     {
-        var log = new Error(
-            new InvalidOperationException("a\nb"),
-            "[akka://raft/user/raft-kv/node#1]",
-            typeof(LineLoggerTests),
-            new SemanticMessage("{Server} leads term {Term}", "n1", 7));
-        using var line = System.Text.Json.JsonDocument.Parse(JsonLine.Format(log, "n1"));
-        Assert.Equal(
-            ("error", "/user/raft-kv/node", "n1 leads term 7", "{Server} leads term {Term}", "7"),
-            (Text("level"), Text("source"), Text("message"), Text("template"),
-                line.RootElement.GetProperty("values").GetProperty("Term").GetString()));
-
-        string? Text(string name) => line.RootElement.GetProperty(name).GetString();
-    }
-
-    private sealed class SemanticMessage(string format, params object[] values)
-        : LogMessage(SemanticLogMessageFormatter.Instance, format)
-    {
-        public override IEnumerable<object> Parameters() => values;
-
-        public override string Unformatted() => Format;
-
-        public override string ToString() => Formatter.Format(Format, values);
+        var shortened = RemoteWarnings.Shorten(log, suppressed: 0);
+        var level = log is Error ? Microsoft.Extensions.Logging.LogLevel.Error : Microsoft.Extensions.Logging.LogLevel.Warning;
+        return new LineFormatter("n1").Format(level, $"{shortened.Message}", shortened.Cause);
     }
 }
