@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Raft.Actors.Client;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Actors.Transport.Peers;

@@ -283,7 +283,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         }
         catch (RaftConfigurationException exception)
         {
-            Sender.Tell(new SettingsRefused(exception.Message), Self);
+            Sender.Tell(new InvalidRequest(exception.Message), Self);
             return;
         }
 

@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;
@@ -310,7 +311,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         var commitIndex = SkippedEntries.GetApplyLimit(_skips, previous + entries.Length, _commitIndex);
         var message = new AppendEntries(_link.Header, sequence, previous, previousTerm, entries, commitIndex);
         _link.Peer.Tell(
-            Traces.LastTraceParent(entries) is { } traceParent ? message with { TraceParent = traceParent } : message, Self);
+            LastTraceParent(entries) is { } traceParent ? message with { TraceParent = traceParent } : message, Self);
         if (!Timers.IsTimerActive(Tick.ResponseDeadline))
         {
             Timers.StartSingleTimer(Tick.ResponseDeadline, Tick.ResponseDeadline, _settings.ResponseTimeout);
@@ -366,5 +367,24 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         CommitIndexIsDue,
         Idle,
         RateLimit,
+    }
+
+    /// <summary>
+    /// Returns the <c>traceparent</c> of the last traced entry, or null if no entry is traced or there is no listener.
+    /// </summary>
+    private static string? LastTraceParent(ImmutableArray<LogEntry> entries)
+    {
+        if (Traces.Source.HasListeners())
+        {
+            for (var position = entries.Length - 1; position >= 0; position--)
+            {
+                if (entries[position].TraceParent is { } traceParent)
+                {
+                    return traceParent;
+                }
+            }
+        }
+
+        return null;
     }
 }

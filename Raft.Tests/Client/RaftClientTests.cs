@@ -373,7 +373,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
 
     public static TheoryData<object> Permanent =>
     [
-        new TooLarge(10, 5), new InvalidRequest("a type that is not listed"), new SettingsRefused("they do not fit"),
+        new TooLarge(10, 5), new InvalidRequest("a type that is not listed"),
         new ResultNotRetained(7, 3, Outcome.Done),
         new ChangesCompacted(30), new StateMachineFailed(0, "no such query", Outcome.NotDone),
         new WrongResultType("a", "b", Outcome.Done), new ClientStopped(Outcome.Unknown),

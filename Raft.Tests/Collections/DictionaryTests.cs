@@ -216,11 +216,11 @@ public sealed class DictionaryTests : IDisposable
         [
             .. Enumerable.Range(0, whole.Length).Select(length => whole[..length]),
             [.. whole, 0],
-            [1, 128, 255, 255, 255, 127],
+            [2, 128, 255, 255, 255, 127],
             KeyValueTransaction.Encode([put, put]),
         ];
 
-        Assert.Equal("0180020000000F00000001010003000000642F610100000041080000000102000100000009", Convert.ToHexString(whole));
+        Assert.Equal("028002" + "0902010003642F610141" + "050202000109", Convert.ToHexString(whole));
         Assert.All(damaged, bytes => Assert.Equal(KeyValueResultKind.Malformed, KeyValueResult.Decode(Apply(bytes))!.Kind));
         Assert.Empty((await Open<string, string>().GetAllAsync()).Value);
     }

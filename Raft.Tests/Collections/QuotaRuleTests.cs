@@ -105,7 +105,7 @@ public sealed class QuotaRuleTests
             [QuotaCommand(0), QuotaCommand(-1), valid[..2], valid[..^1], [.. valid, 0]],
             (byte[] command) => Assert.Equal(KeyValueResultKind.Malformed, Apply(command).Kind));
         Assert.Equal(64 * MiB, UsageOf(_machine)?.QuotaBytes);
-        Assert.Equal("0181" + "0201000000000000", Convert.ToHexString(valid));
+        Assert.Equal("0281" + "8404", Convert.ToHexString(valid));
     }
 
     private static byte[] Key(string key) => Encoding.UTF8.GetBytes(key);

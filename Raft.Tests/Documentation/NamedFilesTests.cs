@@ -36,7 +36,7 @@ public sealed partial class NamedFilesTests
     [InlineData("Storage/Log/LogMatching.cs", true)]
     [InlineData("Log/LogMatching", true)]
     [InlineData("Storage/Segments/", true)]
-    [InlineData("Raft.Actors/Model", true)]
+    [InlineData("Raft.Actors/Api/Model", true)]
     [InlineData(".ci/run", true)]
     [InlineData("stepped-clocks.scenario", true)]
     [InlineData("Log/{LogMatching,LogClock}.cs", true)]
@@ -143,7 +143,7 @@ public sealed partial class NamedFilesTests
     /// Matches a test method name, alone or qualified by its class, or a prefix of one followed by an ellipsis. Names that
     /// start with <c>TestRaft</c> are hashicorp/raft's tests and are excluded.
     /// </summary>
-    [GeneratedRegex(@"^(?!TestRaft)(?=.*[a-z])(?:\w+Tests\.)?([A-Z][A-Za-z0-9]*(?:_\w+){2,}?)_?(?:\.\.\.|…)?$")]
+    [GeneratedRegex(@"^(?!TestRaft)(?!.*__)(?=.*[a-z])(?:\w+Tests\.)?([A-Z][A-Za-z0-9]*(?:_\w+){2,}?)_?(?:\.\.\.|…)?$")]
     private static partial Regex TestPattern();
 
     [GeneratedRegex(@"^(\w+Tests)(?:\.\w+…?)?$")]

@@ -91,7 +91,7 @@ public sealed class HttpAccessTests
             static _ => HttpApiFixture.Status, static settings => settings with { Users = UserList.Create(Config(Users)) });
         var (status, body) = await SendAsync(fixture.Client, "GET /status", "stranger");
         Assert.Equal(HttpStatusCode.Unauthorized, status);
-        Assert.Contains("the token does not match any user", body, StringComparison.Ordinal);
+        Assert.Contains("send a token that it accepts", body, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -42,7 +42,6 @@ public sealed class HttpFailureTests
         { new SnapshotNotFound("there is none"), 404, "notDone", false },
         { new RestoreRefused("another is under way", Outcome.NotDone), 409, "notDone", false },
         { new RestoreRefused("another is under way", Outcome.Unknown), 504, "unknown", false },
-        { new SettingsRefused("they do not fit"), 409, "notDone", false },
         { new SkipRefused("the leader has not stopped there"), 409, "notDone", false },
         { new CommandSkipped(7), 409, "notDone", false },
         { new ReadTimedOut(TimeSpan.FromSeconds(5)), 503, "notDone", true },

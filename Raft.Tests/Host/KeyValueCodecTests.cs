@@ -81,9 +81,9 @@ public sealed class KeyValueCodecTests
         var put = KeyValueCommand.Put("k"u8.ToArray(), "v"u8.ToArray(), KeyValueCondition.VersionIs(258));
 
         Assert.Equal(
-            "01010301000000" + "6B" + "0201000000000000" + "0100000076", Convert.ToHexString(KeyValueCommandCodec.Encode(put)));
+            "020103" + "016B" + "8404" + "0176", Convert.ToHexString(KeyValueCommandCodec.Encode(put)));
         Assert.Equal(
-            "010200010000006B", Convert.ToHexString(KeyValueCommandCodec.Encode(KeyValueCommand.Delete("k"u8.ToArray()))));
+            "020200016B", Convert.ToHexString(KeyValueCommandCodec.Encode(KeyValueCommand.Delete("k"u8.ToArray()))));
     }
 
     [Fact]

@@ -85,7 +85,7 @@ public sealed class RaftBuilderTests : IDisposable
     }
 
     [Theory]
-    [InlineData("Production", "Watch:MaxWaiting=9", "Raft:ServerId = '': no server is configured; set it and Raft:Servers.")]
+    [InlineData("Production", "Watch:MaxBytes=9", "Raft:ServerId = '': no server is configured; set it and Raft:Servers.")]
     [InlineData("Development", "Servers:n1=127.0.0.1:1", "Raft:ServerId = ''")]
     [InlineData("Development", "ServerId=n1", "Raft:Servers has no address")]
     public async Task Incomplete_settings_never_fall_back_to_a_local_server(string environment, string setting, string expected)

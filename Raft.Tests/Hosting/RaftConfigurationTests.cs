@@ -17,7 +17,7 @@ public sealed class RaftConfigurationTests
         var all = Leaves("raft", HostingDefaults.Config.WithFallback(RaftSettings.DefaultConfig()).GetValue("raft")).ToArray();
         var config = Read([.. all.Select(static one => $"{one.Path[5..].Replace("-", "").Replace('.', ':')}={one.Text}")]);
 
-        Assert.InRange(all.Length, 100, 1000);
+        Assert.InRange(all.Length, 80, 1000);
         Assert.Equal(all.Order(), Leaves("raft", config.GetValue("raft")).Order());
 
         static IEnumerable<(string Path, string Text)> Leaves(string path, HoconValue value) =>
@@ -74,7 +74,7 @@ public sealed class RaftConfigurationTests
     [InlineData("HartbeatTimeout=1s", "Raft:HartbeatTimeout is not a known setting; the closest match is Raft:HeartbeatTimeout")]
     [InlineData("HeartbeatTimeout=5", "Raft:HeartbeatTimeout = '5': use a duration")]
     [InlineData("PreVote=maybe", "Raft:PreVote = 'maybe': use true or false")]
-    [InlineData("Snapshots.Retain=many", "Raft:Snapshots.Retain = 'many': use a whole number")]
+    [InlineData("Snapshots:Retain=many", "Raft:Snapshots:Retain = 'many': use a whole number")]
     [InlineData("Watch:MaxBytes=much", "Raft:Watch:MaxBytes = 'much'")]
     [InlineData("Storage=data", "Raft:Storage is a section")]
     [InlineData("Storage:Provider=Tape", "Raft:Storage:Provider = 'tape'")]

@@ -140,7 +140,7 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
         await AwaitAsync("raft/health/ready", static response => (bool?)response["ready"] == true);
         await AwaitSlotsAsync(512, 512);
         await RestartWithoutAsync("notes");
-        await AwaitAsync("raft/health/ready", static response => $"{response["reason"]}".Contains("partitions rebuild"));
+        await AwaitAsync("raft/health/ready", static response => $"{response["reason"]}".Contains("partition rebuild"));
         await AwaitAsync("raft/partitions", static status => status.ToJsonString().Contains("replicas of a lost map"));
 
         // The directory of the partition that was reset is still there.

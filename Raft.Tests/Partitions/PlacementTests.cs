@@ -103,7 +103,7 @@ public sealed class PlacementTests
         Start(new PartitionPlan(4, 3));
         var remove = new RemoveServer(new ServerId("n1"));
 
-        Assert.Contains("partitions use n1 none", Assert.IsAssignableFrom<RaftFailure>(ResponseTo(remove)).Message);
+        Assert.Contains("partition use n1 none", Assert.IsAssignableFrom<RaftFailure>(ResponseTo(remove)).Message);
         Assert.True(_state.Map.FindServer("n1")!.IsMember);
 
         Request(new Apply(PartitionJson.Write<MapCommand>(new SetUse("n1", ServerUse.None))));

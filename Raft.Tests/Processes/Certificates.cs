@@ -24,6 +24,9 @@ internal sealed class Certificates : IDisposable
     private static readonly DateTimeOffset NotBefore = DateTimeOffset.UtcNow.AddDays(-1);
     private readonly X509Certificate2 _authority;
 
+    // Generating an RSA key takes longer than most tests, and nothing identifies a server by its key.
+    private static readonly RSAParameters ServerKey = RSA.Create(2048).ExportParameters(includePrivateParameters: true);
+
     public Certificates(string name)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -86,7 +89,7 @@ internal sealed class Certificates : IDisposable
     public X509Certificate2 CreateServerCertificate(
         string name, CertificateFault fault = CertificateFault.None, params string[] uris)
     {
-        using var key = RSA.Create(2048);
+        using var key = RSA.Create(ServerKey);
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
         var names = new SubjectAlternativeNameBuilder();
         if (fault == CertificateFault.WrongName)

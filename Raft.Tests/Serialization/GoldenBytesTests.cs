@@ -33,7 +33,7 @@ public sealed class GoldenBytesTests
         var message = Samples.All.Single(sample => sample.Name == name).Message;
         var written = $"{name} {serializer.Manifest(message)} {Convert.ToHexString(serializer.ToBinary(message))}";
         Assert.True(Golden.TryGetValue(name, out var golden), $"add to Golden/messages.txt: {written}");
-        Assert.Equal($"{name} {golden.Manifest} {Convert.ToHexString(golden.Bytes)}", written);
+        Assert.True($"{name} {golden.Manifest} {Convert.ToHexString(golden.Bytes)}" == written, $"the bytes changed: {written}");
         Assert.Equal(Dump.Of(message), Dump.Of(serializer.FromBinary(golden.Bytes, golden.Manifest)));
     }
 

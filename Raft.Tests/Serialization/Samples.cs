@@ -258,7 +258,6 @@ internal static class Samples
             TrailingEntries = 10_240,
             TrailingBytes = 64 << 20,
         })),
-        ("SettingsRefused", new SettingsRefused("raft.election-timeout = '1 ms': must not be below")),
         ("SafetyBroken", new SafetyBroken(300, "why")),
         ("SafetyRestored", new SafetyRestored()),
         ("SnapshotBegun", new SnapshotBegun(7)),

@@ -83,7 +83,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
             (new() { TrailingBytes = long.MinValue }, "raft.snapshots.trailing-bytes"),
         })
         {
-            var refused = Assert.IsType<SettingsRefused>(await Ask<object>(server, invalid));
+            var refused = Assert.IsType<InvalidRequest>(await Ask<object>(server, invalid));
             Assert.Contains(setting, refused.Reason, StringComparison.Ordinal);
             Assert.Equal(Outcome.NotDone, refused.Outcome);
         }

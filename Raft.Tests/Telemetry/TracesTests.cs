@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Raft.Actors.Common.Telemetry;
 
 namespace Raft.Tests.Telemetry;
 

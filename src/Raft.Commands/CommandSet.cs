@@ -142,8 +142,9 @@ internal sealed class CommandSet
         if (parsed.Action is HelpAction && command == _root)
         {
             await output.WriteLineAsync($"""
-                Commands that contact a running server authenticate with RAFT_HTTP_TOKEN or the certificate Raft__Tls__Certificate,
-                and trust Raft__Tls__Authority. Exit codes: 0 success, 1 failure, 2 invalid command line.
+                Commands that contact a running server authenticate with RAFT_HTTP_TOKEN or the certificate
+                Raft__Tls__Certificate, and trust Raft__Tls__Authority.
+                Exit codes: 0 success, 1 failure, 2 invalid command line.
                 {string.Join(Environment.NewLine, MoreHelp)}
                 """);
         }

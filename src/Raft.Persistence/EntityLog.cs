@@ -12,7 +12,7 @@ namespace Raft.Persistence;
 /// The state machine of a group that stores the events and snapshots of persistent actors. Each server stores them as opaque
 /// bytes in a SQLite file, so it needs none of the application's types (docs/guide/entities.md).
 /// </summary>
-public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskReserveRule, IBackupSource, IOperatorRule
+internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskReserveRule, IBackupSource, IOperatorRule
 {
     private readonly IEventStore _store;
     private readonly ChangeFeed? _changes;

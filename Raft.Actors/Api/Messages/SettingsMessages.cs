@@ -8,7 +8,7 @@ namespace Raft.Messages;
 /// </summary>
 /// <remarks>
 /// The new values are validated together with the unchanged ones, and are applied either all or not at all. Any node responds
-/// immediately with <see cref="SettingsReloaded"/> or <see cref="SettingsRefused"/>, and only that node is affected. The
+/// immediately with <see cref="SettingsReloaded"/> or <see cref="InvalidRequest"/>, and only that node is affected. The
 /// changes last until the process exits; to make them permanent, also change its configuration.
 /// </remarks>
 public sealed record ReloadSettings : IRaftRequest
@@ -92,16 +92,3 @@ public sealed record ReloadSettings : IRaftRequest
 /// </summary>
 /// <param name="InForce">The current values of all reloadable settings.</param>
 public sealed record SettingsReloaded(ReloadSettings InForce) : IRaftReply;
-
-/// <summary>
-/// The failure returned when <see cref="ReloadSettings"/> would result in invalid settings. No setting was changed.
-/// </summary>
-/// <param name="Reason">The invalid setting and the reason.</param>
-public sealed record SettingsRefused(string Reason) : RaftFailure(Outcome.NotDone)
-{
-    /// <inheritdoc />
-    public override bool IsPermanent => true;
-
-    /// <inheritdoc />
-    public override string Message => $"the settings were not changed: {Reason}";
-}

@@ -1,3 +1,4 @@
+using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;

@@ -164,7 +164,6 @@ internal static class MessageTable
         Reply<LeadershipTransferFailed>("f.tf", (ref f, m) => new(f.Text(m?.Reason), f.Outcome(m?.Outcome))),
         Reply<ConfigurationRefused>("f.cr", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<SnapshotNotTaken>("f.ns", (ref f, m) => new(f.Text(m?.Reason))),
-        Reply<SettingsRefused>("f.sf", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<RestoreRefused>("f.rr", (ref f, m) => new(f.Text(m?.Reason), f.Outcome(m?.Outcome))),
         Reply<ReadTimedOut>("f.rt", (ref f, m) => new(f.Time(m?.Waited))),
         Reply<TooStale>("f.ts", (ref f, m) => new(f.OptionalTime(m?.Staleness), f.Time(m?.MaxStaleness))),

@@ -10,7 +10,7 @@ namespace Raft;
 /// It derives from <see cref="SerializationException"/> because Akka.Remote keeps the association up for that type and tears
 /// it down for most others.
 /// </remarks>
-public sealed class PayloadException : SerializationException
+internal sealed class PayloadException : SerializationException
 {
     /// <summary>Creates the exception with a message.</summary>
     /// <param name="message">The error message.</param>

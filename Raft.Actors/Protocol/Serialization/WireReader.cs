@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Raft.Actors.Common.Logging;
+using Raft.Actors.Common.Telemetry;
 
 namespace Raft.Actors.Protocol.Serialization;
 

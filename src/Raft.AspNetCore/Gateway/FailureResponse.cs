@@ -22,7 +22,7 @@ internal static class FailureResponse
         // The requested data no longer exists. A retry cannot succeed, regardless of the command's outcome.
         ChangesCompacted or SessionExpired or ResultNotRetained => StatusCodes.Status410Gone,
         SnapshotNotFound => StatusCodes.Status404NotFound,
-        ConfigurationRefused or SettingsRefused or SnapshotNotTaken or SkipRefused or CommandSkipped
+        ConfigurationRefused or SnapshotNotTaken or SkipRefused or CommandSkipped
             or RestoreRefused { Outcome: Outcome.NotDone }
             or LeadershipTransferFailed { Outcome: Outcome.NotDone } => StatusCodes.Status409Conflict,
         StateMachineFailed or WrongResultType => StatusCodes.Status500InternalServerError,

@@ -1,6 +1,7 @@
 using System.Net;
 using Akka.Actor;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;

@@ -472,8 +472,8 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "LowDisk = state.Disk.Shortage,", "LowDisk = null,"),
         new("disk reserve refused to every command", "Node/RaftNode.Dispatch.cs",
             "_machine.DiskReserveRule = found.Rule;", "_ = found.Rule;"),
-        ForKeys("transactions ignore the quota",
-            "if (RefusalOf(commands.Sum(", "if (index < 0 && RefusalOf(commands.Sum("),
+        ForKeys("transactions ignore the quota", "if (RefusalOf(commands.Sum(",
+            "if (commands.Length < 0 && RefusalOf(commands.Sum("),
         ForKeys("quota omitted from snapshots", "_quota, _minVersion", "KeyValueQuota.DefaultBytes, _minVersion"),
     ];
 

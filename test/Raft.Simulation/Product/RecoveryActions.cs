@@ -283,8 +283,10 @@ internal static class RecoveryActions
             service.GroupOf(key)[survivor.Id] is { IsIntact: true } replica ? service.Peek(replica, key) : [];
     }
 
+    // A leader may apply entries that only its followers have synced. Its state then promises more than its disk can keep.
     private static bool CanSurvive(Replica replica) =>
-        replica.IsIntact && replica.Group.Voters.Contains(replica) && replica.Node!.Value.Configuration.Voters.Length >= 3;
+        replica.IsIntact && replica.Group.Voters.Contains(replica) && replica.Node!.Value.Configuration.Voters.Length >= 3
+        && replica.Disk.Audit().LastIndex >= replica.Node.Value.LastApplied;
 
     private static Service? PickService(StepRun run, Func<Service, bool> isSuitable) =>
         run.Pick(run.Cluster.Services.Where(service => !service.IsRewinding && isSuitable(service)));

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Raft.Actors.Protocol;
+namespace Raft.Actors.Common.Telemetry;
 
 /// <summary>
 /// Traces a command across processes. Its W3C <c>traceparent</c> is propagated in messages and on the in-memory log entry,
@@ -23,23 +23,4 @@ internal static class Traces
     /// </summary>
     public static string? FilterTraceParent(string? traceParent) =>
         traceParent is { Length: TraceParentLength } && Source.HasListeners() ? traceParent : null;
-
-    /// <summary>
-    /// Returns the <c>traceparent</c> of the last traced entry, or null if no entry is traced or there is no listener.
-    /// </summary>
-    public static string? LastTraceParent(ImmutableArray<LogEntry> entries)
-    {
-        if (Source.HasListeners())
-        {
-            for (var position = entries.Length - 1; position >= 0; position--)
-            {
-                if (entries[position].TraceParent is { } traceParent)
-                {
-                    return traceParent;
-                }
-            }
-        }
-
-        return null;
-    }
 }
