@@ -57,8 +57,11 @@ internal readonly record struct RecordHeader(SegmentRecordKind Kind, int Length,
             BinaryPrimitives.ReadInt32LittleEndian(bytes),
             BinaryPrimitives.ReadInt32LittleEndian(bytes[12..]),
             BinaryPrimitives.ReadInt64LittleEndian(bytes[16..]));
-        return header is { Kind: SegmentRecordKind.Event or SegmentRecordKind.Deletion, Length: >= 0, PositionInBatch: >= 0,
-            SequenceNr: >= 0 };
+        return header is
+        {
+            Kind: SegmentRecordKind.Event or SegmentRecordKind.Deletion, Length: >= 0, PositionInBatch: >= 0,
+            SequenceNr: >= 0
+        };
     }
 
     /// <summary>Returns whether a record's checksum is valid.</summary>
