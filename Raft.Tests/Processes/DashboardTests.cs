@@ -29,7 +29,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
         {
             Configuration = options.Configuration + """
                 raft.replication.max-bytes-per-message = 1KiB
-                raft.snapshots { max-messages-in-flight = 1, trailing-entries = 0 }
+                raft.snapshots { trailing-entries = 0 }
 
                 """,
         });
@@ -70,7 +70,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
         group.Log($"the new leader was shown after {clock.ElapsedMilliseconds} ms");
         Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
 
-        for (var i = 0; i < 8; i++)
+        for (var i = 0; i < 48; i++)
         {
             Assert.Equal(
                 KnownOutcome.Done,
