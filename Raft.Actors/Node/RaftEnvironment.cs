@@ -30,6 +30,12 @@ internal sealed record RaftEnvironment(
     /// <summary>The state machine's change feed for watchers; null if it publishes no changes.</summary>
     public ChangeFeed? Changes { get; init; }
 
+    /// <summary>
+    /// Whether the list of servers may be that of an existing group, so that an empty server first listens for its survivors. A
+    /// partition has no need to: the map bootstraps each ID only once.
+    /// </summary>
+    public bool ListensBeforeBootstrap { get; init; }
+
     /// <summary>The process's <see cref="CoalescedHeartbeatActor"/>; null if the group never quiesces.</summary>
     public IActorRef? HeartbeatCoalescer { get; init; }
 

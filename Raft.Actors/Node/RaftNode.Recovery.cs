@@ -48,6 +48,11 @@ internal sealed partial class RaftNode
         BecomeFollower(default);
         if (_bootstrapper.IsEmpty && _state.Settings.InitialConfiguration.IsVoter(_state.Self))
         {
+            if (_environment.ListensBeforeBootstrap && _state.Settings.InitialConfiguration.Voters.Length > 1)
+            {
+                _bootstrapper.ListenForSurvivors();
+            }
+
             _bootstrapper.Start(_state.Settings.InitialConfiguration);
         }
 

@@ -17,6 +17,7 @@ internal sealed partial class RaftNode
     private void OnRequestPreVote(RequestPreVote request)
     {
         var candidate = request.Header.From;
+        _bootstrapper.OnCandidateSeen(request.Header);
         var refusal = FindReasonToIgnore(request.Header, request.LastLogTerm, request.LastLogIndex, isTransfer: false)
             ?? FindReasonToRefuse(request.Header, request.LastLogTerm, request.LastLogIndex);
         LogRefusal("pre-vote", request.Header, refusal);
@@ -33,6 +34,7 @@ internal sealed partial class RaftNode
     private void OnRequestVote(RequestVote request)
     {
         var candidate = request.Header.From;
+        _bootstrapper.OnCandidateSeen(request.Header);
         if (FindReasonToIgnore(
             request.Header, request.LastLogTerm, request.LastLogIndex, request.LeadershipTransfer) is { } ignored)
         {

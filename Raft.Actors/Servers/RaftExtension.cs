@@ -106,6 +106,7 @@ public sealed class RaftExtension : IExtension
         var directory = RaftStorage.DirectoryOf(_system.Settings.Config, settings.Group);
         var environment = new RaftEnvironment(settings, resolver, CreateStateMachine, _codec, NewSeed())
         {
+            ListensBeforeBootstrap = true,
             Changes = changes,
             HeartbeatCoalescer = GetHeartbeatCoalescer(settings),
             Elections = Elections,

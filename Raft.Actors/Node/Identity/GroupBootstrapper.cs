@@ -24,11 +24,16 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     private Configuration _planned = Configuration.Empty;
     private IActorRef? _client;
     private TimeSpan _startedAt;
+    private TimeSpan _listensUntil;
     private string? _refusal;
+    private ServerId _survivor;
     private bool _isComplete;
 
     /// <summary>Whether this server has never been part of a group, apart from casting a bootstrap vote.</summary>
     public bool IsEmpty => state.Log.LastIndex == 0 && state.Term <= BootstrapTerm;
+
+    /// <summary>Delays this server's part in a bootstrap by the longest time between two campaigns of a survivor.</summary>
+    public void ListenForSurvivors() => _listensUntil = state.Now + (2 * state.Settings.ElectionTimeout);
 
     /// <summary>Handles an operator's bootstrap request.</summary>
     public void OnBootstrap(Bootstrap request)
@@ -67,6 +72,11 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
             return DescribeExistingState();
         }
 
+        if (FindSurvivor(configuration) is { } survivor)
+        {
+            return survivor;
+        }
+
         if (!configuration.IsVoter(state.Self))
         {
             return $"server {state.Self} is not a voter in it ({configuration})";
@@ -88,6 +98,22 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     private string DescribeExistingState() =>
         $"server {state.Self} already has state (term {state.Term}, last entry {state.Log.LastIndex}, group "
         + $"{state.Identity.Group})";
+
+    // A group grows from n1, n2 and n3 to five, and those three lose their disks. They are all empty and agree to bootstrap, so
+    // only the campaigns of n4 and n5 reveal that the group exists. The refusal lasts, because a recovery stops the survivors.
+    private string? FindSurvivor(Configuration configuration) => _survivor.IsNone || configuration.Contains(_survivor)
+        ? null
+        : $"the group already exists, and server {_survivor} has its data. If it has lost its majority, recover it "
+            + "(docs/operations/troubleshooting.md, Lost quorum); to abandon it, stop that server and restart this one";
+
+    /// <summary>Remembers a candidate, which proves that the group exists.</summary>
+    public void OnCandidateSeen(PeerHeader candidate)
+    {
+        if (IsEmpty && !candidate.Identity.Group.IsNone && !_planned.Contains(candidate.From))
+        {
+            _survivor = candidate.From;
+        }
+    }
 
     /// <summary>
     /// Returns the bootstrap coordinator: the voter with the lowest id, so that all servers with this configuration agree on
@@ -172,9 +198,19 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
                 return null;
             }
 
+            if (FindSurvivor(_planned) is { } survivor)
+            {
+                return survivor;
+            }
+
             if (CoordinatorOf(_planned) is var coordinator && coordinator != state.Self)
             {
                 return $"{coordinator} will bootstrap the group once every initial voter is running and empty";
+            }
+
+            if (state.Now < _listensUntil)
+            {
+                return "it listens for servers of an existing group before it bootstraps a new one";
             }
 
             return _refusal
@@ -250,6 +286,12 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
             return;
         }
 
+        if (state.Now < _listensUntil)
+        {
+            // The coordinator asks again.
+            return;
+        }
+
         if (state.VotedFor.IsNone)
         {
             outbox.Logger.Info(
@@ -300,7 +342,8 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
 
     private void BootstrapIfAllVoted()
     {
-        if (IsEmpty && !_planned.IsEmpty && _planned.Voters.All(_votes.ContainsKey))
+        var hasAllVotes = !_planned.IsEmpty && _planned.Voters.All(_votes.ContainsKey);
+        if (IsEmpty && hasAllVotes && state.Now >= _listensUntil && FindSurvivor(_planned) is null)
         {
             WriteAndAnnounce(WithIdentities(_planned));
         }
