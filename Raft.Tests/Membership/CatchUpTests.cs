@@ -39,4 +39,19 @@ public sealed class CatchUpTests
         Assert.False(_catchUp.HasTimedOut(Milliseconds(999)));
         Assert.True(_catchUp.HasTimedOut(Milliseconds(1000)));
     }
+
+    [Fact]
+    public void Only_progress_extends_the_timeout()
+    {
+        var minute = TimeSpan.FromMinutes(1);
+        var catchUp = new CatchUp(lastIndex: 100, TimeSpan.Zero, TimeSpan.FromSeconds(1), timeout: 2 * minute);
+
+        catchUp.RecordProgress(matchIndex: 0, snapshotBytes: 500, minute);
+        Assert.False(catchUp.HasTimedOut(2 * minute));
+        catchUp.RecordProgress(matchIndex: 50, snapshotBytes: 0, 2 * minute);
+        catchUp.RecordProgress(matchIndex: 50, snapshotBytes: 0, 3 * minute);
+
+        Assert.False(catchUp.HasTimedOut(3 * minute));
+        Assert.True(catchUp.HasTimedOut(4 * minute));
+    }
 }

@@ -130,6 +130,11 @@ internal sealed class ConfigurationChanges(
         var now = state.Now;
         var server = change.Request.Server;
         var progress = followers.Find(server)?.Progress;
+        if (change.DelayReason is null)
+        {
+            catchUp.RecordProgress(progress?.MatchIndex ?? 0, followers.Find(server)?.Transfer?.Progress.BytesSent ?? 0, now);
+        }
+
         if (state.Configuration.Find(server) is not { Suffrage: Suffrage.Nonvoter })
         {
             Complete(new ConfigurationRefused($"server {server} is no longer a nonvoter"));

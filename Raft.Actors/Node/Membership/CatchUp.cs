@@ -8,7 +8,8 @@ namespace Raft.Actors.Node.Membership;
 internal sealed class CatchUp
 {
     private readonly TimeSpan _electionTimeout;
-    private readonly TimeSpan _deadline;
+    private TimeSpan _deadline;
+    private (long MatchIndex, long SnapshotBytes) _furthest;
     private long _target;
     private TimeSpan _roundStartedAt;
 
@@ -16,7 +17,7 @@ internal sealed class CatchUp
     /// <param name="lastIndex">The leader's last log index.</param>
     /// <param name="now">The current time.</param>
     /// <param name="electionTimeout">A round that completes within this time is the last one.</param>
-    /// <param name="timeout">The time limit for all rounds together.</param>
+    /// <param name="timeout">The longest time without progress.</param>
     public CatchUp(long lastIndex, TimeSpan now, TimeSpan electionTimeout, TimeSpan timeout)
     {
         _electionTimeout = electionTimeout;
@@ -25,7 +26,7 @@ internal sealed class CatchUp
         StartRound(lastIndex, now);
     }
 
-    /// <summary>The time limit for all rounds together.</summary>
+    /// <summary>The longest time without progress.</summary>
     public TimeSpan Timeout { get; }
 
     /// <summary>The number of rounds started so far.</summary>
@@ -49,6 +50,16 @@ internal sealed class CatchUp
 
         StartRound(lastIndex, now);
         return matchIndex >= _target;
+    }
+
+    /// <summary>Restarts the timeout if the server has come further than ever, so that a large state may take any time.</summary>
+    public void RecordProgress(long matchIndex, long snapshotBytes, TimeSpan now)
+    {
+        if (matchIndex < _target && (matchIndex, snapshotBytes).CompareTo(_furthest) > 0)
+        {
+            _furthest = (matchIndex, snapshotBytes);
+            _deadline = now + Timeout;
+        }
     }
 
     /// <summary>Returns whether the catch-up has timed out.</summary>
