@@ -20,6 +20,9 @@ internal sealed record ServerDescription(
 {
     /// <summary>For an empty server, the coordinator that received its bootstrap vote; none if it has not voted.</summary>
     public ServerId BootstrapVotedFor { get; init; }
+
+    /// <summary>Whether the server has known no leader since its process started, so that nobody removed it since then.</summary>
+    public bool IsNewcomer { get; init; }
 }
 
 /// <summary>

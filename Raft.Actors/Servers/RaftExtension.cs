@@ -100,6 +100,11 @@ public sealed class RaftExtension : IExtension
             Snapshots = settings.Snapshots with { Plugin = SelectSnapshotPlugin(settings) },
             InitialConfiguration = WithBoundPort(settings),
         };
+        if (settings.Discovery.Hosts.Length > 0)
+        {
+            settings = NumberedHosts.Apply(settings, _system.Provider.DefaultAddress);
+        }
+
         RaftStorage.RequireKind(_system.Settings.Config, settings);
         var resolver = new DiscoveredPeerResolver(CreatePeerResolver(settings.Group));
         Type? stateMachineType = null;
@@ -222,6 +227,12 @@ public sealed class RaftExtension : IExtension
                 listed.GetView,
                 resolver,
                 static _ => { });
+        if (settings.Discovery.Hosts.Length > 0)
+        {
+            var hosts = NumberedHosts.Of(system, settings.Discovery.Hosts);
+            environment = environment with { Settings = settings, View = (_, _) => hosts.View };
+        }
+
         environment = environment with { ReportMissedRemoval = evidence => MissedRemovals[settings.Group] = evidence };
         _system.ActorOf(DiscoveryActor.Props(environment), DiscoveryActor.NameOf(settings.Group));
     }

@@ -18,19 +18,14 @@ public sealed record AdmissionSettings
 
     internal AdmissionSettings(Config raft)
     {
-        MaxCommandsInFlight = ReadInt(raft, "admission.max-commands-in-flight");
         MaxBytesInFlight = ReadByteSize(raft, "admission.max-bytes-in-flight", long.MaxValue);
         EnqueueTimeout = ReadDuration(raft, "admission.enqueue-timeout");
         MaxCommandBytes = (int)ReadByteSize(raft, "admission.max-command-bytes", int.MaxValue);
         DiskReserve = ReadByteSize(raft, "admission.disk-reserve", long.MaxValue);
     }
 
-    /// <summary>
-    /// The maximum number of commands that are accepted but not yet applied (<c>max-commands-in-flight</c>). Must be
-    /// positive. The default is 16384.
-    /// </summary>
-    /// <remarks>Lower values reduce throughput. Higher values increase memory use and queueing delay.</remarks>
-    public int MaxCommandsInFlight { get; init; }
+    /// <summary>The maximum number of commands that are accepted and not yet applied.</summary>
+    internal int MaxCommandsInFlight { get; init; } = 16384;
 
     /// <summary>
     /// The maximum total size of the commands in flight, in bytes (<c>max-bytes-in-flight</c>). Must be at least
@@ -77,7 +72,6 @@ public sealed record AdmissionSettings
 
     internal void Validate()
     {
-        RaftSettings.CheckPositive(MaxCommandsInFlight, "raft.admission.max-commands-in-flight");
         RaftSettings.CheckPositive(MaxCommandBytes, "raft.admission.max-command-bytes");
         RaftSettings.Check(
             MaxBytesInFlight >= MaxCommandBytes, "raft.admission.max-bytes-in-flight", MaxBytesInFlight,

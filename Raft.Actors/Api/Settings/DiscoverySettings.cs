@@ -34,6 +34,7 @@ public sealed record DiscoverySettings
 
     internal DiscoverySettings(Config raft)
     {
+        Hosts = ReadString(raft, "discovery.hosts");
         Enabled = ReadBoolean(raft, "discovery.enabled");
         Role = ReadString(raft, "discovery.role");
         BootstrapExpect = ReadInt(raft, "discovery.bootstrap-expect");
@@ -55,6 +56,12 @@ public sealed record DiscoverySettings
     /// <see langword="false"/>.
     /// </summary>
     public bool Enabled { get; init; }
+
+    /// <summary>
+    /// The pattern of the servers' DNS names (<c>hosts</c>), in which <c>{n}</c> stands for 0, 1, 2 and so on. The default, an
+    /// empty string, disables discovery through DNS.
+    /// </summary>
+    public string Hosts { get; init; }
 
     /// <summary>
     /// The Akka.Cluster role that a member needs to become a server of the group (<c>role</c>). The default, an empty string,

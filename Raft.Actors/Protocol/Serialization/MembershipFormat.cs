@@ -38,6 +38,7 @@ internal static class MembershipFormat
         f.Configuration(m?.Configuration))
     {
         BootstrapVotedFor = f.Server(m?.BootstrapVotedFor),
+        IsNewcomer = f.Bool(m?.IsNewcomer),
     };
 
     public static void Write(ref WireWriter writer, ConfigurationInfo message)

@@ -23,6 +23,7 @@ internal sealed class DiscoveredServers(TimeSpan maxAge)
         {
             BootstrapExpect = observation.Description.BootstrapExpect,
             BootstrapVotedFor = observation.Description.BootstrapVotedFor,
+            IsNewcomer = observation.Description.IsNewcomer,
         }),
     ];
 

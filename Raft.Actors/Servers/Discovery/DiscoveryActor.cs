@@ -24,6 +24,9 @@ internal sealed record DiscoveryEnvironment(
     /// (<see cref="MissedRemoval.FindEvidence"/>).
     /// </summary>
     public Action<string?>? ReportMissedRemoval { get; init; }
+
+    /// <summary>Resolves the discovery actor at an address; null to use Akka.Remote. The simulation has its own network.</summary>
+    public Func<string, ICanTell>? Resolve { get; init; }
 }
 
 /// <summary>
@@ -47,6 +50,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     private TimeSpan _statusAt;
     private TimeSpan _leaderSince;
     private long _leaderTerm;
+    private bool _hasKnownLeader;
     private BootstrapPlan _plan = new(null, string.Empty);
     private TimeSpan _planSince;
     private TimeSpan _retryBootstrapAt;
@@ -64,7 +68,10 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             Settings.JoinAs,
             Settings.StableFor,
             Settings.RemoveAfter > TimeSpan.Zero ? Settings.RemoveAfter : null,
-            Settings.MinVoters);
+            Settings.MinVoters)
+        {
+            Readmits = Settings.Hosts.Length > 0,
+        };
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -171,6 +178,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         }
 
         _status = status;
+        _hasKnownLeader |= !status.LeaderId.IsNone;
         _statusAt = Now;
     }
 
@@ -195,6 +203,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             status.ServerId, _view.Self, Settings.BootstrapExpect, IsEmpty(status), status.Configuration)
         {
             BootstrapVotedFor = IsEmpty(status) ? status.VotedFor : default,
+            IsNewcomer = !_hasKnownLeader,
         };
     }
 
@@ -329,7 +338,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     }
 
     private ICanTell DiscoveryActorAt(string address) =>
-        address == _view.Self ? Self : Context.ActorSelection($"{address}/user/{NameOf(_environment.Settings.Group)}");
+        address == _view.Self ? Self : _environment.Resolve?.Invoke(address) ?? Context.ActorSelection($"{address}/user/{NameOf(_environment.Settings.Group)}");
 
     /// <summary>Logs a message unless it repeats the previous one.</summary>
     private void LogOnce(string message, bool isWarning = false)

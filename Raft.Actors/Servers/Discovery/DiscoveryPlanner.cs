@@ -13,7 +13,11 @@ namespace Raft.Actors.Servers.Discovery;
 /// How long a server must be unresponsive and undiscovered before it is removed; null disables removal.
 /// </param>
 /// <param name="MinVoters">The number of voters below which no voter is removed.</param>
-internal sealed record DiscoveryPolicy(JoinPolicy JoinAs, TimeSpan StableFor, TimeSpan? RemoveAfter, int MinVoters);
+internal sealed record DiscoveryPolicy(JoinPolicy JoinAs, TimeSpan StableFor, TimeSpan? RemoveAfter, int MinVoters)
+{
+    /// <summary>Whether a former member is added again when it is started again, as after scaling down and up.</summary>
+    public bool Readmits { get; init; }
+}
 
 /// <summary>A server found by a discovery mechanism, such as Akka.Cluster membership.</summary>
 /// <param name="Id">The id that the server claims.</param>
@@ -28,6 +32,9 @@ internal sealed record DiscoveredServer(ServerId Id, string Address, TimeSpan Se
 
     /// <summary>The coordinator to which an empty server gave its bootstrap vote; none if it has not voted.</summary>
     public ServerId BootstrapVotedFor { get; init; }
+
+    /// <inheritdoc cref="ServerDescription.IsNewcomer" />
+    public bool IsNewcomer { get; init; }
 
     /// <summary>
     /// Returns whether this is a non-empty member of a configuration, found at a different address. The group identity is
@@ -111,21 +118,31 @@ internal static class DiscoveryPlanner
             .FirstOrDefault();
 
     /// <summary>
-    /// Plans the addition of an empty server. A non-member with state is never added, because it belongs to another group or
-    /// was removed from this one. Neither is a server that gave its bootstrap vote to a non-member, because it may be about
-    /// to join another group.
+    /// Plans the addition of a server whose id and address are both unused.
     /// </summary>
     private static MembershipRequest? PlanJoin(
         DiscoveryPolicy policy, Configuration configuration, List<DiscoveredServer> discovered) =>
         policy.JoinAs == JoinPolicy.None ? null : discovered
-            .Where(server => server.IsEmpty
-                && (server.BootstrapVotedFor.IsNone || configuration.Contains(server.BootstrapVotedFor))
+            .Where(server => MayJoin(policy, configuration, server)
                 && !configuration.Contains(server.Id)
                 && configuration.Servers.All(member => member.Address != server.Address))
             .Select(server => policy.JoinAs == JoinPolicy.Voter
                 ? (MembershipRequest)new AddVoter(server.Id, server.Address)
                 : new AddNonvoter(server.Id, server.Address))
             .FirstOrDefault();
+
+    private static bool MayJoin(DiscoveryPolicy policy, Configuration configuration, DiscoveredServer server)
+    {
+        // A server that gave its bootstrap vote to a non-member may be about to join another group.
+        if (server.IsEmpty)
+        {
+            return server.BootstrapVotedFor.IsNone || configuration.Contains(server.BootstrapVotedFor);
+        }
+
+        // A server with state belongs to another group, or was removed from this one.
+        return policy.Readmits && server.IsNewcomer
+            && (server.Configuration.IsEmpty || server.Configuration.Identity == configuration.Identity);
+    }
 
     /// <summary>Plans the promotion of a nonvoter that failed to catch up earlier and is responding again.</summary>
     private static AddVoter? PlanPromotion(

@@ -1,0 +1,38 @@
+using System.Net.Sockets;
+
+namespace Raft.Tests.Membership.Discovery;
+
+public sealed class NumberedHostsTests
+{
+    private static readonly Address Self = Address.Parse("akka.tcp://raft@kv-0.test:4053");
+
+    [Fact]
+    public async Task Search_passes_gaps_and_keeps_its_result_when_DNS_fails()
+    {
+        var isBroken = false;
+        var hosts = new NumberedHosts("kv-{n}.test", Self, name => isBroken && name == "kv-4.test"
+            ? throw new SocketException((int)SocketError.TryAgain)
+            : Task.FromResult(name == "kv-4.test"));
+
+        await hosts.SearchAsync();
+        isBroken = true;
+        await Assert.ThrowsAsync<SocketException>(hosts.SearchAsync);
+
+        Assert.Equal([$"{Self}", "akka.tcp://raft@kv-4.test:4053"], hosts.View.Members.Select(static one => one.Address));
+    }
+
+    [Theory]
+    [InlineData("kv-2.test", 3)]
+    [InlineData("kv-3.test", 0)]
+    public void Only_the_first_three_servers_bootstrap(string host, int expected) =>
+        Assert.Equal(expected, Apply("kv-{n}.test", host).Discovery.BootstrapExpect);
+
+    [Theory]
+    [InlineData("kv-0.test", "put {n}")]
+    [InlineData("db-{n}.test", "this server advertises 'kv-0.test'")]
+    public void Unusable_pattern_is_refused(string pattern, string remedy) => Assert.Contains(
+        remedy, Assert.Throws<RaftConfigurationException>(() => Apply(pattern, "kv-0.test")).Message, StringComparison.Ordinal);
+
+    private static RaftSettings Apply(string pattern, string host) => NumberedHosts.Apply(
+        new RaftSettings { Group = "kv", ServerId = new("a"), Discovery = new() { Hosts = pattern } }, Self.WithHost(host));
+}
