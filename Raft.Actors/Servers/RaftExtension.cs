@@ -227,10 +227,13 @@ public sealed class RaftExtension : IExtension
                 listed.GetView,
                 resolver,
                 static _ => { });
+        var contacts = AdditionalHealthChecks.Of(system).Contacts;
+        contacts[settings.Group] = () => settings.InitialConfiguration.Servers.Select(static server => server.Address);
         if (settings.Discovery.Hosts.Length > 0)
         {
             var hosts = NumberedHosts.Of(system, settings.Discovery.Hosts);
             environment = environment with { Settings = settings, View = (_, _) => hosts.View };
+            contacts[settings.Group] = () => hosts.View.Members.Select(static member => member.Address);
         }
 
         environment = environment with { ReportMissedRemoval = evidence => MissedRemovals[settings.Group] = evidence };

@@ -62,6 +62,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
                 + "?.parentElement.textContent.startsWith(id)",
             WaitOptions, leader.Id);
 
+        await AwaitVerdictAsync(page, "healthy: 1 more server may fail");
         var clock = Stopwatch.StartNew();
         leader.Kill();
         await page.WaitForFunctionAsync(
@@ -69,6 +70,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
             WaitOptions, leader.Id);
         group.Log($"the new leader was shown after {clock.ElapsedMilliseconds} ms");
         Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
+        await AwaitVerdictAsync(page, $"degraded: no more servers may fail (limited by kv). In kv, {leader.Id} is unreachable");
 
         for (var i = 0; i < 48; i++)
         {
@@ -90,12 +92,17 @@ public sealed class DashboardTests(ITestOutputHelper output)
         await page.WaitForFunctionAsync(
             "() => !document.querySelector('#members progress') && !document.querySelector('#members .bad')", WaitOptions);
 
+        await AwaitVerdictAsync(page, "healthy");
         await page.EmulateMediaFeaturesAsync(
             [new MediaFeatureValue { MediaFeature = MediaFeature.PrefersColorScheme, Value = "dark" }]);
         await SaveScreenshotAsync(page, "dark");
         await page.SetViewportAsync(new ViewPortOptions { Width = 390, Height = 844, DeviceScaleFactor = 2 });
         Assert.True(await page.EvaluateExpressionAsync<bool>("document.documentElement.scrollWidth <= innerWidth"));
         await SaveScreenshotAsync(page, "phone");
+
+        leader.Kill();
+        others[1].Kill();
+        await AwaitVerdictAsync(page, $"recover from {others[0].Id}");
         Assert.Empty(errors);
     }
 
@@ -107,4 +114,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
             await page.ScreenshotAsync(Path.Combine(directory, $"dashboard-{name}.png"));
         }
     }
+
+    private static Task<IJSHandle> AwaitVerdictAsync(IPage page, string text) =>
+        page.WaitForFunctionAsync("text => document.querySelector('#verdict').textContent.includes(text)", WaitOptions, text);
 }

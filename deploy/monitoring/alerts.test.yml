@@ -8,6 +8,7 @@ tests:
       - { series: 'raft_has_leader{group="kv", server="n1"}', values: '1x19 0x30' }
       - { series: 'raft_voters_configured{group="kv", server="n2"}', values: '3x19' }
       - { series: 'raft_voters_reachable{group="kv", server="n2"}', values: '3x9 2x9' }
+      - { series: 'raft_failures_tolerated{group="kv", server="n2"}', values: '1x9 0x9' }
     promql_expr_test:
       - { eval_time: 5m, expr: 'ALERTS{alertstate="firing"}' }
       - eval_time: 9m

@@ -21,7 +21,7 @@ groups:
 
       - alert: RaftQuorumAtRisk
         expr: >-
-          (raft_voters_reachable <= floor(raft_voters_configured / 2) + 1)
+          (raft_failures_tolerated < 1)
           and (raft_voters_reachable < raft_voters_configured)
         for: 3m
         labels: { severity: critical }

@@ -43,11 +43,14 @@ internal sealed class ApplicationGroups
             var runtime = RuntimeOf(services);
 
             var servers = ServersOf(services);
+            ServerHealth[] others =
+                [.. servers.Skip(1).Select(static server => new ServerHealth(server.System, server.Settings.Group, HealthLimits.Default))];
             var process = new HostProcessInfo(
                 [.. servers.Select(static server => server.Settings.Group)],
                 context => access.IsAuthorizedAsync(context, Role.Operate))
             {
                 MaySeeReasons = context => access.IsAuthorizedAsync(context, Role.Read),
+                OtherGroupsOf = context => context.Request.RouteValues.ContainsKey(Parameter) ? [] : others,
                 DashboardUrlOf = _settings.DashboardUrlOf,
                 Cluster = servers.Length > 0 ? _settings.ObserveCluster(servers[0].System) : static () => null,
                 IsPartitioned = group => runtime?.Builder.FindGroup(group) is { IsPartitioned: true },
@@ -65,6 +68,8 @@ internal sealed class ApplicationGroups
     private ImmutableArray<Group> All => _started.IsCancellationRequested ? _groups.Value : throw Starting();
 
     public BackupEndpoints Backups => _started.IsCancellationRequested ? _backups.Value : throw Starting();
+
+    public IReadOnlyList<StartedServer> Servers => [.. All.Select(static group => group.Server)];
 
     public string[] ShownSections => _settings.ShownSections;
 

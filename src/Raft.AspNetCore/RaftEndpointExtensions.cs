@@ -67,6 +67,7 @@ public static class RaftEndpointExtensions
             SettingsEndpoint.Map(groupRoutes, groups.SystemOf, groups.ShownSections);
         }
 
+        ClusterEndpoints.Map(all, () => groups.Servers);
         BackupEndpoints.Map(all, _ => groups.Backups);
         DashboardPage.Map(all.WithRequiredRole(Role.None, Role.Operate), access.TryChallengeAsync);
         all.AddEndpointFilter(async (invocation, next) =>

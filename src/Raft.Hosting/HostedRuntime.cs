@@ -147,6 +147,11 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
 
     public Task StoppingAsync(CancellationToken cancellationToken)
     {
+        if (_runtime.IsValueCreated)
+        {
+            AdditionalHealthChecks.Of(Runtime.ActorSystem).IsStopping = true;
+        }
+
         _applicationService?.DeferShutdown();
         return Task.CompletedTask;
     }

@@ -53,6 +53,12 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         {
             new BackupSchedule(system, GetServer(schedule.Groups[0]), Backups, schedule).Start();
         }
+        else if (settings is { IsClientOnly: false, Local: null } && settings.Config.GetString("raft.backup.directory") is "")
+        {
+            const string Missing = "no backups are scheduled; set raft.backup.directory, to none if you back up in another way";
+            AdditionalHealthChecks.Of(system).All[(Builder.Groups[0].Name, HealthCheckKind.Backup)] =
+                static (_, _) => Task.FromResult<string?>(Missing);
+        }
     }
 
     /// <summary>The actor system of the servers and clients.</summary>

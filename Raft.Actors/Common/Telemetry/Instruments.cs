@@ -135,6 +135,11 @@ internal static class Instruments
         "The number of voters that respond to the leader, including the leader. Reported by the leader only.",
         static server => server.IsLeader ? server.ReachableVoters : null);
 
+    public static ObservableGauge<int> ToleratedFailures { get; } = Gauge<int>(
+        "raft.failures.tolerated", "{server}",
+        "How many more voters may fail before the group loses its quorum. Reported by the leader only.",
+        static server => server.IsLeader ? server.ReachableVoters - server.State.Configuration.QuorumSize : null);
+
     public static ObservableGauge<long> SnapshotSize { get; } = Gauge<long>(
         "raft.snapshot.size", "By", "The size of the server's newest snapshot.", static server => server.Snapshot?.Bytes);
 

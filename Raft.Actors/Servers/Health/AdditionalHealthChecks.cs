@@ -13,6 +13,15 @@ internal sealed class AdditionalHealthChecks : IExtension
 {
     public ConcurrentDictionary<(string Group, HealthCheckKind Kind), AdditionalHealthCheck> All { get; } = new();
 
+    /// <summary>The listers of the partitions, by partitioned group.</summary>
+    public ConcurrentDictionary<string, PartitionLister> Partitions { get; } = new();
+
+    /// <summary>Returns the addresses that the settings or discovery know, by group.</summary>
+    public ConcurrentDictionary<string, Func<IEnumerable<string>>> Contacts { get; } = new();
+
+    /// <summary>Whether the process has begun to stop. It is then not ready, although it still serves.</summary>
+    public bool IsStopping { get; set; }
+
     public static AdditionalHealthChecks Of(ActorSystem system) => system.WithExtension<AdditionalHealthChecks, Provider>();
 
     private sealed class Provider : ExtensionIdProvider<AdditionalHealthChecks>
@@ -20,3 +29,7 @@ internal sealed class AdditionalHealthChecks : IExtension
         public override AdditionalHealthChecks CreateExtension(ExtendedActorSystem system) => new();
     }
 }
+
+/// <summary>Lists the partitions that hold data, each with the addresses of its replicas, without needing a quorum.</summary>
+internal delegate Task<ImmutableArray<(string Group, ImmutableArray<string> Addresses)>> PartitionLister(
+    TimeSpan timeout, CancellationToken cancellationToken);

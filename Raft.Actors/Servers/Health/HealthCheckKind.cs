@@ -26,8 +26,11 @@ internal enum HealthCheckKind
     /// <summary>The group's keys or locks are well below their quota. A group without a quota always passes.</summary>
     Quota,
 
-    /// <summary>Scheduled backups succeed. Only the server that writes them can fail it.</summary>
+    /// <summary>Backups are scheduled, and succeed. Only the server that writes them knows of a failure.</summary>
     Backup,
+
+    /// <summary>Every member of the group and of its partitions is reachable and keeps up.</summary>
+    Members,
 }
 
 /// <summary>The thresholds at which health checks fail.</summary>

@@ -12,6 +12,10 @@ internal static class HealthRules
         { LeaderId.IsNone: true } when !status.Configuration.Contains(status.ServerId) =>
             $"server {status.ServerId} is not in the group's configuration: it was removed, or has not been added yet",
         { LeaderId.IsNone: true } => "the node has no known leader",
+        { LastApplied: 0 } or { LeaderAddress: null } => "the node is still receiving its state from the leader",
+        _ when !status.Configuration.Contains(status.ServerId) => "the node is joining or leaving its group",
+        _ when status.Configuration.Find(status.ServerId) is { Suffrage: Suffrage.Voter, Journal.IsNone: false } own
+            && own.Journal != status.Journal => "the node has lost its journal, and is still catching up",
         _ => null,
     };
 

@@ -16,6 +16,8 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     private readonly Lazy<RaftStorageSettings> _storage =
         new(() => GroupSections.Read(system.Settings.Config, settingsGroup ?? group, RaftStorageSettings.Read));
 
+    public string Group => group;
+
     private RaftExtension? Extension => system.HasExtension<RaftExtension>() ? RaftExtension.Get(system) : null;
 
     private long ReserveBytes => Extension?.MetricsOf(group).Max(static server => server.Disk?.ReserveBytes) ?? 0;
@@ -26,6 +28,12 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         if (kind == HealthCheckKind.Disk)
         {
             return FindDiskProblem();
+        }
+
+        if (kind == HealthCheckKind.Members)
+        {
+            var cluster = await ClusterHealth.SurveyAsync(system, group, timeout, cancellationToken);
+            return cluster.State == ClusterHealth.Healthy ? null : cluster.Verdict;
         }
 
         if (kind == HealthCheckKind.Quota)
@@ -46,13 +54,14 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         catch (AskTimeoutException)
         {
             // The node may just be busy, which a restart would not fix, so a timeout fails only the readiness check.
-            return kind == HealthCheckKind.Ready ? $"the node did not respond within {timeout.TotalSeconds:0} s" : null;
+            return kind != HealthCheckKind.Live ? $"the node did not respond within {timeout.TotalSeconds:0} s" : null;
         }
     }
 
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
-    public string? FindReadinessProblem(RaftStatus status) =>
-        FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status);
+    public string? FindReadinessProblem(RaftStatus status) => AdditionalHealthChecks.Of(system).IsStopping
+        ? "the server is stopping"
+        : FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status);
 
     /// <summary>
     /// Returns whether the server is a member: its own configuration lists it, and no other server has reported that it was
@@ -97,7 +106,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
             _settings.Value.Snapshots.ThresholdEntries,
             limits.SnapshotAge),
         (HealthCheckKind.Integrity, RaftStatus status) => status.Integrity.Problem,
-        (HealthCheckKind.Ready, RaftFailure failure) => failure.Message,
+        (not HealthCheckKind.Live, RaftFailure failure) => failure.Message,
         (HealthCheckKind.Ready, _) => $"the node responded with {response.GetType().Name} instead of a status",
 
         // If the server returns no status, only the readiness check fails.

@@ -37,7 +37,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             Role = isLeader ? "leader"
                 : leader is null ? "unknown"
                 : follower?.LastContact < UnresponsiveAfter ? "follower"
-                : "silent",
+                : "unreachable",
             MatchIndex = isLeader ? leader!.DurableIndex : follower?.MatchIndex,
             LastContactMs = (long?)follower?.LastContact?.TotalMilliseconds,
             Software = isLeader ? leader!.Software : follower?.Software,

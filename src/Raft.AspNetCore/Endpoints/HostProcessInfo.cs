@@ -22,4 +22,7 @@ internal sealed record HostProcessInfo(ImmutableArray<string> Groups, Func<HttpC
 
     /// <summary>The group names, or null if there is only one group.</summary>
     public string[]? GroupsIfSeveral => Groups.Length > 1 ? [.. Groups] : null;
+
+    /// <summary>Returns the further groups that a health request covers: all of them, unless its path names a group.</summary>
+    public Func<HttpContext, ServerHealth[]> OtherGroupsOf { get; init; } = static _ => [];
 }

@@ -69,7 +69,7 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
         Servers = report.Map.Servers.Select(server => new
         {
             server.Id,
-            State = !server.IsMember ? "removed" : report.SilentServers.Contains(server.Id) ? "silent" : "up",
+            State = !server.IsMember ? "removed" : report.SilentServers.Contains(server.Id) ? "unreachable" : "up",
             server.Zone,
             Use = Uses[(int)server.Use],
             Replicas = report.Map.Partitions.Count(partition => partition.Replicas.Contains(server.Id)),

@@ -42,9 +42,22 @@ internal sealed class StatusEndpoints(
     private Task<(RaftStatus? Status, string? Reason)> GetStatusAsync(HttpContext context) =>
         gateway.StatusAsync(Deadline.After(settings.RequestTimeout).AtMost(StatusTimeout), context.RequestAborted);
 
-    private Task<string?> GetProblemAsync(HealthCheckKind check, HttpContext context) =>
-        health.FindProblemAsync(
-            check, Deadline.After(settings.RequestTimeout).AtMost(StatusTimeout).Remaining, context.RequestAborted);
+    private async Task<string?> GetProblemAsync(HealthCheckKind check, HttpContext context)
+    {
+        var others = GetOtherGroupsProblemAsync(check, context);
+        return await health.FindProblemAsync(check, StatusTimeout, context.RequestAborted) ?? await others;
+    }
+
+    private async Task<string?> GetOtherGroupsProblemAsync(HealthCheckKind check, HttpContext context)
+    {
+        // A group that a release adds cannot bootstrap until the rollout has passed this server.
+        var excepted = context.Request.Query["except"].ToString().Split(',');
+        var problems = await Task.WhenAll(process.OtherGroupsOf(context).Where(other => !excepted.Contains(other.Group)).Select(
+            async other => await other.FindProblemAsync(check, StatusTimeout, context.RequestAborted) is { } problem
+                ? $"{other.Group}: {problem}"
+                : null));
+        return Array.Find(problems, static problem => problem is not null);
+    }
 
     /// <summary>Runs every health check, and reports "ok" or the problem for each.</summary>
     private async Task HealthAsync(HttpContext context)
@@ -85,6 +98,7 @@ internal sealed class StatusEndpoints(
         var (status, error) = await GetStatusAsync(context);
         var reason = status is null ? error : health.FindReadinessProblem(status);
         reason ??= await health.FindAdditionalProblemAsync(HealthCheckKind.Ready, StatusTimeout, context.RequestAborted);
+        reason ??= await GetOtherGroupsProblemAsync(HealthCheckKind.Ready, context);
         reason = await RedactAsync(reason, context);
         await JsonResponse.WriteAsync(
             context,

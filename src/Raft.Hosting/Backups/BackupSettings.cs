@@ -28,6 +28,6 @@ internal sealed record BackupSettings(string Directory, TimeSpan Interval, int K
         RaftSettings.Check(
             excluded.All(groups.Contains) && !settings.Groups.IsEmpty, $"{Path}.except-groups", string.Join(", ", excluded),
             $"name some, but not all, of the groups {string.Join(", ", groups)}");
-        return settings.Directory.Length == 0 ? null : settings;
+        return settings.Directory is "" or "none" ? null : settings;
     }
 }

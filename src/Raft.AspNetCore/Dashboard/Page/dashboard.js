@@ -38,7 +38,7 @@ function showError(text) {
 
 async function send(method, path, timeoutMs = method === 'GET' ? 4000 : 95000) {
   const token = sessionStorage.getItem('token');
-  return await fetch(base + path, {
+  return await fetch(path.startsWith('/') ? base + path : path, {
     method,
     headers: token ? { Authorization: `Bearer ${token}` } : {},
     signal: AbortSignal.timeout(timeoutMs),
@@ -72,9 +72,11 @@ function memberRow(member, data) {
     : member.id);
   server.append(element('small', member.address + (member.software ? `, version ${member.software.split('+')[0]}` : '')));
   if (member.build) server.append(element('small', `${member.build.build.replace(/\+\w+/, '')}, ${member.build.runtime}`));
+  // Without a leader, only the survey of all servers knows who responds.
+  if (member.role === 'unknown') member.role = stateOf(data.group, member.id) ?? member.role;
   const isLeader = member.role === 'leader';
-  const role = element('td', member.role === 'silent' ? 'unreachable' : member.role,
-    { class: { leader: 'leads', silent: 'bad' }[member.role] ?? '' });
+  const role = element('td', member.role,
+    { class: { leader: 'leads', unreachable: 'bad' }[member.role] ?? '' });
   if (!member.votes) role.append(element('small', 'nonvoter'));
   const checked = data.integrity?.lastCheck?.replicas.find(replica => replica.id === member.id)?.outcome;
   if (checked === 'outvoted' || checked === 'differs') role.append(element('small', 'state diverged', { class: 'bad' }));
@@ -211,7 +213,7 @@ async function pollPartitions(group) {
   }, partition => partition.problem || (partition.slots > 0 && !partition.leader));
   fillTable(find('partition-servers'), data.servers,
     { id: 'Server', state: 'State', zone: 'Zone', use: 'Use', replicas: 'Replicas', leaders: 'Leaders' },
-    server => server.state === 'silent');
+    server => server.state === 'unreachable');
   setTimeout(pollPartitions, 2000, group);
 }
 
@@ -252,6 +254,34 @@ function show(data) {
   find('main').hidden = false;
 }
 
+let cluster = null;
+
+function stateOf(group, server) {
+  return cluster?.groups.find(one => one.name === group)?.members.find(member => member.id === server)?.state;
+}
+
+function showCluster() {
+  find('verdict').textContent = cluster.verdict;
+  find('verdict').className = cluster.state;
+  const servers = [...new Set(cluster.groups.flatMap(group => group.members.map(member => member.id)))].sort();
+  const rows = cluster.groups.map(group => ({
+    group,
+    name: element('a', group.name, { href: `?group=${encodeURIComponent(group.name)}` }),
+    tolerance: group.tolerance < 0 ? 'no quorum' : group.tolerance,
+    ...Object.fromEntries(servers.map(id => [`on ${id}`, stateOf(group.name, id) ?? ''])),
+  }));
+  const columns = { name: 'Group', tolerance: 'May fail', ...Object.fromEntries(servers.map(id => [`on ${id}`, id])) };
+  fillTable(find('cluster'), rows, columns, row => row.group.problem);
+}
+
+// Polled separately, because this request waits for unreachable servers. An outdated verdict is never left on the page.
+async function pollCluster() {
+  cluster = await send('GET', 'cluster', 20000).then(response => response.ok ? response.json() : null).catch(() => null);
+  find('overview').hidden = !cluster;
+  if (cluster && !find('cluster').matches(':active')) showCluster();
+  setTimeout(pollCluster, 2000);
+}
+
 async function poll() {
   try {
     const response = await send('GET', '/dashboard');
@@ -282,3 +312,4 @@ find('add').addEventListener('submit', event => {
 });
 find('take-snapshot').addEventListener('click', () => operate('Take a snapshot on this server?', 'POST', '/snapshots'));
 poll();
+pollCluster();

@@ -78,6 +78,7 @@ internal sealed class PartitionedServer
         var name = _settings.Group;
         var codec = RaftSerialization.CodecOf(system);
         var health = new ReplicaHealth(system, _settings);
+        AdditionalHealthChecks.Of(system).Partitions[name] = health.ListPartitionsAsync;
         var checks = AdditionalHealthChecks.Of(system).All;
         checks[(name, HealthCheckKind.Ready)] = health.FindReadinessProblemAsync;
         checks[(name, HealthCheckKind.Replication)] = health.FindReplicationProblemAsync;

@@ -132,6 +132,24 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             : null;
     }
 
+    /// <inheritdoc cref="PartitionLister" />
+    public async Task<ImmutableArray<(string Group, ImmutableArray<string> Addresses)>> ListPartitionsAsync(
+        TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var map = await ReadOwnMapAsync(timeout, cancellationToken).ConfigureAwait(false);
+        if (map is null || map.NeedsRebuild || map.Owners.IsEmpty)
+        {
+            // Partitions that cannot be listed must not count as healthy.
+            return [($"{settings.Group}.p*", [])];
+        }
+
+        return
+        [
+            .. map.Partitions.Where(partition => map.Owners.Contains(partition.Id))
+                .Select(partition => (Partition.GroupOf(settings.Group, partition.Id), map.AddressesOf(partition.Replicas))),
+        ];
+    }
+
     private async Task<PartitionMap?> ReadOwnMapAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         var read = new Read(PartitionJson.Write(new ReadMap(Known: -1)), ReadConsistency.Stale);

@@ -1,0 +1,91 @@
+namespace Raft.Actors.Servers.Health;
+
+/// <summary>The verdict on all groups and partitions of a process: how many more servers may fail, and what limits that.</summary>
+internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
+{
+    public const string Healthy = "healthy";
+    public const string Degraded = "degraded";
+    public const string Unavailable = "unavailable";
+
+    /// <summary>The group that tolerates the fewest failures.</summary>
+    public GroupHealth Weakest => Groups.MinBy(static group => (group.Tolerance, group.Problem is null))!;
+
+    public string State
+    {
+        get
+        {
+            if (Weakest.Tolerance < 0)
+            {
+                return Unavailable;
+            }
+
+            return Troubled is null ? Healthy : Degraded;
+        }
+    }
+
+    /// <summary>The verdict in one line.</summary>
+    public string Verdict
+    {
+        get
+        {
+            var tolerance = Weakest.Tolerance switch
+            {
+                < 0 => $"{Groups.Count(static group => group.Tolerance < 0)} of {Groups.Length} groups cannot serve",
+                0 => $"no more servers may fail (limited by {Weakest.Name})",
+                1 => $"1 more server may fail (limited by {Weakest.Name})",
+                var several => $"{several} more servers may fail (limited by {Weakest.Name})",
+            };
+            return Troubled is { } group ? $"{State}: {tolerance}. In {group.Name}, {group.Problem}." : $"{State}: {tolerance}.";
+        }
+    }
+
+    private GroupHealth? Troubled => Groups.Where(static group => group.Problem is not null).MinBy(static group => group.Tolerance);
+
+    /// <summary>Asks every member of a group and of its partitions for its status. It needs no quorum.</summary>
+    /// <param name="system">The actor system of this process's server.</param>
+    /// <param name="group">The group's name.</param>
+    /// <param name="timeout">The time after which a server counts as unreachable.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public static async Task<ClusterHealth> SurveyAsync(
+        ActorSystem system, string group, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var provider = ((ExtendedActorSystem)system).Provider;
+        var self = provider.DefaultAddress.ToString();
+        var registry = AdditionalHealthChecks.Of(system);
+        var main = SurveyGroupAsync(group, [self, .. registry.Contacts.GetValueOrDefault(group)?.Invoke() ?? []]);
+        var partitions = registry.Partitions.TryGetValue(group, out var list) ? await list(timeout, cancellationToken) : [];
+        return new([.. await Task.WhenAll(partitions.Select(one => SurveyGroupAsync(one.Group, one.Addresses)).Prepend(main))]);
+
+        // The contacts matter only to a server that has no configuration. They may list servers that are long gone.
+        async Task<GroupHealth> SurveyGroupAsync(string name, ImmutableArray<string> contacts)
+        {
+            var statuses = new Dictionary<string, RaftStatus?>();
+            var next = contacts.Contains(self) ? [self] : contacts.ToList();
+            while (true)
+            {
+                var responses = await Task.WhenAll(next.Select(address => AskAsync(name, address)));
+                next.Zip(responses).ToList().ForEach(pair => statuses[pair.First] = pair.Second);
+                var health = GroupHealth.Of(name, [.. statuses.Values.OfType<RaftStatus>()]);
+                var known = health.Members.IsEmpty ? contacts : health.Members.Select(static member => member.Server.Address);
+                next = [.. known.Except(statuses.Keys)];
+                if (next.Count == 0)
+                {
+                    return health;
+                }
+            }
+        }
+
+        async Task<RaftStatus?> AskAsync(string name, string address)
+        {
+            try
+            {
+                var server = ClientEnvironment.Of(system).Resolve(provider, address, ServerPath.NameOf(name));
+                return await server.AskRemoteAsync(new GetStatus(), timeout, cancellationToken) as RaftStatus;
+            }
+            catch (AskTimeoutException)
+            {
+                return null;
+            }
+        }
+    }
+}

@@ -1,0 +1,74 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+
+namespace Raft.AspNetCore.Endpoints;
+
+/// <summary>Serves the list of groups at <c>/groups</c>, and the verdict on them at <c>/cluster</c>.</summary>
+internal static class ClusterEndpoints
+{
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(2);
+
+    public static void Map(IEndpointRouteBuilder routes, Func<IReadOnlyList<StartedServer>> resolve)
+    {
+        routes.MapGet("/cluster", context => ShowAsync(context, resolve()));
+        routes.MapGet("/groups", context => JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
+        {
+            Groups = resolve().Select(static server => new
+            {
+                Name = server.Settings.Group,
+                IsPartitioned = server.Settings.Kind != GroupKind.Ordinary,
+            }),
+        }));
+    }
+
+    private static async Task ShowAsync(HttpContext context, IReadOnlyList<StartedServer> servers)
+    {
+        var target = context.Features.GetRequired<RequestTargetFeature>().Target;
+        target.AllowOnly("group");
+        var only = target.Parameter("group");
+        var surveys = await Task.WhenAll(servers.Select(server =>
+            ClusterHealth.SurveyAsync(server.System, server.Settings.Group, StatusTimeout, context.RequestAborted)));
+        var groups = surveys.SelectMany(survey =>
+            survey.Groups.Where(group => only is null || group.Name == only || survey.Groups[0].Name == only));
+        var cluster = new ClusterHealth([.. groups]);
+        if (cluster.Groups.IsEmpty)
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status404NotFound, $"this process has no server of group '{RequestTarget.Truncate(only ?? "*")}'");
+        }
+
+        var self = servers[0].Settings.ServerId;
+        context.Response.Headers.CacheControl = "no-store";
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
+        {
+            cluster.Verdict,
+            cluster.State,
+            cluster.Weakest.Tolerance,
+            LimitedBy = cluster.Weakest.Name,
+            Server = self.Value,
+            NeededBy = cluster.Groups.Where(group => group.Needs(self)).Select(static group => group.Name),
+            Groups = cluster.Groups.Select(Show),
+        });
+    }
+
+    private static object Show(GroupHealth group) => new
+    {
+        group.Name,
+        group.Tolerance,
+        group.Problem,
+        Leader = group.Leader?.ServerId.Value,
+        group.Leader?.Term,
+        group.Leader?.CommitIndex,
+        Members = group.Members.Select(static member => new
+        {
+            Id = member.Server.Id.Value,
+            member.Server.Address,
+            Votes = member.Server.Suffrage == Suffrage.Voter,
+            State = GroupHealth.NameOf(member.State),
+            member.Status?.LastLogTerm,
+            member.Status?.LastLogIndex,
+            member.Status?.LastApplied,
+        }),
+    };
+}
