@@ -62,6 +62,7 @@ internal sealed class HttpApiFixture : IAsyncDisposable
         {
             Endpoint = new HttpEndpoint(IPAddress.Loopback, 0),
             RequestTimeout = TimeSpan.FromSeconds(5),
+            MaxHold = TimeSpan.Zero,
         };
         settings = configure(settings);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());

@@ -195,4 +195,21 @@ public sealed class HttpFailureTests
 
     private static async Task<JsonElement> Json(HttpResponseMessage response) =>
         JsonDocument.Parse(await response.Content.ReadAsStringAsync()).RootElement;
+
+    [Theory]
+    [InlineData(Outcome.NotDone, true)]
+    [InlineData(Outcome.Unknown, false)]
+    public async Task Write_outlasts_a_leader_change_only_if_it_was_certainly_not_done(Outcome outcome, bool isRepeated)
+    {
+        var failures = new Queue<object>([new NotLeader(default, null), new ShuttingDown(outcome)]);
+        var apply = HttpApiFixture.UnreplicatedHandler();
+        await using var fixture = await HttpApiFixture.StartAsync(
+            request => failures.TryDequeue(out var failure) ? failure : apply(request),
+            static settings => settings with { MaxHold = TimeSpan.FromMinutes(1), RequestTimeout = TimeSpan.FromMinutes(1) });
+
+        using var response = await fixture.Client.PutAsync(new Uri("/kv/a", UriKind.Relative), null);
+
+        Assert.Empty(failures);
+        Assert.Equal(isRepeated, response.IsSuccessStatusCode);
+    }
 }

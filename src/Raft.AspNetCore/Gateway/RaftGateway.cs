@@ -79,12 +79,12 @@ internal sealed class RaftGateway(
         }
 
         var apply = new Apply(command) { Session = session, TraceParent = Traces.Current };
-        return await AskAsync(apply, deadline, Outcome.Unknown, aborted, client);
+        return await HoldAsync(apply, deadline, Outcome.Unknown, aborted, client);
     }
 
     /// <summary>Queries the state machine.</summary>
     public Task<GatewayResponse> ReadAsync(Read read, IPAddress? client, Deadline deadline, CancellationToken aborted) =>
-        AskAsync(read, deadline, Outcome.NotDone, aborted, client);
+        HoldAsync(read, deadline, Outcome.NotDone, aborted, client);
 
     /// <summary>Sends a request that changes the group. A timeout has an unknown outcome.</summary>
     public Task<GatewayResponse> AdministerAsync(IRaftRequest request, Deadline deadline, CancellationToken aborted) =>
@@ -123,6 +123,34 @@ internal sealed class RaftGateway(
             return (null, $"the node did not respond within {timeout.TotalSeconds:0} s");
         }
     }
+
+    /// <summary>
+    /// Repeats a request that a change of leader has certainly not done. The request stays within its connection's and its body's
+    /// limits meanwhile. After <see cref="EndpointSettings.MaxHold"/>, the client is better off at another server.
+    /// </summary>
+    private async Task<GatewayResponse> HoldAsync(
+        IRaftRequest request, Deadline deadline, Outcome outcomeOnTimeout, CancellationToken aborted, IPAddress? client)
+    {
+        var hold = Deadline.After(deadline.Remaining / 2).AtMost(settings.MaxHold);
+        for (var attempt = 1; ; attempt++)
+        {
+            var response = await AskAsync(request, deadline, outcomeOnTimeout, aborted, client);
+            if (response is not GatewayResponse.Failed { Failure: var failure } || !IsLeaderChange(failure)
+                || hold.Remaining == TimeSpan.Zero || _stopped.IsCompleted)
+            {
+                return response;
+            }
+
+            await Task.Delay(Math.Min(5 * attempt, 100), aborted);
+        }
+    }
+
+    private bool IsLeaderChange(RaftFailure failure) => failure switch
+    {
+        { Outcome: not Outcome.NotDone } => false,
+        NotLeader { LeaderId.IsNone: false } => settings.WritesOnFollower == WritesOnFollower.Forward,
+        _ => failure is NotLeader or ShuttingDown or LeadershipTransferInProgress or LeadershipLost or LeaderGone,
+    };
 
     private async Task<GatewayResponse> AskAsync(
         IRaftRequest request,

@@ -10,6 +10,9 @@ internal record EndpointSettings
     /// <summary>The timeout for each request.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long a command or a read waits for a new leader.</summary>
+    public TimeSpan MaxHold { get; init; } = TimeSpan.FromSeconds(3);
+
     /// <summary>How a follower handles a request that only the leader can serve.</summary>
     public WritesOnFollower WritesOnFollower { get; init; } = WritesOnFollower.Forward;
 
