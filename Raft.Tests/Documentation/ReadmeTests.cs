@@ -117,6 +117,10 @@ public sealed class ReadmeTests
         using var http = new HttpClient { BaseAddress = new Uri(app.Urls.First()) };
         using var added = await http.PostAsync(new Uri("add/7", UriKind.Relative), null);
         Assert.Equal("""{"value":7}""", await added.Content.ReadAsStringAsync());
+        var cluster = new Uri("raft/cluster", UriKind.Relative);
+        Assert.Contains("verdict", await http.GetStringAsync(cluster), StringComparison.Ordinal);
+        http.DefaultRequestHeaders.Host = "elsewhere.example";
+        Assert.Equal(System.Net.HttpStatusCode.Forbidden, (await http.GetAsync(cluster)).StatusCode);
         await app.StopAsync();
     }
 

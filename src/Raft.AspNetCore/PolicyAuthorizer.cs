@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using System.Net;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Authorization.Policy;
+using Microsoft.Extensions.Hosting;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
 
@@ -96,8 +98,20 @@ internal sealed class PolicyAuthorizer
 
     private static string RoleName(Role role) => role.ToString().ToLowerInvariant();
 
+    // A proxy on this machine makes every caller local, and DNS rebinding makes any web page local. Both show in the headers.
+    private static bool IsLocalDeveloper(HttpContext context) =>
+        context.RequestServices.GetService<IHostEnvironment>()?.IsDevelopment() == true
+        && context.Connection.RemoteIpAddress is { } caller && IPAddress.IsLoopback(caller)
+        && context.Request.Host.Host is "localhost" or "127.0.0.1" or "[::1]"
+        && !context.Request.Headers.Keys.Any(static name => name.Contains("Forwarded", StringComparison.OrdinalIgnoreCase));
+
     private async Task<Verdict> EvaluateAsync(HttpContext context, Role role)
     {
+        if (_grants.IsEmpty && IsLocalDeveloper(context))
+        {
+            return Verdict.Allowed;
+        }
+
         var user = context.User;
         var verdict = Verdict.Unauthenticated;
         foreach (var (_, _, policy) in _grants.Where(grant => grant.Role >= role))

@@ -3,11 +3,15 @@ using Raft.Hosting;
 using Raft.Messages;
 using RaftApp;
 
-// appsettings.json lists the servers. Select this process's server with: --Raft:ServerId 1 --urls http://127.0.0.1:5001
+// dotnet run starts one local server. appsettings.Production.json lists three; select this process's server with:
+// --Raft:ServerId 1 --urls http://127.0.0.1:5001
 var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddRaft(raft => raft.AddGroup("counters", () => new Counters()));
 
 var app = builder.Build();
+
+// The dashboard is at /raft, and health at /raft/health. Outside Development, pass the policies that may use them.
+app.MapRaft();
 
 // Replicates a command. The client finds the leader and retries until the command completes. The command is applied only
 // once.
@@ -19,5 +23,5 @@ app.MapGet("/counters/{name}", (string name, IRaftGroup<string, long> counters) 
 // Returns the ID of the current leader.
 app.MapGet("/leader", async (RaftClient client) => (await client.RequestAsync<LeaderInfo>(new GetLeader())).LeaderId.Value);
 
-Console.WriteLine($"Server {builder.Configuration["Raft:ServerId"]} is process {Environment.ProcessId}.");
+Console.WriteLine($"Server {builder.Configuration["Raft:ServerId"] ?? "local"} is process {Environment.ProcessId}.");
 app.Run();
