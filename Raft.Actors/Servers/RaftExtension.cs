@@ -8,6 +8,7 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.Servers;
 using Raft.Actors.Servers.Discovery;
+using Raft.Actors.Servers.Health;
 using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Snapshots;

@@ -33,22 +33,25 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
         var client = _applications[1].Services.GetRequiredKeyedService<RaftClient>(Groups[^1]);
         await client.ApplyAsync(new Note("wakes"), Timeout);
 
-        // Remove n3 from one group beforehand, as an interrupted --all-groups command would have.
+        // Remove n3 from one group beforehand, as an interrupted command would have.
         await RetryAsync($"{Url}/groups/g7", "remove", "n3");
-        var removed = await RetryAsync(Url, "remove", "n3", "--all-groups");
-        Assert.Contains("g7: wasNoMember\n", removed, StringComparison.Ordinal);
+        var removed = await RetryAsync(Url, "remove", "n3");
+        Assert.Contains("g7: unchanged\n", removed, StringComparison.Ordinal);
         Assert.Equal(Groups, removed.Split('\n').Take(Groups.Length).Select(static line => line.Split(':')[0]));
-        Assert.Contains("check its id", await RetryAsync(Url, "remove", "nl", "--all-groups"), StringComparison.Ordinal);
+        Assert.Contains("check its id", await RetryAsync(Url, "remove", "nl"), StringComparison.Ordinal);
         await AwaitAllAsync(_applications[..2], static status => status.Configuration.Servers.Length == 2);
 
-        var (code, text, error) = await HostCommands.RunAsync(["member", "promote", "n3", "--all-groups", "--url", Url]);
-        Assert.Equal((1, "the change is incomplete in 20 of 20 groups; repeat the command"), (code, error.Trim()));
+        var (code, text, error) = await HostCommands.RunAsync(["member", "promote", "n3", "--url", Url]);
+        Assert.Equal((1, "the command is incomplete in 20 of 20 groups; repeat it"), (code, error.Trim()));
         Assert.Contains("g20: notDone: server n3 is not a member", text, StringComparison.Ordinal);
 
-        string[] add = ["add", "n3", $"127.0.0.1:{_ports[2]}", "--all-groups", "--json"];
+        string[] add = ["add", "n3", $"127.0.0.1:{_ports[2]}", "--json"];
         await RetryAsync($"{Url}/groups/g3", add);
         Assert.Contains("\"g20\"", await RetryAsync(Url, add), StringComparison.Ordinal);
         await AwaitAllAsync(_applications, static status => status is { Configuration.Voters.Length: 3, IsQuiescent: true });
+        Assert.StartsWith("healthy: 1 more server may fail", (await HostCommands.RunAsync("status", "--url", Url)).Output);
+        Assert.Contains("n3 may be stopped", await RetryAsync($"http://127.0.0.1:{_ports[5]}/raft", "leave", "--for-good"));
+        await AwaitAllAsync(_applications[..2], static status => status.Configuration.Servers.Length == 2);
     }
 
     private string Url => $"http://127.0.0.1:{_ports[3]}/raft";

@@ -38,21 +38,20 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
 
         // The first server in the list is killed halfway through the test.
         _urls = string.Join(' ', others.Append(leader).Select(static host => host.Options.Http));
-        await AssertSucceedsAsync("is the leader in term", "status");
+        await AssertSucceedsAsync("is the leader in term", "status", "--group", "kv");
         await AssertSucceedsAsync("\"outcome\": \"done\"", "kv", "put", "a/b", "hello");
         Assert.Equal("hello", await AssertSucceedsAsync("hello", "kv", "get", "a/b"));
         await AssertSucceedsAsync("a/b = hello", "kv", "list", "a");
         await WatchAsync();
         await AssertFailsAsync(1, "\"outcome\": \"notDone\"", "kv", "put", "a/b", "again", "--expect", "other");
-        await AssertSucceedsAsync("\"leader\"", "member", "transfer", others[1].Id);
-        await AssertSucceedsAsync("\"index\"", "replica", "snapshot");
+        await AssertSucceedsAsync("\"leader\"", "member", "transfer", others[1].Id, "--group", "kv");
+        await AssertSucceedsAsync("\"index\"", "replica", "snapshot", "--json");
 
         others[0].Kill();
         await group.LeaderAsync(others[1], leader);
-        using (var status = JsonDocument.Parse(await AssertSucceedsAsync("members", "status", "--json")))
-        {
-            Assert.Equal(3, status.RootElement.GetProperty("members").GetArrayLength());
-        }
+        var (degraded, verdict, _) = await HostCommands.RunAsync("status", "--url", $"{leader.Options.Http}");
+        Assert.Equal(ExitCode.Degraded, degraded);
+        Assert.Matches($"^degraded: no more servers may fail .* {others[0].Id} is unreachable", verdict);
 
         await AssertSucceedsAsync("\"servers\"", "member", "list");
         await AssertSucceedsAsync("nonvoter", "member", "demote", others[0].Id);

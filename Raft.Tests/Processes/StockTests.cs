@@ -88,7 +88,7 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
         await RunAsync(null, "raft", 1, "authentication required", "status");
         await RunAsync(Clerk, "raft/groups/locks", 0, "locks: n", "status");
         await RunAsync(Clerk, "raft", 1, "policy 'operators'", "member", "transfer");
-        await RunAsync(Operator, "raft", 0, "\"leader\"", "member", "transfer");
+        await RunAsync(Operator, "raft", 0, "\"leader\"", "member", "transfer", "--json");
         await RunAsync(Operator, "raft/groups/locks", 0, "raft.server-id", "debug", "settings");
         await RunAsync(Operator, "raft", 0, "inside", "lock", "run", "stocktaking", "--", "echo", "inside");
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Servers;
+using Raft.Actors.Servers.Health;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Gateway;
@@ -44,7 +45,8 @@ internal sealed class ApplicationGroups
 
             var servers = ServersOf(services);
             ServerHealth[] others =
-                [.. servers.Skip(1).Select(static server => new ServerHealth(server.System, server.Settings.Group, HealthLimits.Default))];
+                [.. servers.Skip(1).Select(static server =>
+                    new ServerHealth(server.System, server.Settings.Group, HealthLimits.Default))];
             var process = new HostProcessInfo(
                 [.. servers.Select(static server => server.Settings.Group)],
                 context => access.IsAuthorizedAsync(context, Role.Operate))
@@ -121,7 +123,7 @@ internal sealed class ApplicationGroups
 
     public GroupEndpoints EndpointsOf(HttpContext context) => GroupOf(context).Endpoints;
 
-    public PartitionEndpoints PartitionsOf(HttpContext context) => GroupOf(context) switch
+    public PartitionEndpoints PartitionsOf(HttpContext context) => PartitionedGroupOf(context) switch
     {
         { Partitions: { } partitions } => new PartitionEndpoints(partitions, _settings),
         var other => throw NotFound(
@@ -215,6 +217,11 @@ internal sealed class ApplicationGroups
             ?? throw NotFound($"this process has no server of group '{RequestTarget.Truncate(name)}'; the status endpoint "
                 + "lists its groups")
         : All.FirstOrDefault() ?? throw NotFound("this process has no server of any group; add one in services.AddRaft(…)");
+
+    private Group PartitionedGroupOf(HttpContext context) =>
+        !context.Request.RouteValues.ContainsKey(Parameter) && All.RemoveAll(static one => one.Partitions is null) is [var only]
+            ? only
+            : GroupOf(context);
 
     /// <summary>Returns the partitioned group NAME for a group name NAME.pID, or null if there is none.</summary>
     private Group? ParentOf(string name) =>

@@ -37,7 +37,8 @@ public static class RaftEndpointExtensions
     /// Each group is mapped under <c>{prefix}/groups/{name}</c>. The group named by <c>Raft:Group</c>, or else the first
     /// group, is also mapped directly under the prefix.
     /// <para>Each policy includes the permissions of the policies before it. If no policy is given, only <c>health/live</c>
-    /// and <c>health/ready</c> are accessible, except to callers on loopback in the Development environment. Cross-origin browser requests cannot change anything, so cookie authentication
+    /// and <c>health/ready</c> are accessible, except to callers on loopback in the Development environment. Cross-origin browser
+    /// requests cannot change anything, so cookie authentication
     /// is safe.</para>
     /// </remarks>
     /// <example>

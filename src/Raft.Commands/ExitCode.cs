@@ -11,6 +11,12 @@ internal static class ExitCode
 
     /// <summary>The command line is invalid.</summary>
     public const int Usage = 2;
+
+    /// <summary><c>status</c>: every group serves, but a member has failed.</summary>
+    public const int Degraded = 3;
+
+    /// <summary><c>status</c>: a group has no quorum.</summary>
+    public const int Unavailable = 4;
 }
 
 /// <summary>Collapses a message into a single line.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace Raft.Commands;
 
@@ -48,6 +49,25 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
         }
 
         throw new HttpRequestException(string.Join("; ", reasons));
+    }
+
+    /// <summary>Sends a request, and returns its JSON response. A failure has the property <c>error</c>.</summary>
+    /// <exception cref="HttpRequestException">No server could be reached, or the response is not JSON.</exception>
+    public async Task<JsonObject> SendJsonAsync(HttpMethod method, string path, CancellationToken cancellationToken)
+    {
+        using var response = await SendAsync(method, path, cancellationToken: cancellationToken);
+        var text = await response.Content.ReadAsStringAsync(cancellationToken);
+        var body = response.Content.Headers.ContentType?.MediaType == "application/json" ? JsonNode.Parse(text) as JsonObject : null;
+        return body is not null && (response.IsSuccessStatusCode || body["error"] is not null)
+            ? body
+            : throw new HttpRequestException($"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode}: {text}");
+    }
+
+    /// <exception cref="HttpRequestException">The request failed.</exception>
+    public async Task<JsonObject> GetJsonAsync(string path, CancellationToken cancellationToken)
+    {
+        var body = await SendJsonAsync(HttpMethod.Get, path, cancellationToken);
+        return body["error"] is { } error ? throw new HttpRequestException(error.ToString()) : body;
     }
 
     /// <summary>Sends a request and prints the response. An error response goes to standard error.</summary>

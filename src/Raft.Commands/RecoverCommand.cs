@@ -31,13 +31,14 @@ internal static class RecoverCommand
     {
         var servers = CommandHelpers.NonEmpty<string>("--servers", "The new configuration: n1@host:port,...");
         var peers = CommandHelpers.NonEmpty<string>("--peers", "A JSON file with the new configuration, instead of --servers");
+        var allGroups = new Option<bool>("--all-groups") { Description = "Recover every group in the data directory, except partitions" };
         var yes = CommandHelpers.Yes();
         var command = new CliCommand(
             "recover", "Force a new configuration on a stopped server after the permanent loss of a majority")
         {
-            servers, peers, yes,
+            servers, peers, allGroups, yes,
         };
-        return StoppedServerCommand.Create(command, environment, (parsed, config) =>
+        return StoppedServerCommand.Create(command, environment, async (parsed, config) =>
         {
             var next = (parsed.GetValue(servers), parsed.GetValue(peers)) switch
             {
@@ -46,7 +47,13 @@ internal static class RecoverCommand
                 _ => throw new UsageException(
                     "recover needs the new configuration: either --servers n1@host:port,... or --peers FILE"),
             };
-            return RunAsync(config, next, parsed.GetValue(yes), parsed.Output(), parsed.Error());
+            var exit = ExitCode.Success;
+            foreach (var group in parsed.GetValue(allGroups) ? StoppedServerCommand.AllGroups(config) : [config])
+            {
+                exit = await RunAsync(group, next, parsed.GetValue(yes), parsed.Output(), parsed.Error());
+            }
+
+            return exit;
         });
     }
 

@@ -13,9 +13,9 @@ internal static class ReplicaCommands
         return new CliCommand("replica", "Check, compact and repair the replicas")
         {
             VerifyCommand.Create(options),
-            options.WithRequest(
-                new("snapshot", "Take a snapshot on the server"),
-                static _ => (HttpMethod.Post, "snapshots"),
+            options.WithRequestPerGroup(
+                new("snapshot", "Take a snapshot of each group on the server"),
+                static _ => new(HttpMethod.Post, "snapshots", SnapshotNotTaken.UpToDate),
                 SnapshotEndpoints.SnapshotTimeout),
             options.WithRequest(
                 new("skip", "Skip a command that the state machines cannot apply, on all replicas") { index, term },

@@ -12,8 +12,8 @@ namespace Raft.Commands;
 /// </summary>
 internal static class ServerClient
 {
-    private const string TokenVariable = "RAFT_HTTP_TOKEN";
-    private const string AuthorityVariable = "Raft__Tls__Authority";
+    public const string TokenVariable = "RAFT_HTTP_TOKEN";
+    public const string AuthorityVariable = "Raft__Tls__Authority";
     private const string CertificateVariable = "Raft__Tls__Certificate";
     private const string PasswordVariable = "Raft__Tls__Password";
 
@@ -33,6 +33,7 @@ internal static class ServerClient
                 RevocationMode = X509RevocationMode.NoCheck,
             };
             Read(AuthorityVariable, authority, tls.CertificateChainPolicy.CustomTrustStore.ImportFromPemFile);
+            tls.RemoteCertificateValidationCallback = IsAccepted;
         }
 
         if (Variable(CertificateVariable) is { } certificate)
@@ -63,6 +64,15 @@ internal static class ServerClient
             throw new HttpRequestException($"{variable} = '{file}': {exception.Message}", exception);
         }
     }
+
+    // In a pod, or through kubectl port-forward, the server is at a loopback address that its certificate does not name. The
+    // certificate must then identify a server, and the group's own authority must still have signed it.
+    private static bool IsAccepted(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) =>
+        errors == SslPolicyErrors.None
+        || (errors == SslPolicyErrors.RemoteCertificateNameMismatch
+            && sender is SslStream { TargetHostName: "localhost" or "127.0.0.1" or "::1" }
+            && certificate is X509Certificate2 presented
+            && !CertificateIdentity.Of(presented, listed: []).Servers.IsEmpty);
 
     /// <summary>
     /// Rejects responses that come from the surrounding application rather than from the Raft endpoints. A login page or

@@ -25,11 +25,18 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
 
     public Option<bool> AsJson { get; } = new("--json") { Description = "Print machine-readable JSON" };
 
+    public Option<string> Group { get; } = CommandHelpers.NonEmpty<string>("--group", "Only this group. Default: all that apply");
+
     /// <summary>Adds the options to a command and to its existing subcommands.</summary>
     public void AddTo(CliCommand command)
     {
         command.Add(Urls);
         command.Add(AsJson);
+        if (command is not (RootCommand or { Name: "backup" or "replica" }) && command.Options.All(one => one.Name != Group.Name))
+        {
+            command.Add(Group);
+        }
+
         foreach (var subcommand in command.Subcommands)
         {
             AddTo(subcommand);
@@ -47,7 +54,7 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
         [
             .. texts.DefaultIfEmpty(DefaultUrl).Select(text =>
                 Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
-                    ? url
+                    ? WithGroup(url, parsed.GetValue(Group))
                     : throw new UsageException($"{source} '{text}' is not a URL such as {DefaultUrl}")),
         ];
     }
@@ -72,4 +79,40 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
         using var servers = new FailoverHttpClient(UrlsOf(parsed), timeout + Margin ?? MembershipChangeTimeout);
         return await servers.SendAndPrintAsync(parsed, request.Method, request.Path, cancellationToken: cancellationToken);
     }
+
+    /// <summary>Returns the groups that a command covers: the one that it names, or else all of the contacted process.</summary>
+    public async Task<ImmutableArray<ListedGroup>> GroupsOfAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        using var servers = new FailoverHttpClient(UrlsOf(parsed), MembershipChangeTimeout);
+        var all = (await servers.GetJsonAsync("/groups", cancellationToken))["groups"]!.AsArray()
+            .Select(static group => new ListedGroup((string)group!["name"]!, (bool)group["isPartitioned"]!))
+            .ToList();
+        if (FailoverHttpClient.GroupOf(UrlsOf(parsed)[0]) is { } named)
+        {
+            return [all.Find(group => group.Name == named) ?? new ListedGroup(named, IsPartitioned: false)];
+        }
+
+        return all.Count > 0 ? [.. all] : throw new HttpRequestException("the process is only a client; contact a server");
+    }
+
+    /// <summary>Sets a command's action to send one request to each group that it covers.</summary>
+    public CliCommand WithRequestPerGroup(CliCommand command, Func<ParseResult, GroupRequest> create, TimeSpan? timeout = null)
+    {
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            var request = create(parsed);
+            var groups = await GroupsOfAsync(parsed, cancellationToken);
+            if (groups.Length == 1)
+            {
+                return await RequestAsync(parsed, (request.Method, request.Path), timeout, cancellationToken);
+            }
+
+            using var servers = new FailoverHttpClient(UrlsOf(parsed), timeout + Margin ?? MembershipChangeTimeout);
+            return await request.SendToAllAsync(servers, groups, parsed, parsed.GetValue(AsJson), cancellationToken);
+        });
+        return command;
+    }
+
+    private static Uri WithGroup(Uri url, string? group) =>
+        group is null ? url : FailoverHttpClient.Resolve(url, $"/groups/{Uri.EscapeDataString(group)}/");
 }

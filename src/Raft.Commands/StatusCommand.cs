@@ -1,37 +1,49 @@
 using System.CommandLine;
-using System.Globalization;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using Spectre.Console;
+using Spectre.Console.Rendering;
 
 namespace Raft.Commands;
 
-/// <summary>The <c>status</c> command, which shows all servers of a group in one table.</summary>
+/// <summary>The <c>status</c> command: the verdict on the cluster, and a table of its servers and groups.</summary>
 internal static class StatusCommand
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     public static CliCommand Create(ServerOptions options)
     {
         var watch = new Option<bool>("--watch", "-w") { Description = "Refresh until Ctrl-C" };
-        var command = new CliCommand("status", "Show the group's servers, its leader and the replication progress") { watch };
+        var command = new CliCommand("status", "Show how many servers may fail. Exits with 3 if degraded, 4 without a quorum")
+        {
+            watch,
+        };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            using var servers = options.ServersOf(parsed);
-            var console = ConsoleOf(parsed);
-            if (parsed.GetValue(options.AsJson))
+            var urls = options.UrlsOf(parsed);
+            using var servers = new FailoverHttpClient(urls, Timeout);
+            var path = FailoverHttpClient.GroupOf(urls[0]) is { } group ? $"/cluster?group={group}" : "/cluster";
+            var asJson = parsed.GetValue(options.AsJson);
+            if (parsed.GetValue(watch) && !asJson)
             {
-                return await servers.SendAndPrintAsync(parsed, HttpMethod.Get, "dashboard", cancellationToken: cancellationToken);
+                await ConsoleOf(parsed).Live(new Text("…")).StartAsync(live => WatchAsync(servers, path, live, cancellationToken));
+                return ExitCode.Success;
             }
 
-            if (parsed.GetValue(watch))
+            // The verdict bypasses the console, which would wrap it.
+            var cluster = await servers.GetJsonAsync(path, cancellationToken);
+            await parsed.Output().WriteLineAsync(asJson ? cluster.ToString() : $"{cluster["verdict"]}");
+            if (!asJson)
             {
-                return await WatchAsync(servers, console, cancellationToken);
+                ConsoleOf(parsed).Write(TableOf(cluster));
             }
 
-            return await servers.SendAndPrintAsync(
-                parsed, HttpMethod.Get, "dashboard", Show, cancellationToken: cancellationToken);
-
-            void Show(JsonElement status) => console.Write(TableOf(status));
+            return (string?)cluster["state"] switch
+            {
+                ClusterHealth.Healthy => ExitCode.Success,
+                ClusterHealth.Degraded => ExitCode.Degraded,
+                _ => ExitCode.Unavailable,
+            };
         });
         return command;
     }
@@ -46,79 +58,63 @@ internal static class StatusCommand
                 Out = new AnsiConsoleOutput(output),
             });
 
-    private static async Task<int> WatchAsync(
-        FailoverHttpClient servers, IAnsiConsole console, CancellationToken cancellationToken)
+    private static async Task WatchAsync(
+        FailoverHttpClient servers, string path, LiveDisplayContext live, CancellationToken cancellationToken)
     {
-        await console.Live(new Text("…")).StartAsync(async live =>
+        while (!cancellationToken.IsCancellationRequested)
         {
-            while (!cancellationToken.IsCancellationRequested)
+            try
             {
-                try
-                {
-                    using var response = await servers.SendAsync(
-                        HttpMethod.Get, "dashboard", cancellationToken: cancellationToken);
-                    var text = await response.Content.ReadAsStringAsync(cancellationToken);
-                    using var status = JsonDocument.Parse(text);
-                    live.UpdateTarget(response.IsSuccessStatusCode
-                        ? TableOf(status.RootElement)
-                        : new Text(OneLine.Of(status.RootElement.GetProperty("error").GetString()!)));
-                }
-                catch (HttpRequestException exception)
-                {
-                    live.UpdateTarget(new Text(OneLine.Of(exception.Message)));
-                }
-                catch (OperationCanceledException)
-                {
-                    break;
-                }
-
-                await Task.WhenAny(Task.Delay(Interval, cancellationToken));
+                var cluster = await servers.GetJsonAsync(path, cancellationToken);
+                live.UpdateTarget(new Rows(new Text($"{cluster["verdict"]}"), TableOf(cluster)));
             }
-        });
-        return ExitCode.Success;
+            catch (HttpRequestException exception)
+            {
+                live.UpdateTarget(new Text(OneLine.Of(exception.Message)));
+            }
+            catch (OperationCanceledException)
+            {
+                break;
+            }
+
+            await Task.WhenAny(Task.Delay(Interval, cancellationToken));
+        }
     }
 
-    private static Table TableOf(JsonElement status)
+    private static Table TableOf(JsonObject cluster) =>
+        cluster["groups"]!.AsArray() is [{ } only] ? MemberTable(only) : GroupTable([.. cluster["groups"]!.AsArray()!]);
+
+    private static Table GroupTable(List<JsonNode> groups)
     {
-        var leader = Text(status, "leader");
-        var commit = Number(status, "commitIndex") ?? 0;
-        var table = new Table().Border(TableBorder.Simple).Title(Markup.Escape(leader is null
-            ? $"{Text(status, "group")}: no leader is known in term {Number(status, "term")}"
-            : $"{Text(status, "group")}: {leader} is the leader in term {Number(status, "term")}, commit index {commit}"));
-        table.AddColumns("server", "role", "match index", "behind", "last contact", "address");
-        foreach (var member in status.TryGetProperty("members", out var members) ? members.EnumerateArray() : [])
+        var servers = groups.SelectMany(MembersOf).Select(static member => $"{member["id"]}").Distinct().Order().ToList();
+        var table = new Table().Border(TableBorder.Simple).AddColumns(["group", "may fail", .. servers.Select(Markup.Escape)]);
+        foreach (var group in groups)
         {
-            var match = Number(member, "matchIndex");
-            var contact = Number(member, "lastContactMs");
-            var role = Text(member, "role");
-            table.AddRow(new[]
-            {
-                Text(member, "id"),
-                DescribeRole(role, member.GetProperty("votes").GetBoolean()),
-                FormatNumber(match),
-                match is { } index ? FormatNumber(Math.Max(0, commit - index)) : "?",
-                role == "leader" ? "" : contact is { } time ? $"{FormatNumber(time)} ms" : "none",
-                Text(member, "address")?.Split('@')[^1],
-            }.Select(static cell => Markup.Escape(cell ?? string.Empty)).ToArray());
+            var states = servers.Select(id => MembersOf(group).FirstOrDefault(member => $"{member["id"]}" == id)?["state"]);
+            table.AddRow(Cells([group["name"], (int)group["tolerance"]! < 0 ? "no quorum" : group["tolerance"], .. states]));
         }
 
-        return status.TryGetProperty("integrity", out var integrity) && Text(integrity, "problem") is { } problem
-            ? table.Caption(Markup.Escape(problem))
-            : table;
+        return table;
     }
 
-    private static string? DescribeRole(string? role, bool votes) => role switch
+    private static Table MemberTable(JsonNode group)
     {
-        "silent" => "not responding",
-        "follower" when !votes => "nonvoter",
-        _ => role,
-    };
+        var title = group["leader"] is { } leader
+            ? $"{group["name"]}: {leader} is the leader in term {group["term"]}, commit index {group["commitIndex"]}"
+            : $"{group["name"]}: no leader is known";
+        var table = new Table().Border(TableBorder.Simple).Title(Markup.Escape(title));
+        table.AddColumns("server", "state", "last term", "last index", "applied", "address");
+        foreach (var member in MembersOf(group))
+        {
+            var address = $"{member["address"]}".Split('@')[^1];
+            table.AddRow(
+                Cells(member["id"], member["state"], member["lastLogTerm"], member["lastLogIndex"], member["lastApplied"], address));
+        }
 
-    private static string FormatNumber(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "?";
+        return table;
+    }
 
-    private static string? Text(JsonElement json, string name) =>
-        json.TryGetProperty(name, out var value) ? value.GetString() : null;
+    private static IEnumerable<JsonNode> MembersOf(JsonNode group) => group["members"]!.AsArray().OfType<JsonNode>();
 
-    private static long? Number(JsonElement json, string name) =>
-        json.TryGetProperty(name, out var value) ? value.GetInt64() : null;
+    private static IEnumerable<IRenderable> Cells(params JsonNode?[] values) => values.Select(static one => new Text($"{one}"));
 }

@@ -26,9 +26,8 @@ internal static class StoppedServerCommand
             var config = ServerConfiguration.WithRaftSection(
                 hocon, new ConfigurationBuilder().AddInMemoryCollection(settings).Build());
 
-            // An application declares its groups in code, so the chosen one may have no section.
             config = config.WithFallback(RaftSettings.DefaultConfig());
-            return run(parsed, config.WithFallback($"raft.groups {{ {HoconText.Quote(Group(config))} {{}} }}"));
+            return run(parsed, Select(config, Group(config)));
         });
     }
 
@@ -43,6 +42,26 @@ internal static class StoppedServerCommand
     /// </summary>
     public static StoppedServer OpenReadOnly(Config config) =>
         StoppedServer.OpenReadOnly(RaftStorageSettings.Create(config), Server(config), Group(config));
+
+    /// <summary>Returns a configuration for each group that has a journal of this server, except partitions.</summary>
+    /// <exception cref="RaftConfigurationException">There is none.</exception>
+    public static Config[] AllGroups(Config config)
+    {
+        var root = RaftStorageSettings.Create(config).Directory;
+        var groups = Directory.GetDirectories(root)
+            .Where(directory => JournalDirectory.Detect(Path.Combine(directory, Server(config).Value)) is not null)
+            .Select(static directory => Path.GetFileName(directory))
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        RaftSettings.Check(groups.Count > 0, "raft.storage.directory", root, $"it has no journal of server {Server(config)}");
+        return [.. groups.Where(group => !groups.Contains(Partition.ParentOf(group) ?? "")).Select(group => Select(config, group))];
+    }
+
+    // An application declares its groups in code, so the chosen one may have no section.
+    private static Config Select(Config config, string group) =>
+        ConfigurationFactory.ParseString($"raft.group = {HoconText.Quote(group)}")
+            .WithFallback(config)
+            .WithFallback($"raft.groups {{ {HoconText.Quote(group)} {{}} }}");
 
     private static string Group(Config config) => config.GetString("raft.group", string.Empty);
 

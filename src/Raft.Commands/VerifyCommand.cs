@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 namespace Raft.Commands;
 
 /// <summary>
-/// The <c>verify</c> command, which compares the replicas of a group, or of a partition map and all its partitions.
+/// The <c>verify</c> command, which compares the replicas of all groups and partitions.
 /// </summary>
 internal static class VerifyCommand
 {
@@ -18,17 +18,25 @@ internal static class VerifyCommand
             using var servers = options.ServersOf(parsed);
             var sourceServer = parsed.GetValue(source);
             var query = sourceServer is null ? null : $"?source={Uri.EscapeDataString(sourceServer)}";
-            long?[] targets = parsed.GetValue(partition) is { } partitionId ? [partitionId]
-                : sourceServer is null ? [null, .. await PartitionsAsync(servers, cancellationToken)]
-                : [null];
+            var groups = await options.GroupsOfAsync(parsed, cancellationToken);
+            var only = parsed.GetValue(partition);
+            groups = only is null ? groups : groups.RemoveAll(static group => !group.IsPartitioned);
+            var isNarrow = only is not null || sourceServer is not null;
+            if (isNarrow && groups.Length != 1)
+            {
+                throw new UsageException("--source and --partition refer to one group; name it with --group");
+            }
+
+            var targets = isNarrow ? [(groups[0].Name, only)] : await TargetsAsync(servers, groups, cancellationToken);
             var results = new JsonArray();
             var failures = 0;
-            foreach (var target in targets)
+            foreach (var (group, target) in targets)
             {
                 var path = target is null ? "verify" : $"partitions/{target}/verify";
-                var result = await RequestAsync(servers, HttpMethod.Post, path + query, cancellationToken);
+                var result = await servers.SendJsonAsync(HttpMethod.Post, $"/groups/{group}/{path}{query}", cancellationToken);
                 var failure = FailureOf(result, sourceServer);
                 failures += failure is null ? 0 : 1;
+                result["group"] = group;
                 result["partition"] = target;
                 result["failure"] = failure;
                 results.Add(result);
@@ -85,7 +93,7 @@ internal static class VerifyCommand
 
     private static async Task PrintAsync(TextWriter output, JsonObject result)
     {
-        var prefix = result["partition"] is { } partition ? $"partition {partition}: " : null;
+        var prefix = result["partition"] is { } partition ? $"{result["group"]}, partition {partition}: " : $"{result["group"]}: ";
         if (result["replicas"] is JsonArray replicas)
         {
             await output.WriteLineAsync(prefix + result["summary"]);
@@ -114,31 +122,22 @@ internal static class VerifyCommand
         _ => outcome,
     };
 
-    private static async Task<IEnumerable<long?>> PartitionsAsync(FailoverHttpClient servers, CancellationToken cancellationToken)
+    private static async Task<List<(string Group, long? Partition)>> TargetsAsync(
+        FailoverHttpClient servers, IEnumerable<ListedGroup> groups, CancellationToken cancellationToken)
     {
-        if ((bool?)(await RequireAsync("dashboard"))["isPartitioned"] != true)
+        var targets = new List<(string, long?)>();
+        foreach (var group in groups)
         {
-            return [];
+            targets.Add((group.Name, null));
+            if (group.IsPartitioned)
+            {
+                var report = await servers.GetJsonAsync($"/groups/{group.Name}/partitions", cancellationToken);
+                targets.AddRange(report["partitions"]!.AsArray()
+                    .Where(static partition => (int)partition!["slots"]! > 0)
+                    .Select(partition => (group.Name, (long?)partition!["id"])));
+            }
         }
 
-        return (await RequireAsync("partitions"))["partitions"]!.AsArray()
-            .Where(static partition => (int)partition!["slots"]! > 0)
-            .Select(static partition => (long?)partition!["id"]);
-
-        async Task<JsonObject> RequireAsync(string path) =>
-            await RequestAsync(servers, HttpMethod.Get, path, cancellationToken) is var body && body["error"] is { } error
-                ? throw new HttpRequestException(error.ToString())
-                : body;
-    }
-
-    private static async Task<JsonObject> RequestAsync(
-        FailoverHttpClient servers, HttpMethod method, string path, CancellationToken cancellationToken)
-    {
-        using var response = await servers.SendAsync(method, path, cancellationToken: cancellationToken);
-        var text = await response.Content.ReadAsStringAsync(cancellationToken);
-        return response.Content.Headers.ContentType?.MediaType == "application/json" && JsonNode.Parse(text) is JsonObject body
-            ? body
-            : throw new HttpRequestException(
-                $"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode}: {text}");
+        return targets;
     }
 }

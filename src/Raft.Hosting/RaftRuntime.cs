@@ -4,6 +4,7 @@ using Akka.Hosting.Logging;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Raft.Actors.Servers;
+using Raft.Actors.Servers.Health;
 using Raft.Backups;
 using Raft.Collections;
 using Raft.Locks;

@@ -25,7 +25,9 @@ internal sealed record DiscoveryEnvironment(
     /// </summary>
     public Action<string?>? ReportMissedRemoval { get; init; }
 
-    /// <summary>Resolves the discovery actor at an address; null to use Akka.Remote. The simulation has its own network.</summary>
+    /// <summary>
+    /// Resolves the discovery actor at an address; null to use Akka.Remote. The simulation has its own network.
+    /// </summary>
     public Func<string, ICanTell>? Resolve { get; init; }
 }
 
@@ -338,7 +340,8 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     }
 
     private ICanTell DiscoveryActorAt(string address) =>
-        address == _view.Self ? Self : _environment.Resolve?.Invoke(address) ?? Context.ActorSelection($"{address}/user/{NameOf(_environment.Settings.Group)}");
+        address == _view.Self ? Self : _environment.Resolve?.Invoke(address)
+            ?? Context.ActorSelection($"{address}/user/{NameOf(_environment.Settings.Group)}");
 
     /// <summary>Logs a message unless it repeats the previous one.</summary>
     private void LogOnce(string message, bool isWarning = false)

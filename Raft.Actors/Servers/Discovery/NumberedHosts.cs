@@ -3,6 +3,9 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Akka.Event;
+using Raft.Actors.Common.Logging;
+using Raft.Actors.Transport.Peers;
+using Raft.Settings;
 
 namespace Raft.Actors.Servers.Discovery;
 
@@ -50,7 +53,9 @@ internal sealed class NumberedHosts(string pattern, Address self, Func<string, T
     /// Returns a server's settings, in which only the lowest numbers bootstrap. However many servers start, and however the
     /// network divides them, there is then only one set that can form a group.
     /// </summary>
-    /// <exception cref="RaftConfigurationException">The settings conflict, or the server's name is not of the pattern.</exception>
+    /// <exception cref="RaftConfigurationException">
+    /// The settings conflict, or the server's name is not of the pattern.
+    /// </exception>
     public static RaftSettings Apply(RaftSettings settings, Address self)
     {
         var pattern = settings.Discovery.Hosts;

@@ -1,6 +1,10 @@
+using Raft.Actors.Common.Dispatch;
+
 namespace Raft.Actors.Servers.Health;
 
-/// <summary>The verdict on all groups and partitions of a process: how many more servers may fail, and what limits that.</summary>
+/// <summary>
+/// The verdict on all groups and partitions of a process: how many more servers may fail, and what limits that.
+/// </summary>
 internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
 {
     public const string Healthy = "healthy";
@@ -39,7 +43,8 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         }
     }
 
-    private GroupHealth? Troubled => Groups.Where(static group => group.Problem is not null).MinBy(static group => group.Tolerance);
+    private GroupHealth? Troubled =>
+        Groups.Where(static group => group.Problem is not null).MinBy(static group => group.Tolerance);
 
     /// <summary>Asks every member of a group and of its partitions for its status. It needs no quorum.</summary>
     /// <param name="system">The actor system of this process's server.</param>

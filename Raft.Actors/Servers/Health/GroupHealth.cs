@@ -102,7 +102,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             return MemberState.Lagging;
         }
 
-        if (own.LastLogIndex == 0 || (server is { Suffrage: Suffrage.Voter, Journal.IsNone: false } && own.Journal != server.Journal))
+        if (own.LastLogIndex == 0
+            || (server is { Suffrage: Suffrage.Voter, Journal.IsNone: false } && own.Journal != server.Journal))
         {
             return MemberState.Empty;
         }
@@ -148,7 +149,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             return AdviceFor(Members.MaxBy(static member => member.State)!);
         }
 
-        var survivor = Newest(Members.Where(static member => member.State == MemberState.Leaderless).Select(static one => one.Status!));
+        var survivor = Newest(
+            Members.Where(static member => member.State == MemberState.Leaderless).Select(static one => one.Status!));
         return "Start the missing servers. Only if a majority is lost for good, "
             + (survivor is null ? "restore a backup" : $"recover from {survivor.ServerId}")
             + " (docs/operations/troubleshooting.md, Lost quorum)";

@@ -1,4 +1,6 @@
 using System.Net.Sockets;
+using Raft.Actors.Servers.Discovery;
+using Raft.Settings;
 
 namespace Raft.Tests.Membership.Discovery;
 

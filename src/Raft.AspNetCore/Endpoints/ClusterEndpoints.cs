@@ -1,6 +1,7 @@
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
+using Raft.Actors.Servers;
+using Raft.Actors.Servers.Health;
+using Raft.AspNetCore.Requests;
+using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Raft.Actors.Servers.Health;
 using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;

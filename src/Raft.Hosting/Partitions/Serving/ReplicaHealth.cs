@@ -1,3 +1,4 @@
+using Raft.Actors.Servers.Health;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Planning;
 using Raft.Settings;

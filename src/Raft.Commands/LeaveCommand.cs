@@ -1,0 +1,117 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text.Json.Nodes;
+
+namespace Raft.Commands;
+
+/// <summary>The <c>member leave</c> command, which returns once the contacted server may be stopped.</summary>
+internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output, CancellationToken cancellationToken)
+{
+    private const string ServiceAccount = "/var/run/secrets/kubernetes.io/serviceaccount";
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    private string? _lastReason;
+
+    public static CliCommand Create(ServerOptions options)
+    {
+        var forGood = new Option<bool>("--for-good") { Description = "Move its replicas away, and remove it from all groups" };
+        var statefulSet = CommandHelpers.NonEmpty<string>(
+            "--stateful-set", "In a pod: leave for good if this StatefulSet was scaled below the pod, but not to zero");
+        var command = new CliCommand("leave", "Wait until no quorum needs the contacted server") { forGood, statefulSet };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            if (options.UrlsOf(parsed) is not [var url])
+            {
+                throw new UsageException("leave acts on the contacted server, so give only its own URL");
+            }
+
+            using var server = new FailoverHttpClient([url], ServerOptions.MembershipChangeTimeout);
+            var leave = new LeaveCommand(server, parsed.Output(), cancellationToken);
+            var id = await leave.WaitUntilSpareAsync();
+            if (parsed.GetValue(forGood) || (parsed.GetValue(statefulSet) is { } name && await leave.IsScaledAwayAsync(name, id)))
+            {
+                foreach (var group in await options.GroupsOfAsync(parsed, cancellationToken))
+                {
+                    await leave.RemoveAsync(id, group);
+                }
+            }
+
+            await parsed.Output().WriteLineAsync($"{id} may be stopped");
+            return ExitCode.Success;
+        });
+        return command;
+    }
+
+    /// <returns>The server's id.</returns>
+    private async Task<string> WaitUntilSpareAsync()
+    {
+        while (true)
+        {
+            var cluster = await server.GetJsonAsync("/cluster", cancellationToken);
+            if (cluster["neededBy"]!.AsArray().Count == 0)
+            {
+                return $"{cluster["server"]}";
+            }
+
+            await PauseAsync($"{cluster["verdict"]}");
+        }
+    }
+
+    private async Task RemoveAsync(string id, ListedGroup group)
+    {
+        var drain = new GroupRequest(HttpMethod.Put, $"partitions/servers/{id}?use=none");
+        var remove = new GroupRequest(HttpMethod.Delete, $"members/{id}", ConfigurationRules.NotAMemberMessage(id));
+        var isDraining = !group.IsPartitioned;
+
+        // The response to a successful removal may be lost, and the server then has no leader to ask again.
+        var status = $"/groups/{group.Name}/status";
+        while ((bool?)(await server.SendJsonAsync(HttpMethod.Get, status,  cancellationToken))["isMember"] != false)
+        {
+            var response = await (isDraining ? remove : drain).SendAsync(server, group.Name, cancellationToken);
+            if (response["error"] is { } error)
+            {
+                await PauseAsync($"{group.Name}: {error}");
+            }
+            else if (isDraining)
+            {
+                return;
+            }
+            else
+            {
+                isDraining = true;
+            }
+        }
+    }
+
+    private async Task<bool> IsScaledAwayAsync(string statefulSet, string id)
+    {
+        if (!int.TryParse(id.Split('-')[^1], CultureInfo.InvariantCulture, out var ordinal))
+        {
+            throw new UsageException($"--stateful-set needs the pod's name as the server id, but that is '{id}'");
+        }
+
+        var token = await File.ReadAllTextAsync($"{ServiceAccount}/token", cancellationToken);
+        var space = await File.ReadAllTextAsync($"{ServiceAccount}/namespace", cancellationToken);
+        using var api = ServerClient.Create(ServerOptions.MembershipChangeTimeout, name => name switch
+        {
+            ServerClient.AuthorityVariable => $"{ServiceAccount}/ca.crt",
+            ServerClient.TokenVariable => token,
+            _ => null,
+        });
+        var url = new Uri($"https://kubernetes.default.svc/apis/apps/v1/namespaces/{space}/statefulsets/{statefulSet}/scale");
+        var replicas = (int?)JsonNode.Parse(await api.GetStringAsync(url, cancellationToken))!["spec"]!["replicas"];
+        return replicas > 0 && replicas <= ordinal;
+    }
+
+    private async Task PauseAsync(string reason)
+    {
+        if (reason != _lastReason)
+        {
+            _lastReason = reason;
+            await output.WriteLineAsync($"waiting: {reason}");
+        }
+
+        await Task.Delay(Interval, cancellationToken);
+    }
+}
