@@ -83,6 +83,28 @@ public sealed class ConfirmationTests
             Assert.Equal(service.IsDurable, cluster.Coverage.Counts.ContainsKey("state quarantined"));
         });
 
+    /// <summary>Seed 6824.</summary>
+    [Fact]
+    public void Chosen_source_is_not_removed_before_another_voter_has_its_state() =>
+        Run("durable", 0, seconds: 150, script: async (cluster, service) =>
+        {
+            var group = service.Root;
+            var source = group.Leader!;
+            await DivergeAsync(source);
+            await DivergeAsync(group.Voters.First(voter => voter != source));
+            Assert.Equal(CheckOutcome.NoMajority, (await RoutineActions.VerifyAsync(group)).Outcome);
+
+            cluster.Spawn(() => RoutineActions.VerifyAsync(group, source.Id));
+            while (source.Node?.Integrity.LastCheck?.Outcome != CheckOutcome.Outvoted)
+            {
+                await cluster.DelayAsync(TimeSpan.FromMilliseconds(1));
+            }
+
+            var removal = await Assert.ThrowsAsync<RaftRequestException>(
+                () => service.Admin.RequestAsync<IRaftReply>(new RemoveServer(source.Id)));
+            Assert.Contains("the only state", removal.Message, StringComparison.Ordinal);
+        });
+
     [Theory]
     [InlineData("ledger")]
     [InlineData("durable")]

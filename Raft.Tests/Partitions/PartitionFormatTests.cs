@@ -84,7 +84,7 @@ public sealed class PartitionFormatTests
     [Fact]
     public void Map_snapshot_keeps_its_serialized_format() => AssertSnapshotRoundTrips(new MapMachine(), """
         {"Identity":"ab","Generation":9,"LastId":2,
-        "Servers":[{"Id":"a","Address":"b","IsMember":false,"Zone":"z","Use":1,"Discards":[2],"Ordered":3}],
+        "Servers":[{"Id":"a","Address":"b","IsMember":false,"Zone":"z","Use":1,"Discards":[2],"Ordered":3}],"Departed":[],
         "Partitions":[{"Id":1,"Replicas":["a"],"Wanted":["a"],"IsBootstrapped":true,"Changed":4}],"Owners":[1],
         "Reshaping":{"From":1,"To":2,"Slots":[5]},"Move":{"Id":8,"From":1,"To":2,"Slots":[6],"IsCommitted":true}}
         """);

@@ -104,6 +104,22 @@ public sealed class RebuildPlanTests
         Assert.Equal(["old", "older"], map.Servers.Where(static one => one.Discards is [4]).Select(static one => one.Id));
     }
 
+    /// <summary>Product seed 5433.</summary>
+    [Fact]
+    public void Server_that_left_before_deleting_a_replica_deletes_it_when_it_returns()
+    {
+        var stays = new Server(new ServerId("a"), "akka.tcp://raft@a:1");
+        var returns = new Server(new ServerId("b"), "akka.tcp://raft@b:1");
+        var map = new PartitionMap { Servers = [new("a", stays.Address), new("b", returns.Address) { Discards = [4] }] };
+
+        map = MapRules.ApplyConfiguration(map, new Configuration([stays]));
+        Assert.Null(map.FindServer("b"));
+        map = MapRules.ApplyConfiguration(map, new Configuration([stays, returns]));
+
+        Assert.Equal(4, Assert.Single(map.FindServer("b")!.Discards));
+        Assert.Empty(map.Departed);
+    }
+
     [Fact]
     public void Second_rebuild_from_the_same_replicas_skips_the_IDs_issued_after_the_first()
     {

@@ -22,14 +22,10 @@ public sealed record MembershipSettings
     }
 
     /// <summary>
-    /// How long a new voter may take to catch up with the log while it is still a nonvoter (<c>catch-up-timeout</c>). After
+    /// How long a new voter may make no progress while it catches up as a nonvoter (<c>catch-up-timeout</c>). After
     /// the timeout, <see cref="AddVoter"/> is refused and the server remains a nonvoter. Must be positive. The
     /// default is 1 minute.
     /// </summary>
-    /// <remarks>
-    /// If the value is too low for the size of the state, servers never become voters. A higher value delays the response to
-    /// a request that adds a slow server.
-    /// </remarks>
     public TimeSpan CatchUpTimeout { get; init; }
 
     /// <summary>

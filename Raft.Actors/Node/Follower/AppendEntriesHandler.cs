@@ -24,6 +24,11 @@ internal sealed class AppendEntriesHandler(
     {
         // Rule 2: the log must contain an entry that matches PrevLogIndex and PrevLogTerm.
         state.CheckAgainstCommitted(append.PrevLogIndex, append.PrevLogTerm, append.Header.From);
+        if (append.Entries is [.., var last] && last.Index < state.Log.BaseIndex)
+        {
+            state.CheckAgainstCommitted(last.Index, last.Term, append.Header.From);
+        }
+
         var match = LogMatching.Check(state.Log.View, append.PrevLogIndex, append.PrevLogTerm, append.Entries);
         if (!match.IsMatch)
         {

@@ -30,6 +30,8 @@ internal sealed class FollowerReadHandler(
         switch (message)
         {
             case ReadIndexResponse response:
+                // A read index is that of an entry of the leader's term. No AppendEntries may have compared the logs yet.
+                state.CheckAgainstCommitted(response.Index, response.Header.Term, response.Header.From);
                 _reads.OnResponse(response.Sequence, response.Index);
                 return true;
             case NodeTick.Reads:

@@ -258,7 +258,8 @@ internal sealed class ConfigurationChanges(
         var configuration = state.Configuration;
         var latestIndex = state.Configurations.LatestIndex;
         var step = ConfigurationRules.Step(configuration, latestIndex, request);
-        if ((step.Refusal ?? (step.Next is { } result ? CheckQuorumHealth(request, result) : null)) is { } refusal)
+        var risk = step.Next is { } result ? CheckQuorumHealth(request, result) ?? CheckLastState(request, result) : null;
+        if ((step.Refusal ?? risk) is { } refusal)
         {
             outbox.Tell(client, new ConfigurationRefused(refusal));
             return;
@@ -334,6 +335,25 @@ internal sealed class ConfigurationChanges(
     /// </summary>
     private string? CheckQuorumHealth(MembershipRequest request, Configuration next) =>
         request.Force ? null : QuorumHealth.GetRejectionReason(state.Configuration, next, CanStoreEntries);
+
+    /// <summary>Returns a rejection reason if the change would take away the voter from which the others are repaired.</summary>
+    private string? CheckLastState(MembershipRequest request, Configuration next)
+    {
+        var integrity = machine.Integrity;
+        if (request.Force || !state.Configuration.IsVoter(request.Server) || next.IsVoter(request.Server))
+        {
+            return null;
+        }
+
+        var isChosen = integrity.Check is { } check && check.Source == request.Server && integrity.Dispute?.Index < check.Index;
+        return isChosen || (HasState(request.Server) && !next.Voters.Any(HasState))
+            ? $"server {request.Server} has the only state from which the other voters can be repaired; wait until they are"
+            : null;
+
+        bool HasState(ServerId voter) =>
+            (voter == state.Self ? integrity.Report : followers.Find(voter)?.Report)?.IsolatedAt is null
+            && integrity.LastCheck?.Replicas.Any(one => one.ServerId == voter && one.Outcome == ReplicaOutcome.Outvoted) != true;
+    }
 
     // During a dispute, a voter that lags may be denied the snapshot that it needs. A quorum that depended on it could commit
     // nothing, not even the check that ends the dispute.

@@ -213,6 +213,17 @@ internal sealed class NodeState
     /// <exception cref="SafetyBrokenException">The terms differ.</exception>
     public void CheckAgainstCommitted(long index, long term, ServerId leader)
     {
+        // Terms never decrease along a log, so a compacted entry can be contradicted too. Example: n3 has compacted up to entry
+        // 98 of term 14. The group is recovered by force from n1, which lagged, so its entry 43 gets a far higher term. If n3
+        // returned and took entry 43 for one that it knows, it would serve the abandoned history.
+        if (index < Log.BaseIndex && term > Log.BaseTerm)
+        {
+            throw new SafetyBrokenException(
+                $"leader {leader} of term {Term} has entry {index} with term {term}, but the later entry {Log.BaseIndex} with "
+                + $"term {Log.BaseTerm} is committed on this server",
+                contradictsCommitted: true);
+        }
+
         if (index <= CommitIndex && Log.TermAt(index) is { } committed && committed != term)
         {
             throw new SafetyBrokenException(

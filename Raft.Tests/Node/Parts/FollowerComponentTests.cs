@@ -48,6 +48,21 @@ public sealed class FollowerComponentTests
         Assert.Equal([1, 2, 3], TermsOf(State.Log.View));
     }
 
+    /// <summary>Product seed 5433: the group was recovered by force from a server that lagged behind this one.</summary>
+    [Fact]
+    public void Leader_of_another_history_is_detected_before_the_start_of_the_log()
+    {
+        _fixture.AppendUpTo(9);
+        _fixture.ApplyUpTo(9);
+        State.Log.CompactTo(8);
+        State.SetTermAndVote(7, default);
+
+        Assert.Throws<SafetyBrokenException>(() => _appendHandler.OnAppendEntries(new AppendEntries(Leader, 1, 4, 7, [], 4)));
+        Assert.Throws<SafetyBrokenException>(
+            () => _appendHandler.OnAppendEntries(new AppendEntries(Leader, 2, 3, 2, Entries(4, 7), 4)));
+        Assert.Throws<SafetyBrokenException>(() => _readHandler.Handle(new ReadIndexResponse(Leader, 100, 4)));
+    }
+
     [Fact]
     public void Heartbeat_response_waits_for_a_new_term_to_be_durable_but_not_for_entries()
     {

@@ -59,7 +59,7 @@ internal sealed class DictionaryService(SimulatedCluster cluster, string name, i
             var result = await store.ApplyAsync(KeyValueCommandCodec.Encode(put), default);
             if (result.Kind != KeyValueResultKind.Written)
             {
-                key.Refuse(write);
+                key.Conflict(write);
                 return null;
             }
 

@@ -22,6 +22,7 @@ internal sealed class Rewind(TimeSpan start, Dictionary<KeyHistory, long[]> kept
 internal sealed class KeyHistory(SimulatedCluster cluster, string name, IReadOnlyList<Rewind> rewinds)
 {
     private readonly List<Observation> _observations = [];
+    private readonly Dictionary<long, TimeSpan> _refusals = [];
 
     // When each write was first seen. A write that was reported as not done is removed.
     private readonly Dictionary<long, TimeSpan> _writes = [];
@@ -57,9 +58,22 @@ internal sealed class KeyHistory(SimulatedCluster cluster, string name, IReadOnl
         }
     }
 
+    /// <summary>Records a write that was applied without effect, because its condition failed.</summary>
+    public void Conflict(long write)
+    {
+        _refusals[write] = cluster.Now;
+        Refuse(write);
+    }
+
     /// <summary>Judges a list that the key had at some time between the start and now.</summary>
     public void Observe(long[] list, TimeSpan start, string source)
     {
+        // A forced recovery commits the survivor's whole log, including an attempt whose retry failed in the lost history.
+        foreach (var write in list.Where(IsRefusalRewound))
+        {
+            _writes.TryAdd(write, TimeSpan.MaxValue);
+        }
+
         var seen = new Observation(list, start, cluster.Now, source);
         if (FindViolation(seen) is { } violation)
         {
@@ -76,6 +90,9 @@ internal sealed class KeyHistory(SimulatedCluster cluster, string name, IReadOnl
 
     /// <summary>Records that a restore has reported success.</summary>
     public void Require(long[] list) => _observations.Add(new Observation(list, cluster.Now, cluster.Now, "a restore"));
+
+    private bool IsRefusalRewound(long write) =>
+        _refusals.TryGetValue(write, out var at) && rewinds.Any(rewind => rewind.Kept.ContainsKey(this) && rewind.End >= at);
 
     private string? FindViolation(Observation seen)
     {

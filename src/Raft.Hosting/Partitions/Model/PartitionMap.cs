@@ -28,6 +28,13 @@ public sealed record PartitionMap
     /// </summary>
     public ImmutableArray<PartitionServer> Servers { get; init; } = [];
 
+    /// <summary>
+    /// The latest servers that left before they had deleted their replicas. One that returns must still do so, because a forced
+    /// recovery may have abandoned the history in them.
+    /// </summary>
+    [JsonInclude]
+    internal ImmutableArray<PartitionServer> Departed { get; init; } = [];
+
     /// <summary>The partitions, ordered by ID.</summary>
     public ImmutableArray<Partition> Partitions { get; init; } = [];
 

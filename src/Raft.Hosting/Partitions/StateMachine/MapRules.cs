@@ -70,7 +70,7 @@ internal static partial class MapRules
 
         var members = configuration.Servers.Select(server => map.FindServer(server.Id.Value) is { } existing
             ? existing with { Address = server.Address, IsMember = true }
-            : new PartitionServer(server.Id.Value, server.Address));
+            : Join(map, server));
         var former = map.Servers
             .Where(server => !configuration.Contains(new ServerId(server.Id)))
             .Select(static server => server with { IsMember = false });
@@ -263,9 +263,20 @@ internal static partial class MapRules
         });
     }
 
-    private static PartitionMap PruneFormerMembers(PartitionMap map) => map with
+    private static PartitionServer Join(PartitionMap map, Server server)
     {
-        Servers = map.Servers.RemoveAll(
-            server => !server.IsMember && !map.Partitions.Any(one => one.Replicas.Contains(server.Id))),
-    };
+        var before = map.Departed.FirstOrDefault(departed => departed.Id == server.Id.Value);
+        return new(server.Id.Value, server.Address) { Discards = before?.Discards ?? [], Ordered = before?.Ordered ?? 0 };
+    }
+
+    private static PartitionMap PruneFormerMembers(PartitionMap map)
+    {
+        const int MaxDeparted = 64;
+        var leaving = map.Servers.RemoveAll(
+            server => server.IsMember || map.Partitions.Any(one => one.Replicas.Contains(server.Id)));
+        var departed = map.Departed
+            .Where(server => map.FindServer(server.Id) is null)
+            .Concat(leaving.Where(static server => !server.Discards.IsEmpty));
+        return map with { Servers = map.Servers.RemoveRange(leaving), Departed = [.. departed.TakeLast(MaxDeparted)] };
+    }
 }
