@@ -1,6 +1,9 @@
+using System.Security.Cryptography;
+using System.Text;
 using Akka.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
 using Raft;
 using Raft.Collections;
 using Raft.Hosting;
@@ -24,8 +27,15 @@ public static class MarketApplication
             .AddLocks()
             .AddPersistence());
         builder.Services.AddAkka("market", _ => { });
+
+        // The Helm chart gives this token to the application, and to raftctl in its pod.
+        var token = builder.Configuration["RAFT_HTTP_TOKEN"];
+        builder.Services.AddAuthorizationBuilder().AddPolicy("operators", policy => policy.RequireAssertion(context =>
+            context.Resource is HttpContext http && CryptographicOperations.FixedTimeEquals(
+                Encoding.UTF8.GetBytes(http.Request.Headers.Authorization.ToString()),
+                Encoding.UTF8.GetBytes($"Bearer {token}"))));
         var app = builder.Build();
-        app.MapRaft();
+        app.MapRaft(operate: token is null ? null : "operators");
         app.MapHealthChecks("/ready", new() { Predicate = check => check.Tags.Contains("ready") });
 
         MapEndpoints(app);

@@ -57,10 +57,13 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
     {
         using var response = await SendAsync(method, path, cancellationToken: cancellationToken);
         var text = await response.Content.ReadAsStringAsync(cancellationToken);
-        var body = response.Content.Headers.ContentType?.MediaType == "application/json" ? JsonNode.Parse(text) as JsonObject : null;
+        var body = response.Content.Headers.ContentType?.MediaType == "application/json"
+            ? JsonNode.Parse(text) as JsonObject
+            : null;
         return body is not null && (response.IsSuccessStatusCode || body["error"] is not null)
             ? body
-            : throw new HttpRequestException($"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode}: {text}");
+            : throw new HttpRequestException(
+                $"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode}: {text}");
     }
 
     /// <exception cref="HttpRequestException">The request failed.</exception>

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Raft.Actors.Node.Membership;
 
 namespace Raft.Commands;
 
@@ -66,7 +67,7 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
 
         // The response to a successful removal may be lost, and the server then has no leader to ask again.
         var status = $"/groups/{group.Name}/status";
-        while ((bool?)(await server.SendJsonAsync(HttpMethod.Get, status,  cancellationToken))["isMember"] != false)
+        while ((bool?)(await server.SendJsonAsync(HttpMethod.Get, status, cancellationToken))["isMember"] != false)
         {
             var response = await (isDraining ? remove : drain).SendAsync(server, group.Name, cancellationToken);
             if (response["error"] is { } error)

@@ -20,7 +20,8 @@ internal static class MemberCommands
         var member = new CliCommand("member", "Show and change the members")
         {
             options.WithRequestPerGroup(new("list", "Show the members"), List),
-            options.WithRequestPerGroup(new("add", "Add a running server") { id, address, isNonvoter, previous, force }, parsed => new(
+            options.WithRequestPerGroup(new("add", "Add a running server") { id, address, isNonvoter, previous, force }, parsed =>
+                new(
                 HttpMethod.Put,
                 $"members/{parsed.Escaped(id)}?address={parsed.Escaped(address)}"
                     + (parsed.GetValue(isNonvoter) ? "&suffrage=nonvoter" : string.Empty) + Conditions(parsed))),
@@ -52,6 +53,8 @@ internal static class MemberCommands
             Arity = ArgumentArity.ZeroOrOne,
         };
         return options.WithRequestPerGroup(new("transfer", "Transfer leadership to another server") { successor }, parsed =>
-            new(HttpMethod.Post, parsed.GetValue(successor) is { } to ? $"leader?to={Uri.EscapeDataString(to)}" : "leader", "is already the leader"));
+            new(HttpMethod.Post, parsed.GetValue(successor) is { } to
+                ? $"leader?to={Uri.EscapeDataString(to)}"
+                : "leader", "is already the leader"));
     }
 }

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Akka.Actor;
@@ -31,7 +32,9 @@ internal static class RecoverCommand
     {
         var servers = CommandHelpers.NonEmpty<string>("--servers", "The new configuration: n1@host:port,...");
         var peers = CommandHelpers.NonEmpty<string>("--peers", "A JSON file with the new configuration, instead of --servers");
-        var allGroups = new Option<bool>("--all-groups") { Description = "Recover every group in the data directory, except partitions" };
+        var allGroups = new Option<bool>(
+            "--all-groups")
+        { Description = "Recover every group in the data directory, except partitions" };
         var yes = CommandHelpers.Yes();
         var command = new CliCommand(
             "recover", "Force a new configuration on a stopped server after the permanent loss of a majority")

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Raft.AspNetCore.Endpoints;
+using Raft.Messages;
 
 namespace Raft.Commands;
 

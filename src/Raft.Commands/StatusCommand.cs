@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Raft.Actors.Servers.Health;
 using Spectre.Console;
 using Spectre.Console.Rendering;
 
@@ -26,7 +27,8 @@ internal static class StatusCommand
             var asJson = parsed.GetValue(options.AsJson);
             if (parsed.GetValue(watch) && !asJson)
             {
-                await ConsoleOf(parsed).Live(new Text("…")).StartAsync(live => WatchAsync(servers, path, live, cancellationToken));
+                await ConsoleOf(parsed).Live(new Text("…")).StartAsync(live =>
+                    WatchAsync(servers, path, live, cancellationToken));
                 return ExitCode.Success;
             }
 
@@ -81,8 +83,11 @@ internal static class StatusCommand
         }
     }
 
-    private static Table TableOf(JsonObject cluster) =>
-        cluster["groups"]!.AsArray() is [{ } only] ? MemberTable(only) : GroupTable([.. cluster["groups"]!.AsArray()!]);
+    private static Table TableOf(JsonObject cluster)
+    {
+        var groups = cluster["groups"]!.AsArray().OfType<JsonNode>().ToList();
+        return groups is [var only] ? MemberTable(only) : GroupTable(groups);
+    }
 
     private static Table GroupTable(List<JsonNode> groups)
     {
@@ -108,7 +113,8 @@ internal static class StatusCommand
         {
             var address = $"{member["address"]}".Split('@')[^1];
             table.AddRow(
-                Cells(member["id"], member["state"], member["lastLogTerm"], member["lastLogIndex"], member["lastApplied"], address));
+                Cells(member["id"], member["state"], member["lastLogTerm"], member["lastLogIndex"], member["lastApplied"],
+                    address));
         }
 
         return table;

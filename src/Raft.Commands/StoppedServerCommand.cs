@@ -2,7 +2,9 @@ using System.CommandLine;
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 using Raft.Actors.Servers.Maintenance;
+using Raft.Actors.Storage;
 using Raft.Commands.Settings;
+using Raft.Partitions;
 using Raft.Settings;
 
 namespace Raft.Commands;
@@ -54,7 +56,8 @@ internal static class StoppedServerCommand
             .Order(StringComparer.Ordinal)
             .ToList();
         RaftSettings.Check(groups.Count > 0, "raft.storage.directory", root, $"it has no journal of server {Server(config)}");
-        return [.. groups.Where(group => !groups.Contains(Partition.ParentOf(group) ?? "")).Select(group => Select(config, group))];
+        return [.. groups.Where(group => !groups.Contains(Partition.ParentOf(group) ?? "")).Select(group =>
+            Select(config, group))];
     }
 
     // An application declares its groups in code, so the chosen one may have no section.

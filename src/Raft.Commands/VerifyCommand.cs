@@ -93,7 +93,9 @@ internal static class VerifyCommand
 
     private static async Task PrintAsync(TextWriter output, JsonObject result)
     {
-        var prefix = result["partition"] is { } partition ? $"{result["group"]}, partition {partition}: " : $"{result["group"]}: ";
+        var prefix = result["partition"] is { } partition
+            ? $"{result["group"]}, partition {partition}: "
+            : $"{result["group"]}: ";
         if (result["replicas"] is JsonArray replicas)
         {
             await output.WriteLineAsync(prefix + result["summary"]);
