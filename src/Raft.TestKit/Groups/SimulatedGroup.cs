@@ -133,6 +133,13 @@ internal sealed class SimulatedGroup
         Kill(server);
     }
 
+    /// <summary>Kills a server, and replaces its disk with an empty one.</summary>
+    public void LoseDisk(SimulatedServer server)
+    {
+        Kill(server);
+        MountEmptyDisk(server);
+    }
+
     /// <summary>Isolates a server from the others with a network partition.</summary>
     public void Isolate(SimulatedServer server)
     {
@@ -183,18 +190,24 @@ internal sealed class SimulatedGroup
     private SimulatedServer NewServer(ServerId id)
     {
         var server = new SimulatedServer(id, 1);
+        MountEmptyDisk(server);
+        Network.Add(server);
+        return server;
+    }
+
+    private void MountEmptyDisk(SimulatedServer server)
+    {
+        var name = server.Disks == 0 ? server.Id.Value : $"{server.Id} ({server.Disks + 1})";
         server.Mount(
-            new SimulatedDisk(_world, id.Value)
+            new SimulatedDisk(_world, name)
             {
                 Faults = _plan.Disk,
                 Crash = Kill,
                 BecomesDurable = static _ => { },
-                Snapshots = new SimulatedSnapshots(_world, id.Value),
+                Snapshots = new SimulatedSnapshots(_world, name),
                 CommittedUpTo = static _ => [],
             },
             _world.Now);
         _files[server] = new TransientReplicaFiles(() => DeleteStateDirectory(server));
-        Network.Add(server);
-        return server;
     }
 }

@@ -475,6 +475,12 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         ForKeys("transactions ignore the quota", "if (RefusalOf(commands.Sum(",
             "if (commands.Length < 0 && RefusalOf(commands.Sum("),
         ForKeys("quota omitted from snapshots", "_quota, _minVersion", "KeyValueQuota.DefaultBytes, _minVersion"),
+        new("deployment: survivors do not prevent a bootstrap", "Node/Identity/GroupBootstrapper.cs",
+            "_survivor = candidate.From;", "_survivor = default;") { Kind = SimulationKind.Deployment },
+        new("deployment: no time to hear of survivors", "Node/RaftNode.Recovery.cs",
+            "_bootstrapper.ListenForSurvivors();", "") { Kind = SimulationKind.Deployment },
+        new("deployment: an unreachable voter counts as healthy", "Servers/Health/GroupHealth.cs",
+            "return MemberState.Unreachable;", "return MemberState.Follower;") { Kind = SimulationKind.Deployment },
     ];
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>
