@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
 using Raft.Actors.Common.Logging;
@@ -10,7 +11,7 @@ namespace Raft.Host.Telemetry;
 /// The default console format: one line per event, with the server's id. Unlike .NET's simple format, it limits the length and
 /// replaces control characters, because a message may contain untrusted input.
 /// </summary>
-internal sealed class LineFormatter(string server) : ConsoleFormatter(FormatName)
+internal sealed partial class LineFormatter(string server) : ConsoleFormatter(FormatName)
 {
     public const string FormatName = "line";
     public const int MaxLength = 8192;
@@ -21,6 +22,7 @@ internal sealed class LineFormatter(string server) : ConsoleFormatter(FormatName
 
     public string Format(LogLevel level, string message, Exception? cause)
     {
+        message = AkkaPrefix().Replace(message, "${source}: ");
         var line = new StringBuilder().Append(
             CultureInfo.InvariantCulture, $"{DateTime.UtcNow:yyyy-MM-ddTHH:mm:ss.fffZ} {NameOf(level)} {server} {message}");
         if (cause is not null)
@@ -40,6 +42,10 @@ internal sealed class LineFormatter(string server) : ConsoleFormatter(FormatName
         LogLevel.Warning => "WARN ",
         _ => "ERROR",
     };
+
+    /// <summary>Akka.Hosting repeats level, time and thread in each message. Only the source adds anything.</summary>
+    [GeneratedRegex(@"^\[[A-Z]+\]\[[^\]]+\]\[Thread \d+\]\[(?:akka[\w.]*://[^/]+)?(?<source>[^\] ]+)[^\]]*\] ")]
+    private static partial Regex AkkaPrefix();
 }
 
 /// <summary>

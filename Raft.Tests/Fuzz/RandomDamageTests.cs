@@ -213,7 +213,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         {
             using var directory = new TemporaryDirectory();
             StoredFiles.LayOut(directory.Path, (await StoredFiles.CreateAsync(kind, isStopped: true, writes: 15)).Files);
-            var journal = await ExactAsync($"{kind} journal", directory.Path, static root => Task.FromResult(ReadJournal(root)));
+            var journal = await ExactAsync($"{kind} journal", directory.Path, root => Task.FromResult(ReadJournal(root, kind)));
             subjects.Add(journal with { IsTarget = static file => !IsSnapshot(file) });
         }
 
@@ -221,7 +221,8 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         foreach (var provider in (string[])["files", "sqlite"])
         {
             await WriteSnapshotAsync(servers[provider], provider);
-            var host = await ExactAsync(provider, servers[provider], static root => ReadSnapshotAsync(root, StoredFiles.Server));
+            var kind = Enum.Parse<StorageProvider>(provider, ignoreCase: true);
+            var host = await ExactAsync(provider, servers[provider], root => ReadSnapshotAsync(root, kind));
             subjects.Add(host with { IsTarget = IsSnapshot });
         }
 
@@ -255,28 +256,30 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         File.Delete(Path.Combine(StoredFiles.Folder(root), "origin"));
     }
 
-    private static JournalReport Audit(string root, ServerId server)
+    private static JournalReport Audit(RaftStorageSettings settings)
     {
-        using var stopped = StoppedServer.OpenReadOnly(new RaftStorageSettings { Directory = root }, server, StoredFiles.Group);
+        using var stopped = StoppedServer.OpenReadOnly(settings, StoredFiles.Server, StoredFiles.Group);
         return stopped.Read() is { Problems.IsEmpty: true, Refusals.IsEmpty: true } report
             ? report
             : throw new InvalidDataException("A server would refuse this directory.");
     }
 
-    private static string ReadJournal(string root)
+    private static string ReadJournal(string root, StorageProvider provider)
     {
-        Audit(root, StoredFiles.Server);
+        var settings = new RaftStorageSettings { Directory = root, Provider = provider };
+        Audit(settings);
         using var storage = RaftStorage.OpenExisting(
-            new() { Directory = root }, StoredFiles.Server, StoredFiles.Group, isReadOnly: true, out var journal);
+            settings, StoredFiles.Server, StoredFiles.Group, isReadOnly: true, out var journal);
         return Digest(
             journal.ReadJournal().Select(static row => (byte[])[.. BitConverter.GetBytes(row.SequenceNr), .. row.Bytes.Span]));
     }
 
     /// <summary>Reads the newest snapshot through its plugin, as a node does.</summary>
-    private static async Task<string> ReadSnapshotAsync(string root, ServerId server)
+    private static async Task<string> ReadSnapshotAsync(string root, StorageProvider provider)
     {
-        var snapshot = Audit(root, server).Snapshots[0];
-        using var storage = RaftStorage.Open(new RaftStorageSettings { Directory = root }, server, StoredFiles.Group);
+        var settings = new RaftStorageSettings { Directory = root, Provider = provider };
+        var snapshot = Audit(settings).Snapshots[0];
+        using var storage = RaftStorage.Open(settings, StoredFiles.Server, StoredFiles.Group);
         var config = ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF }")
             .WithFallback(RaftSettings.DefaultConfig());
         var system = ActorSystem.Create("damage", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
@@ -284,7 +287,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         {
             var store = Akka.Persistence.Persistence.Instance.Apply(system)
                 .SnapshotStoreFor(RaftStorage.SnapshotPlugin(StoredFiles.Group));
-            var keys = new SnapshotKeys(SnapshotKeys.PersistenceIdOf($"raft/{StoredFiles.Group}/{server}"));
+            var keys = new SnapshotKeys(SnapshotKeys.PersistenceIdOf($"raft/{StoredFiles.Group}/{StoredFiles.Server}"));
             var (reader, chunks) = (new ChunkReader(snapshot), new List<byte[]>());
             while (!reader.IsAtEnd)
             {

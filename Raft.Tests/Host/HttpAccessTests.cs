@@ -65,7 +65,7 @@ public sealed class HttpAccessTests
                     if (refused)
                     {
                         Assert.Equal(Columns[column] is null, status == HttpStatusCode.Unauthorized);
-                        Assert.Contains("host.http.users", body, StringComparison.Ordinal);
+                        Assert.Matches(Columns[column] is null ? "RAFT_HTTP_TOKEN" : "read|write|operate", body);
                         Assert.Equal(before, nodeRequests);
                     }
                 }

@@ -101,7 +101,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         Match remedy = Match.Empty;
         await group.EventuallyAsync(() =>
         {
-            remedy = Regex.Match(survivor.Output, "no leader can be elected.*'(recover [^']*)'.*'(member add [^']*)'");
+            remedy = Regex.Match(survivor.Output, "no leader can be elected.*'(offline recover [^']*)'.*'(member add [^']*)'");
             Assert.True(remedy.Success);
             return Task.CompletedTask;
         });

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.IO.Compression;
-using System.Text.Json;
+using Raft.Commands;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 

@@ -77,7 +77,7 @@ public sealed class RecoverTests(ITestOutputHelper output)
     /// </summary>
     private static string Run(HostGroup group, HostProcess host, int exitCode, params string[] command)
     {
-        var (code, text) = host.Run([command[0], "--config", "node.conf", .. command[1..]]);
+        var (code, text) = host.Run([.. command, "--config", "node.conf"]);
         group.Log($"{string.Join(' ', command)} on {host.Id}: {code}\n{text}");
         Assert.Equal(exitCode, code);
         return text;

@@ -125,11 +125,11 @@ public sealed class HostileBytesTests
         });
 
     [Theory]
-    [InlineData("j.e", "04FFFFFFFFFFFFFFFF7F01")]
-    [InlineData("j.e", "04FFFFFFFF0701")]
-    [InlineData("r.s", "0201670161FFFFFFFF07")]
-    [InlineData("f.ir", "02FFFFFFFF07")]
-    [InlineData("p.ae", "0201670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
+    [InlineData("j.e", "05FFFFFFFFFFFFFFFF7F01")]
+    [InlineData("j.e", "05FFFFFFFF0701")]
+    [InlineData("r.s", "0301670161FFFFFFFF07")]
+    [InlineData("f.ir", "03FFFFFFFF07")]
+    [InlineData("p.ae", "0301670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
         + "00000000FFFFFFFF0701")]
     public void Huge_length_or_count_is_rejected_without_a_large_allocation(string manifest, string hex)
     {

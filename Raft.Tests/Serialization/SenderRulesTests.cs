@@ -20,7 +20,7 @@ public sealed class SenderRulesTests
         [AllowedSender.AnyServer] =
             "r.a r.r r.v r.l r.s r.x r.sr r.sk r.sc r.t r.c r.cc r.ts r.rs r.rb r.rp r.rc r.w r.se r.wr r.ws "
             + "f.nl f.et f.ol f.tl "
-            + "f.ir f.ll f.lg f.lt f.st f.sm f.sd f.un f.se f.sl f.dp f.an f.tf f.cr f.ns f.sf f.rr f.rt f.ts f.nf f.cf "
+            + "f.ir f.ll f.lg f.lt f.st f.sm f.sd f.un f.se f.sl f.dp f.an f.tf f.cr f.ns f.rr f.rt f.ts f.nf f.cf "
             + "r.rx r.rk r.rg r.ry f.sr f.cs f.df r.e r.ed",
     };
 
