@@ -8,7 +8,6 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.Servers;
 using Raft.Actors.Servers.Discovery;
-using Raft.Actors.Servers.Health;
 using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Snapshots;
@@ -59,6 +58,9 @@ public sealed class RaftExtension : IExtension
     /// there is none.
     /// </summary>
     internal ConcurrentDictionary<string, string?> MissedRemovals { get; } = new();
+
+    /// <summary>For each group, the addresses at which a server without a configuration looks for members.</summary>
+    internal ConcurrentDictionary<string, Func<IEnumerable<string>>> Contacts { get; } = new();
 
     /// <summary>
     /// Returns the extension of an actor system. The first call creates it and registers the library's serializer.
@@ -228,13 +230,12 @@ public sealed class RaftExtension : IExtension
                 listed.GetView,
                 resolver,
                 static _ => { });
-        var contacts = AdditionalHealthChecks.Of(system).Contacts;
-        contacts[settings.Group] = () => settings.InitialConfiguration.Servers.Select(static server => server.Address);
+        Contacts[settings.Group] = () => settings.InitialConfiguration.Servers.Select(static server => server.Address);
         if (settings.Discovery.Hosts.Length > 0)
         {
             var hosts = NumberedHosts.Of(system, settings.Discovery.Hosts);
             environment = environment with { Settings = settings, View = (_, _) => hosts.View };
-            contacts[settings.Group] = () => hosts.View.Members.Select(static member => member.Address);
+            Contacts[settings.Group] = () => hosts.View.Members.Select(static member => member.Address);
         }
 
         environment = environment with { ReportMissedRemoval = evidence => MissedRemovals[settings.Group] = evidence };

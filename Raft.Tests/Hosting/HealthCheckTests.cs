@@ -34,14 +34,22 @@ public sealed class HealthCheckTests
         await host.StartAsync();
         var checks = host.Services.GetRequiredService<HealthCheckService>();
 
+        // Until the node has read its journal, every check reports that.
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        while ((await checks.CheckHealthAsync(static check =>
+            check.Name == "raft-counter-integrity")).Status != HealthStatus.Healthy)
+        {
+            await Task.Delay(20, deadline.Token);
+        }
+
         var withoutQuorum = await checks.CheckHealthAsync(
             static check => check.Name.StartsWith("raft-", StringComparison.Ordinal));
 
         Assert.Equal(
             [
-                ("backup", HealthStatus.Healthy), ("disk", HealthStatus.Degraded), ("integrity", HealthStatus.Healthy),
-                ("live", HealthStatus.Healthy), ("quota", HealthStatus.Healthy), ("ready", HealthStatus.Unhealthy),
-                ("replication", HealthStatus.Healthy), ("snapshots", HealthStatus.Healthy),
+                ("backup", HealthStatus.Degraded), ("disk", HealthStatus.Degraded), ("integrity", HealthStatus.Healthy),
+                ("live", HealthStatus.Healthy), ("members", HealthStatus.Degraded), ("quota", HealthStatus.Healthy),
+                ("ready", HealthStatus.Unhealthy), ("replication", HealthStatus.Healthy), ("snapshots", HealthStatus.Healthy),
             ],
             withoutQuorum.Entries.Select(static entry => (entry.Key["raft-counter-".Length..], entry.Value.Status)).Order());
 

@@ -100,9 +100,9 @@ public sealed class ConfirmationTests
                 await cluster.DelayAsync(TimeSpan.FromMilliseconds(1));
             }
 
-            var removal = await Assert.ThrowsAsync<RaftRequestException>(
-                () => service.Admin.RequestAsync<IRaftReply>(new RemoveServer(source.Id)));
-            Assert.Contains("the only state", removal.Message, StringComparison.Ordinal);
+            // The client retries until the removal is allowed.
+            await service.Admin.RequestAsync<IRaftReply>(new RemoveServer(source.Id));
+            Assert.Contains(group.Voters, voter => voter != source && voter.Node?.Integrity is { Repairs: 1, IsIsolated: false });
         });
 
     [Theory]

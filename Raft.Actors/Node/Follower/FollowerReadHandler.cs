@@ -31,7 +31,11 @@ internal sealed class FollowerReadHandler(
         {
             case ReadIndexResponse response:
                 // A read index is that of an entry of the leader's term. No AppendEntries may have compared the logs yet.
-                state.CheckAgainstCommitted(response.Index, response.Header.Term, response.Header.From);
+                if (!_reads.IsIdle)
+                {
+                    state.CheckAgainstCommitted(response.Index, response.Header.Term, response.Header.From);
+                }
+
                 _reads.OnResponse(response.Sequence, response.Index);
                 return true;
             case NodeTick.Reads:

@@ -16,9 +16,6 @@ internal sealed class AdditionalHealthChecks : IExtension
     /// <summary>The listers of the partitions, by partitioned group.</summary>
     public ConcurrentDictionary<string, PartitionLister> Partitions { get; } = new();
 
-    /// <summary>Returns the addresses that the settings or discovery know, by group.</summary>
-    public ConcurrentDictionary<string, Func<IEnumerable<string>>> Contacts { get; } = new();
-
     /// <summary>Whether the process has begun to stop. It is then not ready, although it still serves.</summary>
     public bool IsStopping { get; set; }
 

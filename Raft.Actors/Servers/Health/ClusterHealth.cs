@@ -57,7 +57,8 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         var provider = ((ExtendedActorSystem)system).Provider;
         var self = provider.DefaultAddress.ToString();
         var registry = AdditionalHealthChecks.Of(system);
-        var main = SurveyGroupAsync(group, [self, .. registry.Contacts.GetValueOrDefault(group)?.Invoke() ?? []]);
+        var listed = system.HasExtension<RaftExtension>() ? RaftExtension.Get(system).Contacts : null;
+        var main = SurveyGroupAsync(group, [self, .. listed?.GetValueOrDefault(group)?.Invoke() ?? []]);
         var partitions = registry.Partitions.TryGetValue(group, out var list) ? await list(timeout, cancellationToken) : [];
         return new([.. await Task.WhenAll(partitions.Select(one => SurveyGroupAsync(one.Group, one.Addresses)).Prepend(main))]);
 

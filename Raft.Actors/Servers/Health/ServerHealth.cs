@@ -53,7 +53,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         }
         catch (AskTimeoutException)
         {
-            // The node may just be busy, which a restart would not fix, so a timeout fails only the readiness check.
+            // The node may just be busy, which a restart would not fix, so a timeout fails every check but liveness.
             return kind != HealthCheckKind.Live ? $"the node did not respond within {timeout.TotalSeconds:0} s" : null;
         }
     }

@@ -60,6 +60,7 @@ public sealed class FollowerComponentTests
         Assert.Throws<SafetyBrokenException>(() => _appendHandler.OnAppendEntries(new AppendEntries(Leader, 1, 4, 7, [], 4)));
         Assert.Throws<SafetyBrokenException>(
             () => _appendHandler.OnAppendEntries(new AppendEntries(Leader, 2, 3, 2, Entries(4, 7), 4)));
+        _readHandler.OnRead(new Read("q", ReadConsistency.Follower));
         Assert.Throws<SafetyBrokenException>(() => _readHandler.Handle(new ReadIndexResponse(Leader, 100, 4)));
     }
 
