@@ -52,6 +52,7 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
         Assert.StartsWith("healthy: 1 more server may fail", (await HostCommands.RunAsync("status", "--url", Url)).Output);
         Assert.Contains("n3 may be stopped", await RetryAsync($"http://127.0.0.1:{_ports[5]}/raft", "leave", "--for-good"));
         await AwaitAllAsync(_applications[..2], static status => status.Configuration.Servers.Length == 2);
+        Assert.Contains("fewer than three voters", (await HostCommands.RunAsync("member", "leave", "--url", Url)).Error);
     }
 
     private string Url => $"http://127.0.0.1:{_ports[3]}/raft";

@@ -32,10 +32,19 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
             var id = await leave.WaitUntilSpareAsync();
             if (parsed.GetValue(forGood) || (parsed.GetValue(statefulSet) is { } name && await leave.IsScaledAwayAsync(name, id)))
             {
-                foreach (var group in await options.GroupsOfAsync(parsed, cancellationToken))
+                // Replicas may have nowhere to go, so the server keeps its other votes until they have moved.
+                var groups = await options.GroupsOfAsync(parsed, cancellationToken);
+                foreach (var group in groups.OrderByDescending(static group => group.IsPartitioned))
                 {
                     await leave.RemoveAsync(id, group);
                 }
+            }
+            else if (await leave.FindFragileGroupAsync(id) is { } fragile)
+            {
+                await parsed.Error().WriteLineAsync(
+                    $"{fragile} is unavailable while {id} is stopped, because it has fewer than three voters; add a server "
+                    + "first");
+                return ExitCode.Failure;
             }
 
             await parsed.Output().WriteLineAsync($"{id} may be stopped");
@@ -57,6 +66,21 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
 
             await PauseAsync($"{cluster["verdict"]}");
         }
+    }
+
+    /// <summary>Returns a group that needs a server however long it waits, or null.</summary>
+    private async Task<string?> FindFragileGroupAsync(string id)
+    {
+        foreach (var group in (await server.GetJsonAsync("/cluster", cancellationToken))["groups"]!.AsArray())
+        {
+            var voters = group!["members"]!.AsArray().Where(static member => (bool)member!["votes"]!).ToList();
+            if (voters.Count < 3 && voters.Exists(voter => (string?)voter!["id"] == id))
+            {
+                return (string?)group["name"];
+            }
+        }
+
+        return null;
     }
 
     private async Task RemoveAsync(string id, ListedGroup group)

@@ -50,10 +50,22 @@ internal static class RecoverCommand
                 _ => throw new UsageException(
                     "recover needs the new configuration: either --servers n1@host:port,... or --peers FILE"),
             };
+            if (parsed.GetValue(allGroups) && next.Servers.Length > 1)
+            {
+                throw new UsageException(
+                    "--all-groups is for a sole survivor, because another one may have a newer log in some group. Recover each "
+                    + "group (Raft__Group=NAME) on the survivor that 'status' names for it");
+            }
+
             var exit = ExitCode.Success;
             foreach (var group in parsed.GetValue(allGroups) ? StoppedServerCommand.AllGroups(config) : [config])
             {
                 exit = await RunAsync(group, next, parsed.GetValue(yes), parsed.Output(), parsed.Error());
+            }
+
+            if (exit == ExitCode.Success)
+            {
+                await parsed.Output().WriteLineAsync($"done; you may start {config.GetString("raft.server-id")} now");
             }
 
             return exit;
@@ -75,7 +87,6 @@ internal static class RecoverCommand
         }
 
         await server.RecoverAsync(plan, TimeProvider.System);
-        await output.WriteLineAsync($"done; you may start {server.Server} now");
         return ExitCode.Success;
     }
 

@@ -51,14 +51,18 @@ internal static class StatusCommand
     }
 
     /// <summary>Returns a console that writes to the command's output.</summary>
-    public static IAnsiConsole ConsoleOf(ParseResult parsed) => parsed.Output() is var output
-        && output == Console.Out
-            ? AnsiConsole.Console
-            : AnsiConsole.Create(new AnsiConsoleSettings
-            {
-                Ansi = AnsiSupport.No,
-                Out = new AnsiConsoleOutput(output),
-            });
+    public static IAnsiConsole ConsoleOf(ParseResult parsed)
+    {
+        if (parsed.Output() == Console.Out && !Console.IsOutputRedirected)
+        {
+            return AnsiConsole.Console;
+        }
+
+        // A file or pipe has no width, so nothing is wrapped.
+        var console = AnsiConsole.Create(new() { Ansi = AnsiSupport.No, Out = new AnsiConsoleOutput(parsed.Output()) });
+        console.Profile.Width = 1000;
+        return console;
+    }
 
     private static async Task WatchAsync(
         FailoverHttpClient servers, string path, LiveDisplayContext live, CancellationToken cancellationToken)

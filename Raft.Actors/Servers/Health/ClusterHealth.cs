@@ -39,7 +39,9 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
                 1 => $"1 more server may fail (limited by {Weakest.Name})",
                 var several => $"{several} more servers may fail (limited by {Weakest.Name})",
             };
-            return Troubled is { } group ? $"{State}: {tolerance}. In {group.Name}, {group.Problem}." : $"{State}: {tolerance}.";
+            return Troubled is { } group
+                ? $"{State}: {tolerance}. In {group.Name}, {(group with { Recovery = ChooseRecovery() }).Problem}."
+                : $"{State}: {tolerance}.";
         }
     }
 
@@ -76,7 +78,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
                 next = [.. known.Except(statuses.Keys)];
                 if (next.Count == 0)
                 {
-                    return health;
+                    return health with { IsPartition = name != group };
                 }
             }
         }
@@ -93,5 +95,21 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
                 return null;
             }
         }
+    }
+
+    // A survivor that is the newest in one group may lack acknowledged writes of another. Partitions choose their own.
+    private string? ChooseRecovery()
+    {
+        var lost = Groups.RemoveAll(static group => group.NewestSurvivors.IsEmpty || group.IsPartition);
+        if (lost.IsEmpty || Troubled!.NewestSurvivors.IsEmpty)
+        {
+            return null;
+        }
+
+        var common = lost[0].NewestSurvivors.RemoveAll(server => lost.Any(group => !group.NewestSurvivors.Contains(server)));
+        return common is [var survivor, ..]
+            ? $"recover from {survivor}"
+            : "recover each group by itself, because no survivor is the newest in all: "
+                + string.Join(", ", lost.Select(static group => $"{group.Name} from {group.NewestSurvivors[0]}"));
     }
 }

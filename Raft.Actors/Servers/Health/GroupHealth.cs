@@ -41,6 +41,21 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
     public int Voters => Members.Count(static member => member.Server.Suffrage == Suffrage.Voter);
 
+    public bool IsPartition { get; init; }
+
+    /// <summary>The remedy for a lost quorum, if it depends on the other groups.</summary>
+    public string? Recovery { get; init; }
+
+    /// <summary>Without a leader, the members from which a recovery loses the least.</summary>
+    public ImmutableArray<ServerId> NewestSurvivors =>
+    [
+        .. Members.Where(static member => member.State == MemberState.Leaderless)
+            .GroupBy(static member => (member.Status!.LastLogTerm, member.Status.LastLogIndex), static member => member.Server.Id)
+            .OrderByDescending(static equal => equal.Key)
+            .Take(1)
+            .SelectMany(static equal => equal),
+    ];
+
     /// <summary>How many more voters may fail; -1 if the group has no quorum.</summary>
     public int Tolerance => Math.Max(-1, Members.Count(static member => member.CountsTowardQuorum) - ((Voters / 2) + 1));
 
@@ -50,6 +65,12 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         get
         {
             var failed = Members.Where(static member => member.State >= MemberState.Lagging).ToList();
+            if (Name.EndsWith('*'))
+            {
+                return "the partitions are unknown. Wait for their map; if that was lost or recovered, run 'raftctl partition "
+                    + "rebuild'";
+            }
+
             if (Members.IsEmpty)
             {
                 return "no member is known. Wait for its bootstrap, or for this server to be added; /health has the reason";
@@ -149,10 +170,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             return AdviceFor(Members.MaxBy(static member => member.State)!);
         }
 
-        var survivor = Newest(
-            Members.Where(static member => member.State == MemberState.Leaderless).Select(static one => one.Status!));
-        return "Start the missing servers. Only if a majority is lost for good, "
-            + (survivor is null ? "restore a backup" : $"recover from {survivor.ServerId}")
-            + " (docs/operations/troubleshooting.md, Lost quorum)";
+        var remedy = Recovery ?? (NewestSurvivors is [var survivor, ..] ? $"recover from {survivor}" : "restore a backup");
+        return $"Start the missing servers. Only if a majority is lost for good, {remedy} (docs/operations/troubleshooting.md, "
+            + "Lost quorum)";
     }
 }

@@ -23,7 +23,7 @@ storage: { size: 10Gi, class: "" }
 # The name of a ReadWriteMany claim for scheduled backups. Empty: none, which /health reports.
 backup: { claim: "", interval: 6h, keep: 28 }
 
-# No CPU limit, because a throttled leader misses heartbeats. Memory must hold the state twice, plus the log.
+# No CPU limit, because a throttled leader misses heartbeats. Memory must hold the state twice.
 resources:
   requests: { cpu: 500m, memory: 2Gi }
   limits: { memory: 2Gi }

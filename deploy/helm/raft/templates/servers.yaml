@@ -56,8 +56,11 @@ spec:
               printf '#!/bin/sh\nexec dotnet {{ ternary "" "/tools" $isHost }}/app/Raft.Host.dll "${@:---help}"\n' > /tools/raftctl
               chmod +x /tools/raftctl
               if [ -e /data/recover ]; then
+                groups=$(cat /data/recover)
                 rm /data/recover
-                /tools/raftctl offline recover --all-groups --servers "$Raft__ServerId@$Raft__Address" --yes
+                recover="/tools/raftctl offline recover --servers $Raft__ServerId@$Raft__Address --yes"
+                for group in $groups; do Raft__Group=$group $recover; done
+                [ -n "$groups" ] || $recover --all-groups
               fi
           env: &environment
             - name: Raft__ServerId
