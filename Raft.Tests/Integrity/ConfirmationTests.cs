@@ -102,7 +102,8 @@ public sealed class ConfirmationTests
 
             // The client retries until the removal is allowed.
             await service.Admin.RequestAsync<IRaftReply>(new RemoveServer(source.Id));
-            Assert.Contains(group.Replicas, other => other != source && other.Node?.Integrity is { Repairs: 1, IsIsolated: false });
+            Assert.Contains(group.Replicas, other =>
+                other != source && other.Node?.Integrity is { Repairs: 1, IsIsolated: false });
         });
 
     [Theory]

@@ -81,6 +81,9 @@ public sealed class MapRecoveryTests
     {
         var state = group.Service.State;
         var network = state.NetworkOf(group.Id);
+
+        // The cut is silent. Otherwise it could move the planner to n3, from where it cannot reach this group.
+        state.World.Hints = null;
         network.Cut(N1, N3);
         network.Cut(N2, N3);
         await group.Service.Cluster.UntilAsync(() => state.Map is { Reshaping: null, Move: null });

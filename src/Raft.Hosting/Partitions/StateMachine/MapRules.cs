@@ -103,7 +103,7 @@ internal static partial class MapRules
         }
 
         var remedy = map.FindServer(server)!.Use == ServerUse.None
-            ? "It is being drained: try again when 'partitions' shows no replica on it"
+            ? "It is being drained: try again when 'raftctl partition' shows no replica on it"
             : $"Drain it first: 'partition use {server} none', or PartitionClient.SetUseAsync with ServerUse.None";
         return $"server {server} still holds replicas of the partitions {string.Join(", ", held.Select(static one => one.Id))}, "
             + $"which could lose their majority when it stops. {remedy}. Replicas move only if another server can take them. "
