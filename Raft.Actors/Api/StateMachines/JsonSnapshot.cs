@@ -17,7 +17,11 @@ namespace Raft;
 /// </example>
 public static class JsonSnapshot
 {
-    /// <summary>Serializes the state immediately, so that later commands may modify it.</summary>
+    /// <summary>Captures the state, so that later commands may modify it.</summary>
+    /// <remarks>
+    /// A state of records, classes, arrays, lists, sets and dictionaries is copied, and serialized in the background. One that
+    /// declares an interface, derived types or a recursive type is serialized at once, while commands wait.
+    /// </remarks>
     /// <typeparam name="TState">The type of the state.</typeparam>
     /// <param name="state">The state, which must round-trip through JSON without loss.</param>
     /// <returns>
@@ -28,9 +32,13 @@ public static class JsonSnapshot
     /// The type does not round-trip through JSON. The message names the part that would be lost.
     /// </exception>
     public static IStateMachineSnapshot Of<TState>(TState state)
-        where TState : notnull =>
-        new View<TState>(
-            new StreamSnapshot(stream => JsonSerializer.Serialize(stream, state, JsonContract.GetTypeInfo<TState>())));
+        where TState : notnull
+    {
+        var info = JsonContract.GetTypeInfo<TState>();
+        return PlainData.Copy(state) is { } copy ? new View<TState>(new(() => Serialize(copy))) : new(new(Serialize(state)));
+
+        StreamSnapshot Serialize(object value) => new(stream => JsonSerializer.Serialize(stream, value, info));
+    }
 
     /// <summary>
     /// Creates a restore that deserializes the state from JSON. It fails if an unknown property holds data, unless that is a
@@ -58,14 +66,16 @@ public static class JsonSnapshot
         }
     }
 
-    private sealed class View<TState>(StreamSnapshot json) : ICanonicalSnapshot
+    private sealed class View<TState>(Lazy<StreamSnapshot> json) : ICanonicalSnapshot
     {
         public string Format => JsonDigest.FormatOf<TState>();
 
-        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => json.Blocks();
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => json.Value.Blocks();
 
-        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => JsonDigest.BlocksOf<TState>(json.Bytes);
+        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => JsonDigest.BlocksOf<TState>(json.Value.Bytes);
 
-        public void Dispose() => json.Dispose();
+        public void Dispose()
+        {
+        }
     }
 }
