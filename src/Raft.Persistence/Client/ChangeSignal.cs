@@ -22,6 +22,8 @@ internal readonly record struct ReadPoint(long Index, StateVersion Version);
 /// <param name="probeInterval">The time between two probes.</param>
 internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<ReadPoint?>> probe, TimeSpan probeInterval)
 {
+    private const int MaxQuietRounds = 24;
+
     // A long poll is lost if its server crashes, so it is reissued after this time.
     private static readonly TimeSpan PollDuration = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
@@ -46,6 +48,9 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
     private int _generation;
     private int _waitingQueries;
     private bool _isProbing;
+
+    // The rounds that need no probe, which would wake a quiescent group. Anything but an uneventful poll ends them.
+    private int _quietRounds;
     private bool _isClosed;
 
     /// <summary>
@@ -84,6 +89,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         lock (_lock)
         {
             _highestRead = Math.Max(_highestRead, read.Index);
+            _quietRounds = 0;
             var version = read.Version;
             if (!_newestRead.Continues(version))
             {
@@ -155,11 +161,18 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         (long Index, StateVersion Version) newestSeen;
         lock (_lock)
         {
+            if (_quietRounds-- > 0)
+            {
+                return;
+            }
+
+            _quietRounds = MaxQuietRounds;
             newestSeen = (Math.Max(_highestRead, _nextIndex - 1), _newestRead);
         }
 
         if (await probe().ConfigureAwait(false) is not { } current)
         {
+            EndQuietRounds();
             return;
         }
 
@@ -190,6 +203,14 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         }
     }
 
+    private void EndQuietRounds()
+    {
+        lock (_lock)
+        {
+            _quietRounds = 0;
+        }
+    }
+
     private void StartPolls()
     {
         foreach (var server in servers.Where(_polled.Add))
@@ -207,6 +228,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
             await ((Task)response).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!response.IsCompletedSuccessfully || !ProcessResponse(await response.ConfigureAwait(false), generation))
             {
+                EndQuietRounds();
                 await Task.Delay(RetryDelay).ConfigureAwait(false);
             }
         }
@@ -245,6 +267,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
                     }
 
                     _nextIndex = read.Next;
+                    _quietRounds = 0;
                     return true;
                 case ChangesCompacted gap when gap.CompactedIndex >= _nextIndex:
                     WakeAll(gap.CompactedIndex);
