@@ -1,5 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Client;
 
@@ -16,10 +17,16 @@ internal sealed partial class RaftClientActor
     // host a thousand quiescent groups.
     private static readonly TimeSpan RefreshIntervalWithLocalServer = TimeSpan.FromMinutes(1);
 
+    // After a hint that the leader is gone, the client looks this often for the next one, for one check interval.
+    private static readonly TimeSpan ElectionCheckInterval = TimeSpan.FromMilliseconds(10);
+
     private readonly Dictionary<string, Probe> _probes = [];
     private readonly HashSet<string> _probedInRound = [];
     private bool _isCheckScheduled;
     private bool _isViewSuspect;
+    private string? _watched;
+    private string? _unreachable;
+    private TimeSpan _electionExpectedUntil;
 
     /// <summary>
     /// The time without a response after which the client probes the servers, and the interval between rounds of probes.
@@ -52,13 +59,37 @@ internal sealed partial class RaftClientActor
         ScheduleCheck();
     }
 
+    private void WatchLeader()
+    {
+        if (_servers.Leader is { } leader && leader != _watched)
+        {
+            _watched = leader;
+            PeerWatch.Of(Context.System).Watch(Self, leader);
+        }
+    }
+
+    private void OnPeerUnreachable(string address)
+    {
+        if (address != _watched)
+        {
+            return;
+        }
+
+        _unreachable = address;
+        _electionExpectedUntil = Now + CheckInterval;
+        _servers.RecordTimeout(address, Now);
+        _isCheckScheduled = false;
+        MarkViewSuspect();
+    }
+
     // A single timer serves all calls, which limits the rate of probes no matter how many calls are overdue.
     private void ScheduleCheck()
     {
         if (!_isCheckScheduled)
         {
             _isCheckScheduled = true;
-            Timers.StartSingleTimer(Tick.Check, Tick.Check, CheckInterval > MinTimerDelay ? CheckInterval : MinTimerDelay);
+            var delay = Now < _electionExpectedUntil ? ElectionCheckInterval : CheckInterval;
+            Timers.StartSingleTimer(Tick.Check, Tick.Check, delay > MinTimerDelay ? delay : MinTimerDelay);
         }
     }
 
@@ -80,7 +111,7 @@ internal sealed partial class RaftClientActor
     }
 
     private bool IsLate(ClientCall call, TimeSpan now) =>
-        call.IsAwaitingResponse && now - call.SentAt >= call.ServerWait + CheckInterval;
+        call.IsAwaitingResponse && (call.Address == _unreachable || now - call.SentAt >= call.ServerWait + CheckInterval);
 
     private void ProbeRound(IEnumerable<string> addresses)
     {
@@ -135,6 +166,11 @@ internal sealed partial class RaftClientActor
 
     private void OnStatus(string address, RaftStatus status)
     {
+        if (address == _unreachable)
+        {
+            _unreachable = null;
+        }
+
         var before = _servers.Current;
         var identity = _servers.Identity;
         _servers.RecordStatus(address, status, Now);
@@ -148,6 +184,7 @@ internal sealed partial class RaftClientActor
         }
 
         _isViewSuspect = false;
+        WatchLeader();
         if (identity is not null && identity != _servers.Identity)
         {
             _logger.Warning(

@@ -3,6 +3,7 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport;
 using Raft.Actors.Transport.FastPath;
+using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Client;
 
@@ -96,6 +97,9 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             case Probe timedOut:
                 OnProbeEnded(timedOut, null);
                 break;
+            case PeerUnreachable hint:
+                OnPeerUnreachable(hint.Address);
+                break;
             case Tick.Check:
                 OnCheck();
                 break;
@@ -134,6 +138,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     /// <inheritdoc />
     protected override void PostStop()
     {
+        PeerWatch.Of(Context.System).Unwatch(Self);
         foreach (var call in _calls.All)
         {
             call.ReplyTo?.Close();
@@ -221,6 +226,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 
         Schedule(call, now + _settings.AttemptTimeout);
         ScheduleCheck();
+        WatchLeader();
         ResolveForCalls(address).Tell(call.Request, call.ReplyTo);
     }
 

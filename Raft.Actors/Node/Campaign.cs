@@ -20,6 +20,14 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
     /// <summary>The time since the election timeout elapsed. On its tick, this indicates the process's load.</summary>
     public TimeSpan TimerLag => -_timer.Remaining(state.Now);
 
+    /// <summary>
+    /// This server's turn to campaign when all followers lose the leader at once. Of two, one yields to the other
+    /// (<see cref="VotingRule.ShouldYield"/>); more would often split the vote.
+    /// </summary>
+    public int Rank => state.Configuration.Voters.Length <= 3
+        ? 0
+        : state.Configuration.Voters.Remove(state.Leader.Id).IndexOf(state.Self);
+
     /// <summary>Starts a new vote tally for the given voters.</summary>
     public void Start(ImmutableArray<ServerId> voters)
     {

@@ -16,6 +16,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSn
     // The sequence numbers of the first and the latest replayed event. The first is above 1 if earlier events were deleted.
     private long _firstSequenceNr;
     private long _lastSequenceNr;
+    private long _baseSequenceNr;
 
     // The first entry of a journal whose beginning was deleted. It stands in as the log's base.
     private LogEntry? _baseEntry;
@@ -35,6 +36,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSn
                 break;
             case EntriesAppended appended:
                 ReplayEntries(appended);
+                state.Log.OnStored(appended, sequenceNr);
                 break;
             case SnapshotBegun begun:
                 retained.RecoverNumber(begun.Number);
@@ -135,6 +137,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSn
             // The earlier entries were compacted into a snapshot whose event comes later in the journal. The first remaining
             // entry, which that snapshot also covers, becomes the log's base.
             _baseEntry = appended.Entries[0];
+            _baseSequenceNr = _lastSequenceNr;
             log.Reset(first, appended.Entries[0].Term);
             configurations.TruncateFrom(first);
             configurations.Append(appended.Entries[0]);
@@ -177,14 +180,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSn
             return;
         }
 
-        List<LogEntry> entries = [first];
-        for (var index = log.FirstIndex; index <= log.LastIndex; index++)
-        {
-            entries.Add(log[index]);
-        }
-
-        log.Reset(newest.Index, newest.Content.Term);
-        entries.ForEach(log.Append);
+        log.Prepend(first, _baseSequenceNr, newest.Content.Term);
     }
 
     /// <summary>Verifies that the log continues from the newest snapshot without a gap.</summary>

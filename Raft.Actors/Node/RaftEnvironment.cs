@@ -5,6 +5,7 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.StateMachine;
 using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Actors.Transport.Peers;
 using Raft.Settings;
@@ -59,6 +60,9 @@ internal sealed record RaftEnvironment(
     /// is elsewhere, and SQLite keeps freed pages in its files. Only a state on disk has a reserve in that case.
     /// </summary>
     public bool UsesDatabase { get; init; }
+
+    /// <summary>The log cache that the groups of this process share.</summary>
+    public LogCache LogCache { get; init; } = new();
 
     /// <summary>The disk and the memory for manual restores.</summary>
     public RestoreResources RestoreResources { get; init; } = RestoreResources.Unlimited;

@@ -4,7 +4,9 @@ using Raft.Actors.Node.State;
 using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.StateMachine;
 using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Node;
 
@@ -111,6 +113,16 @@ internal sealed partial class RaftNode
                 return true;
             case QuiescenceExpired ended:
                 _quiescence.OnExpired(ended);
+                return true;
+            case PeerUnreachable hint:
+                _forwarder.OnPeerUnreachable(hint.Address);
+                OnPeerUnreachable(hint);
+                return true;
+            case EntriesRead read:
+                read.Reader.OnRead(read);
+                return true;
+            case EntryUnreadable unreadable:
+                OnEntryUnreadable(unreadable);
                 return true;
             case TimeoutNow timeout:
                 OnTimeoutNow(timeout);

@@ -2,6 +2,7 @@ using Akka.Event;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Storage.Log;
+using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Node;
 
@@ -66,10 +67,11 @@ internal sealed partial class RaftNode
     private bool MayLeadToTransfer =>
         _machine is { Integrity.Isolation: not null, Loading: null } && _snapshots.Pending is not { IsStored: true };
 
-    /// <summary>Starts an election immediately at startup if this server is the only voter.</summary>
-    private void CampaignIfSoleVoter()
+    /// <summary>Starts an election immediately if this server is the only voter, or has just bootstrapped the group.</summary>
+    private void CampaignIfUnopposed()
     {
-        if (!_campaign.HasStarted && _state.Leader.LastContact is null && _state.Configuration.Voters.Length == 1
+        var isUnopposed = _state.Configuration.Voters.Length == 1 || _bootstrapper.TakeFirstCampaign();
+        if (!_campaign.HasStarted && _state.Leader.LastContact is null && isUnopposed
             && IsParticipating && _state.IsVoter && IsEligibleToLead && !MayHaveLeaseFromBeforeRestart)
         {
             OnElectionTimeout();
@@ -105,6 +107,39 @@ internal sealed partial class RaftNode
         else
         {
             BecomeCandidate(leadershipTransfer: false);
+        }
+    }
+
+    /// <summary>
+    /// Ends leader stickiness and starts the pre-vote early, because the leader's process seems to be gone. If only n2's link to
+    /// the leader n1 is broken, n3 has no such hint and refuses its pre-vote, so n1 stays the leader.
+    /// </summary>
+    private void OnPeerUnreachable(PeerUnreachable hint)
+    {
+        if (_state.Role == RaftRole.PreCandidate)
+        {
+            // The others may have refused only because their own hints had not arrived yet.
+            BecomePreCandidate();
+            return;
+        }
+
+        if (_state.Role != RaftRole.Follower || hint.Address != _state.LeaderAddress || !_state.Settings.PreVote)
+        {
+            return;
+        }
+
+        // The hint may be false, and a live leader serves reads until its lease ends.
+        if (_state.Now - _state.Leader.LeaseGrantedAt < _state.Settings.HeartbeatTimeout)
+        {
+            return;
+        }
+
+        _state.Leader.IsSuspected = true;
+        if (hint.Attempt >= _campaign.Rank && !IsElectionThrottled())
+        {
+            _logger.Info(
+                "{Server} failed to reconnect to leader {Leader}, and campaigned at once", PersistenceId, _state.Leader.Id);
+            OnElectionTimeout();
         }
     }
 
@@ -215,6 +250,7 @@ internal sealed partial class RaftNode
             _logger.Info("{Server} became a follower of {Leader} in term {Term}", PersistenceId, leader.From, leader.Term);
             BecomeFollower(leader.From, Sender.Path.Address is { HasGlobalScope: true } address ? address.ToString() : null);
             _campaign.WarmUpConnections(leader.From);
+            PeerWatch.Of(Context.System).Watch(Self, _state.Leader.ObservedAddress ?? _state.LeaderAddress);
         }
 
         _state.Leader.RecordContact(_state.Now);

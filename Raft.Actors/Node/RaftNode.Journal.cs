@@ -1,5 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Storage.Log;
+using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Node;
 
@@ -30,6 +32,11 @@ internal sealed partial class RaftNode
     private void OnPersisted(IJournalEvent persisted)
     {
         _compaction.Add(LastSequenceNr, persisted);
+        if (persisted is EntriesAppended appended)
+        {
+            _state.Log.OnStored(appended, LastSequenceNr);
+        }
+
         if (!_state.Journal.OnPersisted())
         {
             return;
@@ -38,6 +45,28 @@ internal sealed partial class RaftNode
         _state.Journal.Complete();
         _leader?.OnLogDurable(_state.Journal.DurableIndex);
         BeginWrite();
+    }
+
+    /// <summary>
+    /// Replaces an unreadable entry with a snapshot. If the state lacks the entry, the node restarts, which either reads the
+    /// journal again or repairs it from the peers.
+    /// </summary>
+    private void OnEntryUnreadable(EntryUnreadable unreadable)
+    {
+        if (unreadable.Index <= _state.Log.BaseIndex)
+        {
+            // The read has lost a race against compaction.
+            return;
+        }
+
+        if (_machine.HasState && unreadable.Index <= _machine.LastApplied && _state.Settings.Snapshots.IsEnabled)
+        {
+            _storageRepair.OnEntryUnreadable(unreadable);
+        }
+        else
+        {
+            _faults.RestartNode($"entry {unreadable.Index} cannot be read from its journal: {unreadable.Reason}");
+        }
     }
 
     /// <inheritdoc />
@@ -78,6 +107,8 @@ internal sealed partial class RaftNode
     {
         FailAllPending();
         _forwarder.FailAll();
+        _eviction.Stop();
+        PeerWatch.Of(Context.System).Unwatch(Self);
         base.PostStop();
     }
 

@@ -16,6 +16,7 @@ internal sealed partial class RaftNode
         else
         {
             _recovery.Replay(LastSequenceNr, message);
+            _eviction.EvictIfDue([]);
         }
     }
 

@@ -53,7 +53,7 @@ internal sealed partial class RaftNode
         _leadershipTransfer.CompleteIfSucceeded();
         StopIfTransferEnded();
         _bootstrapper.CompleteIfBootstrapped();
-        CampaignIfSoleVoter();
+        CampaignIfUnopposed();
         if (IsParticipating)
         {
             // 3. Snapshots. These come before admission, because log compaction makes room for new entries.
@@ -63,6 +63,7 @@ internal sealed partial class RaftNode
             _leader?.SnapshotTransfers.RestartIfOutdated();
             RepairStorageIfDue();
             _compaction.CompactIfDue(followers);
+            _eviction.EvictIfDue(followers);
             _snapshotCleaner.SweepIfDue(followers);
             _snapshots.TakeIfDue();
 

@@ -43,6 +43,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly SnapshotInstaller _snapshotInstaller;
     private readonly SnapshotLoader _snapshotLoader;
     private readonly LogCompactor _compaction;
+    private readonly LogEviction _eviction;
     private readonly SnapshotCleaner _snapshotCleaner;
     private readonly StorageRepair _storageRepair;
     private readonly Erasure _erasure;
@@ -92,6 +93,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
             state, outbox, _machine, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
         _snapshotLoader = new SnapshotLoader(state, outbox, _retainedSnapshots, _machine);
         _compaction = new LogCompactor(state, outbox, _retainedSnapshots, _machine);
+        _eviction = new LogEviction(state, _machine, environment.LogCache);
         _snapshotCleaner = new SnapshotCleaner(state, outbox, _retainedSnapshots, _snapshots);
         _storageRepair = new StorageRepair(state, outbox, _machine, _retainedSnapshots, _snapshots, _compaction);
         _erasure = new Erasure(
@@ -135,6 +137,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     /// <inheritdoc />
     protected override void PreStart()
     {
+        _eviction.Start();
         if (_state.Settings.Snapshots.IsEnabled)
         {
             _retainedSnapshots.Start(

@@ -21,8 +21,12 @@ internal sealed record SnapshotNotFound(string Reason) : RaftFailure(Outcome.Not
 internal sealed record OpenExport(long Export, GroupIdentity Group, LeaderVerified Verified, ReadOnlyMemory<byte> Selection)
     : IRaftRequest;
 
-/// <summary>Reads the next chunk of an open export. Chunks can be read only once, and in order.</summary>
-internal sealed record ReadExport(long Export, long Offset) : IRaftRequest;
+/// <summary>Reads a chunk of an open export. Chunks are numbered from 0, and each can be read only once.</summary>
+internal sealed record ReadExport(long Export, long Chunk) : IRaftRequest, Akka.Event.IDeadLetterSuppression
+{
+    /// <summary>How many requests may be outstanding. Those beyond the last chunk may get no response.</summary>
+    public const int Window = 8;
+}
 
 /// <summary>One chunk of an export, whose content is framed like a snapshot's.</summary>
 /// <param name="Index">The index of the last entry that the state includes.</param>

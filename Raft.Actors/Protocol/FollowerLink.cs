@@ -17,6 +17,9 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
     /// </summary>
     public long CatchUpBytesPerSecond { get; init; }
 
+    /// <summary>Whether the leader serves lease reads.</summary>
+    public bool ClaimsLease { get; init; }
+
     /// <summary>The identities of the group and of both servers' journals.</summary>
     public PeerIdentity Identity
     {

@@ -169,6 +169,12 @@ internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessag
     /// <see cref="KnownReport"/>.
     /// </summary>
     public bool IsLeaderUntrusted { get; init; }
+
+    /// <summary>
+    /// Whether the leader serves lease reads, so that the follower must not vote for a heartbeat timeout even if the leader seems
+    /// to be gone. Sent only with <see cref="KnownReport"/>.
+    /// </summary>
+    public bool ClaimsLease { get; init; }
 }
 
 /// <summary>The response to <see cref="Heartbeat"/>.</summary>

@@ -81,8 +81,9 @@ internal sealed class HeartbeatActor(
         var heartbeat = new Heartbeat(link.Header, _sequence)
         {
             KnownCapabilities = _capabilities?.Digest ?? 0,
-            KnownReport = wantsReports ? _report?.Revision ?? 0 : null,
+            KnownReport = wantsReports || link.ClaimsLease ? _report?.Revision ?? 0 : null,
             IsLeaderUntrusted = !isLeaderTrusted,
+            ClaimsLease = link.ClaimsLease,
         };
         link.Peer.Tell(heartbeat, Self);
     }

@@ -22,6 +22,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly TimeSpan _commitTimeout;
     private readonly Random _random;
     private readonly Progress _progress;
+    private readonly LogReader _reader;
     private readonly ByteRateLimiter _rateLimiter;
 
     // Entries after this index are not rate-limited; otherwise a follower of a busy leader would never catch up.
@@ -44,6 +45,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _settings = settings.Replication;
         _commitTimeout = settings.CommitTimeout;
         _random = random;
+        _reader = new LogReader(settings, Context.Parent, Context.ActorOf);
         (_log, _commitIndex, _skips) = log;
         _progress = new Progress(firstIndex, settings.Replication.MaxMessagesInFlight);
         _rateLimiter = new ByteRateLimiter(link.CatchUpBytesPerSecond);
@@ -70,6 +72,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 break;
             case AppendEntriesResponse response when _link.IsResponseFromFollower(response.Header):
                 OnResponse(response);
+                break;
+            case EntriesRead read:
+                OnEntriesRead(read);
                 break;
             case FinishAt finish:
                 _finishAt = finish.Index;
@@ -210,6 +215,18 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         Context.Parent.Tell(new SnapshotNeeded(_link.Follower, _link.Term));
     }
 
+    private void OnEntriesRead(EntriesRead read)
+    {
+        _reader.OnRead(read);
+        if (read.Entries.IsEmpty)
+        {
+            // The node replaces the entries with a snapshot, if it has not done so already.
+            BackOff();
+        }
+
+        SendPending();
+    }
+
     private void OnRejected(Rejection rejection)
     {
         switch (rejection)
@@ -268,7 +285,16 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 return;
             }
 
-            Send(_settings.MaxEntriesPerMessage);
+            var entries = _reader.Slice(_log, _progress.NextIndex, _settings.MaxEntriesPerMessage, _settings.MaxBytesPerMessage);
+            if (entries.IsEmpty && _progress.NextIndex <= _log.LastIndex && _progress.State != ProgressState.Probe)
+            {
+                _reader.Read(_log, _progress.NextIndex);
+                return;
+            }
+
+            // A probe needs no entries, so a follower that is down causes no reads.
+            Send(entries);
+            _reader.ReleaseUpTo(_progress.NextIndex - 1);
         }
 
         if (_commitIndexSent < _commitIndex && !Timers.IsTimerActive(Tick.CommitIndexIsDue))
@@ -281,17 +307,16 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     {
         if (_progress.CanSend && !_isBackingOff && _progress.NextIndex > _log.BaseIndex)
         {
-            Send(maxEntries: 0);
+            Send([]);
         }
     }
 
-    private void Send(int maxEntries)
+    private void Send(ImmutableArray<LogEntry> entries)
     {
         var previous = _progress.NextIndex - 1;
         var previousTerm = _log.TermAt(previous)
             ?? throw new InvalidOperationException(
                 $"entry {previous} is not in the log, which starts at index {_log.FirstIndex}");
-        var entries = maxEntries == 0 ? [] : _log.Slice(_progress.NextIndex, maxEntries, _settings.MaxBytesPerMessage);
         var sequence = _progress.RecordSent(previous + entries.Length, Now);
         if (previous < _rateLimitUpTo)
         {

@@ -10,6 +10,7 @@ using Raft.Actors.Servers;
 using Raft.Actors.Servers.Discovery;
 using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.Storage.Files;
+using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Actors.Transport;
 using Raft.Actors.Transport.FastPath;
@@ -58,6 +59,9 @@ public sealed class RaftExtension : IExtension
     /// there is none.
     /// </summary>
     internal ConcurrentDictionary<string, string?> MissedRemovals { get; } = new();
+
+    /// <summary>The log cache that all groups share.</summary>
+    internal LogCache LogCache { get; } = new();
 
     /// <summary>For each group, the addresses at which a server without a configuration looks for members.</summary>
     internal ConcurrentDictionary<string, Func<IEnumerable<string>>> Contacts { get; } = new();
@@ -118,6 +122,7 @@ public sealed class RaftExtension : IExtension
             Changes = changes,
             HeartbeatCoalescer = GetHeartbeatCoalescer(settings),
             Elections = Elections,
+            LogCache = LogCache,
             StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
             ArePeersAuthenticated = ArePeersAuthenticated(),
             HasGauges = true,

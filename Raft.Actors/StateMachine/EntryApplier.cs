@@ -1,6 +1,7 @@
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Sessions;
+using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine;
@@ -11,15 +12,26 @@ namespace Raft.Actors.StateMachine;
 /// </summary>
 internal sealed class EntryApplier(
     ReplicaContext replica, StateCondition condition, AppliedState state, TimedCommands timedCommands, ReplicaChecks checks,
-    StateWitnesses witnesses)
+    StateWitnesses witnesses, LogReader reader)
 {
     private readonly CommandBatch _batch = new(replica.Decoder.CaptureResult);
     private readonly IRaftReply?[] _responses = new IRaftReply?[replica.Settings.StateMachineMaxBatchSize];
 
+    // The entries of the batch, because the node may evict them from the log at any time.
+    private readonly LogEntry?[] _entries = new LogEntry?[replica.Settings.StateMachineMaxBatchSize];
+
+    /// <summary>Applies committed entries, until one fails or has to be read from the journal.</summary>
     public void ApplyBatches(ApplyCommitted committed, ref int nextReply)
     {
         while (state.LastApplied < committed.CommitIndex && condition.Fault is null && condition.Isolation is null)
         {
+            _entries[0] = reader.Find(committed.Log, state.LastApplied + 1);
+            if (_entries[0] is null)
+            {
+                reader.Read(committed.Log, state.LastApplied + 1);
+                break;
+            }
+
             var lastIndex = CollectBatch(committed, nextReply);
             if (condition.Fault is not null || condition.Isolation is not null || !TryApply(out var elapsed))
             {
@@ -55,7 +67,7 @@ internal sealed class EntryApplier(
         var nextResult = 0;
         for (var index = state.LastApplied + 1; index <= lastIndex; index++)
         {
-            var entry = committed.Log[index];
+            var entry = _entries[index - state.LastApplied - 1]!;
             var response = _responses[index - state.LastApplied - 1] ?? Complete(entry, _batch.Results[nextResult++]);
             if (nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == index)
             {
@@ -66,7 +78,9 @@ internal sealed class EntryApplier(
 
         _batch.Clear();
         Array.Clear(_responses, 0, (int)(lastIndex - state.LastApplied));
-        state.AdvanceTo(lastIndex, committed.Log[lastIndex].Term);
+        Array.Clear(_entries, 0, (int)(lastIndex - state.LastApplied));
+        reader.ReleaseUpTo(lastIndex);
+        state.AdvanceTo(lastIndex, committed.Log.SlotAt(lastIndex).Term);
         state.ReportApplied(state.LastApplied, state.LastAppliedTerm);
     }
 
@@ -85,7 +99,13 @@ internal sealed class EntryApplier(
 
         for (lastIndex = state.LastApplied; lastIndex < end; lastIndex++)
         {
-            var entry = committed.Log[lastIndex + 1];
+            var entry = lastIndex == state.LastApplied ? _entries[0] : reader.Find(committed.Log, lastIndex + 1);
+            if (entry is null)
+            {
+                break;
+            }
+
+            _entries[lastIndex - state.LastApplied] = entry;
             var hasClient = nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == entry.Index;
             var decoded = hasClient ? committed.Replies[nextReply++].Decoded : null;
             if (committed.IsSkipped(entry))
@@ -99,7 +119,7 @@ internal sealed class EntryApplier(
             }
 
             // An epoch starts between two batches, so that all earlier commands have been applied.
-            var previousTerm = lastIndex > state.LastApplied ? committed.Log[lastIndex].Term : state.LastAppliedTerm;
+            var previousTerm = lastIndex > state.LastApplied ? committed.Log.SlotAt(lastIndex).Term : state.LastAppliedTerm;
             if (IsForcedRecovery(entry, previousTerm) && (lastIndex > state.LastApplied || !TryStartRecoveryEpoch(entry)))
             {
                 break;

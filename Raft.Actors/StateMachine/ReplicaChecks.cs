@@ -79,8 +79,8 @@ internal sealed class ReplicaChecks(
     {
         for (var later = index + 1; later <= committed.CommitIndex; later++)
         {
-            var entry = committed.Log[later];
-            if (IntegrityFormat.IsCheckEntry(entry) && !((IntegrityFormat.Decode(entry) as ConsistencyCheck)?.Index < index))
+            if (committed.Log.SlotAt(later).Entry is { } entry && IntegrityFormat.IsCheckEntry(entry)
+                && !((IntegrityFormat.Decode(entry) as ConsistencyCheck)?.Index < index))
             {
                 return true;
             }

@@ -2,6 +2,7 @@ using Akka.Persistence;
 using Raft.Actors.StateMachine.Durable;
 using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.StateMachine.Sessions;
+using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine;
@@ -31,6 +32,10 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private readonly RestorePreparation _preparation;
     private readonly StateEraser _eraser;
     private readonly EntryApplier _applier;
+    private readonly LogReader _logReader;
+
+    // The node's messages since a read from the journal began. A query must not overtake the entries committed before it.
+    private readonly List<object> _held = [];
 
     public StateMachineActor(ReplicaEnvironment environment)
     {
@@ -52,7 +57,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _restorer = new(_replica, _condition, _state, _marks, _timedCommands, _checks, _durable, _fetcher);
         _preparation = new(_replica, _condition, _state, _restorer);
         _eraser = new(_replica, _condition, _state, _quarantine);
-        _applier = new(_replica, _condition, _state, _timedCommands, _checks, _witnesses);
+        _logReader = new(environment.Settings, Context.Parent, Context.ActorOf);
+        _applier = new(_replica, _condition, _state, _timedCommands, _checks, _witnesses, _logReader);
     }
 
     /// <inheritdoc />
@@ -117,7 +123,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
 
     public void ApplyDeferred()
     {
-        Array.ForEach(_restorer.TakeDeferred(), OnReceive);
+        Array.ForEach(_restorer.TakeDeferred(), HandleInOrder);
     }
 
     protected override void PreStart()
@@ -143,6 +149,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
 
     protected override void PostStop()
     {
+        // Their clients get the same responses as for the messages that are still in the mailbox.
+        _held.ForEach(message => Context.System.EventStream.Publish(new Akka.Event.DeadLetter(message, Context.Parent, Self)));
         using (_state.Disk)
         {
             _restorer.Abort();
@@ -157,6 +165,49 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Escalate);
 
     protected override void OnReceive(object message)
+    {
+        if (message is EntriesRead read)
+        {
+            OnEntriesRead(read);
+        }
+        else if (_logReader.IsReading && Sender.Equals(Context.Parent))
+        {
+            _held.Add(message);
+        }
+        else
+        {
+            HandleOrIsolate(message);
+        }
+    }
+
+    private void OnEntriesRead(EntriesRead read)
+    {
+        if (read.Entries.IsEmpty)
+        {
+            // This state can never catch up. The node restarts when this actor stops.
+            Context.Stop(Self);
+            return;
+        }
+
+        _logReader.OnRead(read);
+        var held = _held.ToArray();
+        _held.Clear();
+        Array.ForEach(held, HandleInOrder);
+    }
+
+    private void HandleInOrder(object message)
+    {
+        if (_logReader.IsReading)
+        {
+            _held.Add(message);
+        }
+        else
+        {
+            HandleOrIsolate(message);
+        }
+    }
+
+    private void HandleOrIsolate(object message)
     {
         try
         {
@@ -349,6 +400,12 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         catch (StateDamagedException damage)
         {
             IsolateDamaged(damage.Message);
+        }
+
+        if (_logReader.IsReading)
+        {
+            _held.Add(committed with { Replies = committed.Replies[nextReply..] });
+            return;
         }
 
         foreach (var pending in committed.Replies.AsSpan()[nextReply..])

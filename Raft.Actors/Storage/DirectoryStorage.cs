@@ -58,9 +58,9 @@ internal sealed class DirectoryStorage : GroupStorage
         OpenChecked(settings, group, server, () =>
         {
             var directory = DurableDirectory.Create(Root(settings), group, server.Value);
-            PrivateFiles.CloseToOthers(directory);
             FormatMarker.Require(directory);
             JournalDirectory.Require(directory, settings.Provider);
+            PrivateFiles.CloseToOthers(directory);
             var origin = new DataOrigin(directory, JournalDirectory.DatabaseFileName);
             var storage = CreateWithLock(
                 settings, databases, group, server, directory, DirectoryLock.Acquire(directory, group, server), prepare: () =>
@@ -105,7 +105,8 @@ internal sealed class DirectoryStorage : GroupStorage
             {
                 throw new RaftConfigurationException(
                     $"raft.storage.directory = '{settings.Directory}': server {server} of group {group} has no journal there "
-                    + $"(neither {Path.Combine(directory, JournalDirectory.DatabaseFileName)} nor {Segment.NameOf(1)})");
+                    + $"(neither {Path.Combine(directory, JournalDirectory.DatabaseFileName)} nor {Segment.NameOf(1)}). "
+                + "Raft__Group and Raft__ServerId select another");
             }
 
             FormatMarker.Require(directory);

@@ -5,6 +5,7 @@ using Akka.Remote.Transport;
 using Raft.Actors.Common;
 using Raft.Actors.Transport.Filtering;
 using Raft.Actors.Transport.Identity;
+using Raft.Actors.Transport.Peers;
 using Raft.Actors.Transport.Sockets;
 using Raft.Settings;
 
@@ -75,6 +76,11 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
         var connection = await _inner.Associate(remoteAddress).ConfigureAwait(false);
+        if (connection is SocketConnection socket)
+        {
+            _ = WatchAsync(socket);
+        }
+
         return _filter?.WrapConnection(connection) ?? connection;
     }
 
@@ -83,6 +89,32 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
 
     /// <inheritdoc />
     public override Task<bool> ManagementCommand(object message) => _inner.ManagementCommand(message);
+
+    private async Task WatchAsync(SocketConnection connection)
+    {
+        await connection.Ended.ConfigureAwait(false);
+        var remote = connection.RemoteAddress;
+        var address = InboundFilter.ToActorSystemAddress(remote).ToString();
+        await PeerWatch.Of(System).OnClosedAsync(address, () => IsReachableAsync(remote)).ConfigureAwait(false);
+    }
+
+    private async Task<bool> IsReachableAsync(Address remote)
+    {
+        try
+        {
+            ((SocketConnection)await _inner.Associate(remote).ConfigureAwait(false)).Close();
+            return true;
+        }
+        catch (InvalidAssociationException)
+        {
+            return false;
+        }
+        catch (Akka.Remote.RemoteTransportException)
+        {
+            // This process is stopping, which says nothing about the peer.
+            return true;
+        }
+    }
 
     /// <summary>Rejects <c>raft.tls</c> settings that would otherwise be silently ignored.</summary>
     private static void ValidateTlsSettings(IdentitySettings identity, InboundFilterSettings filter, bool isSecure)

@@ -59,4 +59,7 @@ internal static class LogBuilder
         [.. Enumerable.Range(1, count).Select(static number => new ServerId($"n{number}"))];
 
     public static TimeSpan Milliseconds(double milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
+
+    public static ImmutableArray<LogEntry> Slice(this LogView log, long from, int maxEntries, long maxBytes) =>
+        [.. Enumerable.Range(0, log.CountWithin(from, maxEntries, maxBytes)).Select(offset => log[from + offset])];
 }

@@ -73,10 +73,16 @@ public sealed class ReleaseTests : IDisposable
         await last.WaitForDozensAsync();
         counted += await last.StopAsync();
 
+        // Restarts that follow each other quickly leave no time for a consistency check.
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while (!_servers.Any(static server => server.Output.Contains(" were equal at ", StringComparison.Ordinal)))
+        {
+            await Task.Delay(100, deadline.Token);
+        }
+
         Assert.Equal(counted, await last.TotalAsync());
         Assert.All(_servers, static server => Assert.DoesNotContain(" at entry ", server.Output, StringComparison.Ordinal));
         Assert.All(_servers, static server => Assert.DoesNotContain(" differed ", server.Output, StringComparison.Ordinal));
-        Assert.Contains(_servers, static server => server.Output.Contains(" were equal at ", StringComparison.Ordinal));
     }
 
     private static string Configuration(int number, string address) => $$"""

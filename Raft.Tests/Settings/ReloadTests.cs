@@ -99,8 +99,13 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
         var settings = WithTimeouts(SettingsOf(1, 1), Forever);
         StartServer(settings with { InitialConfiguration = ConfigurationOf(2) });
         StartServer(WithTimeouts(SettingsOf(2, 2), Forever));
-        await Eventually(
-            async () => Assert.All(await Task.WhenAll(Servers.Select(StatusOf)), static status => Assert.Equal(1, status.Term)));
+        await Apply(await Leader(), "before");
+        await StopAsync(this[1]);
+        StartServer(settings with { InitialConfiguration = ConfigurationOf(2) });
+        await StopAsync(this[2]);
+        StartServer(WithTimeouts(SettingsOf(2, 2), Forever));
+        await Eventually(async () => Assert.All(
+            await Task.WhenAll(Servers.Select(StatusOf)), static status => Assert.Equal(RaftRole.Follower, status.Role)));
 
         // The other server keeps its one-hour timeouts and only votes.
         await Ask<SettingsReloaded>(this[1], ShortTimeouts());

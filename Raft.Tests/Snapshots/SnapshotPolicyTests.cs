@@ -34,6 +34,18 @@ public sealed class SnapshotPolicyTests
     }
 
     [Fact]
+    public void Large_state_waits_for_a_log_in_proportion_to_its_size()
+    {
+        _policy.OnCommitted(1999);
+        Assert.False(_policy.IsDue(500, TimeSpan.FromSeconds(10), lastSnapshotBytes: 64_000));
+        _policy.OnCommitted(1);
+        Assert.True(_policy.IsDue(500, TimeSpan.FromSeconds(20), lastSnapshotBytes: 64_000));
+        Assert.False(_policy.IsDue(500, TimeSpan.FromSeconds(21), lastSnapshotBytes: 64_000));
+        _policy.OnCommitted(14_000);
+        Assert.True(_policy.IsDue(500, TimeSpan.FromSeconds(21), lastSnapshotBytes: 64_000));
+    }
+
+    [Fact]
     public void Maximum_age_triggers_a_snapshot_only_if_there_are_new_entries()
     {
         var policy = Policy(new SnapshotSettings { MaxAge = TimeSpan.FromSeconds(5) });

@@ -137,7 +137,7 @@ public sealed record Read(object Query, ReadConsistency Consistency = ReadConsis
 
     /// <summary>
     /// The maximum staleness of a <see cref="ReadConsistency.Bounded"/> read, measured on the serving node's clock. Null uses
-    /// <c>raft.reads.max-staleness</c>. Must not be negative.
+    /// 5 seconds. Must not be negative.
     /// </summary>
     public TimeSpan? MaxStaleness { get; init; }
 

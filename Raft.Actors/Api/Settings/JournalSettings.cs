@@ -16,6 +16,7 @@ public sealed record JournalSettings
     internal JournalSettings(Config raft)
     {
         Plugin = ReadString(raft, "journal.plugin");
+        CacheBytes = ReadByteSize(raft, "journal.cache-bytes", long.MaxValue);
         StallTimeout = ReadDuration(raft, "journal.stall-timeout");
     }
 
@@ -29,6 +30,13 @@ public sealed record JournalSettings
     /// process exits.
     /// </remarks>
     public string Plugin { get; init; }
+
+    /// <summary>
+    /// How many bytes of log entries all groups of the process together keep in memory (<c>cache-bytes</c>). Older entries are
+    /// read
+    /// from the journal when they are needed. Must be positive. The default is 64 MiB.
+    /// </summary>
+    public long CacheBytes { get; init; }
 
     /// <summary>The maximum number of log entries in one journal event. Lower values cause more writes under load.</summary>
     internal int MaxEntriesPerEvent { get; init; } = 512;
@@ -47,6 +55,7 @@ public sealed record JournalSettings
 
     internal void Validate()
     {
+        RaftSettings.CheckPositive(CacheBytes, "raft.journal.cache-bytes");
         RaftSettings.CheckPositive(StallTimeout, "raft.journal.stall-timeout");
     }
 }

@@ -16,7 +16,6 @@ public sealed record ReadSettings
     internal ReadSettings(Config raft)
     {
         Timeout = ReadDuration(raft, "reads.timeout");
-        MaxStaleness = ReadDuration(raft, "reads.max-staleness");
         Lease = ReadBoolean(raft, "reads.lease");
         MaxClockDrift = ReadDuration(raft, "reads.max-clock-drift");
     }
@@ -28,11 +27,8 @@ public sealed record ReadSettings
     /// </summary>
     public TimeSpan Timeout { get; init; }
 
-    /// <summary>
-    /// The staleness limit for a bounded-staleness read that does not specify its own (<c>max-staleness</c>). With a lower
-    /// value, more of these reads contact the leader. Must not be negative. The default is 5 seconds.
-    /// </summary>
-    public TimeSpan MaxStaleness { get; init; }
+    /// <summary>The limit of a bounded-staleness read that does not specify its own.</summary>
+    internal TimeSpan MaxStaleness { get; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// Whether a leader serves reads with <c>Lease</c> consistency without a heartbeat round (<c>lease</c>). Must be the same
@@ -58,7 +54,6 @@ public sealed record ReadSettings
     internal void Validate(TimeSpan heartbeatTimeout)
     {
         RaftSettings.CheckPositive(Timeout, "raft.reads.timeout");
-        RaftSettings.Check(MaxStaleness >= TimeSpan.Zero, "raft.reads.max-staleness", MaxStaleness, "must not be negative");
         RaftSettings.Check(MaxClockDrift >= TimeSpan.Zero, "raft.reads.max-clock-drift", MaxClockDrift, "must not be negative");
         RaftSettings.Check(
             !Lease || MaxClockDrift < heartbeatTimeout, "raft.reads.max-clock-drift", MaxClockDrift,

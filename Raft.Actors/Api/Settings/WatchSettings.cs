@@ -22,7 +22,7 @@ public sealed record WatchSettings
 
     /// <summary>
     /// The maximum size of a server's history of recent changes, which all watchers share, in bytes (<c>max-bytes</c>). A
-    /// watcher that requests older changes is notified that they were compacted. Must be positive. The default is 16 MiB.
+    /// watcher that requests older changes is notified that they were compacted. Must be positive. The default is 4 MiB.
     /// </summary>
     /// <remarks>Pass this value to the constructor of <see cref="ChangeFeed"/>.</remarks>
     public long MaxBytes { get; init; }

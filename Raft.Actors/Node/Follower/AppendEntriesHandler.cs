@@ -176,6 +176,11 @@ internal sealed class AppendEntriesHandler(
     /// </summary>
     public void OnHeartbeat(Heartbeat heartbeat)
     {
+        if (heartbeat.ClaimsLease)
+        {
+            state.Leader.LeaseGrantedAt = state.Now;
+        }
+
         machine.Integrity.TrustedLeaderTerm = heartbeat.IsLeaderUntrusted ? 0 : state.Term;
         if (state.HardState.DurableTerm == state.Term)
         {

@@ -204,6 +204,22 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
         }
     }
 
+    /// <summary>
+    /// Fails the requests that cannot be resent, because their responses were lost with the leader's connection.
+    /// </summary>
+    public void OnPeerUnreachable(string address)
+    {
+        if (address != state.LeaderAddress)
+        {
+            return;
+        }
+
+        foreach (var pending in _pending.Values.Where(static pending => !pending.Rules.IsIdempotent).ToArray())
+        {
+            Fail(pending, new LeaderGone(pending.Leader, pending.Term));
+        }
+    }
+
     private void Send(PendingForward pending, Server leader)
     {
         pending.ReplyTo?.Close();

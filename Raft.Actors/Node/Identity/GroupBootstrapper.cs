@@ -28,12 +28,21 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     private string? _refusal;
     private ServerId _survivor;
     private bool _isComplete;
+    private bool _shouldCampaign;
 
     /// <summary>Whether this server has never been part of a group, apart from casting a bootstrap vote.</summary>
     public bool IsEmpty => state.Log.LastIndex == 0 && state.Term <= BootstrapTerm;
 
     /// <summary>Delays this server's part in a bootstrap by the longest time between two campaigns of a survivor.</summary>
     public void ListenForSurvivors() => _listensUntil = state.Now + (2 * state.Settings.ElectionTimeout);
+
+    /// <summary>Returns true once, after this server has coordinated the bootstrap and announced the first entry.</summary>
+    public bool TakeFirstCampaign()
+    {
+        var shouldCampaign = _shouldCampaign;
+        _shouldCampaign = false;
+        return shouldCampaign;
+    }
 
     /// <summary>Handles an operator's bootstrap request.</summary>
     public void OnBootstrap(Bootstrap request)
@@ -365,6 +374,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
         WriteFirstEntry(configuration);
         state.Journal.WhenDurable(() =>
         {
+            _shouldCampaign = true;
             var others = configuration.Servers.Where(server => server.Suffrage == Suffrage.Voter && server.Id != state.Self);
             foreach (var server in others)
             {

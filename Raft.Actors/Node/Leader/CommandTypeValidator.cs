@@ -2,6 +2,7 @@ using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Membership;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node.Leader;
 
@@ -10,7 +11,7 @@ namespace Raft.Actors.Node.Leader;
 /// they can read, and the leader rejects a command that uses one that a member is known to lack. A partly upgraded group
 /// therefore commits nothing that would stop some of its servers.
 /// </summary>
-internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy machine, Followers followers)
+internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy machine, Followers followers, LogReader reader)
 {
     // Limits one scan of the log, which can hold a gigabyte. Scanning this much blocks the leader for some tens of
     // milliseconds.
@@ -56,6 +57,12 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
     /// </summary>
     public string? CheckLogTypes(Capabilities capabilities, PendingChange change)
     {
+        // Whatever the leader has been able to apply, a server with the same types can apply too.
+        if (capabilities.Digest == machine.Version.Capabilities.Digest && machine.StoppedAt is null)
+        {
+            return null;
+        }
+
         var log = state.Log.View;
         var types = change.Types is { } progress && progress.Digest == capabilities.Digest
             ? progress
@@ -66,12 +73,18 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
         var budget = state.Now < _pausedUntil ? 0 : MaxBytesPerScan;
         while (unsupported is null && index < log.LastIndex && scannedBytes < budget)
         {
-            var entry = log[++index];
+            if (reader.Find(log, index + 1) is not { } entry)
+            {
+                reader.Read(log, index + 1);
+                break;
+            }
+
+            reader.ReleaseUpTo(++index);
             scannedBytes += entry.Size;
             unsupported = FirstUnsupportedIn(entry, capabilities);
         }
 
-        if (scannedBytes >= MaxBytesPerScan)
+        if (scannedBytes >= MaxBytesPerScan || (budget > 0 && reader.IsReading))
         {
             _pausedUntil = state.Now + (state.Settings.HeartbeatInterval / 2);
         }

@@ -213,7 +213,7 @@ internal sealed class ConsistencyChecks(
         var log = state.Log;
         var index = state.Log.LastIndex;
         while (index > Math.Max(_scannedTo, log.BaseIndex)
-            && log[index].Kind is not (EntryKind.Command or EntryKind.CompleteRestore))
+            && log.SlotAt(index).Kind is not (EntryKind.Command or EntryKind.CompleteRestore))
         {
             index--;
         }

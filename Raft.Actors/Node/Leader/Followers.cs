@@ -43,6 +43,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
         new(state.Settings.Group, state.Self, server.Id, leadership.Term, outbox.Resolve(server))
         {
             Identity = state.Identity.ForPeer(state.Configuration.Find(server.Id)),
+            ClaimsLease = state.Settings.Reads.Lease,
             CatchUpBytesPerSecond = server.Suffrage == Suffrage.Voter ? 0 : state.Settings.Membership.CatchUpBytesPerSecond,
         };
 

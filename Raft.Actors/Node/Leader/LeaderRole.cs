@@ -7,6 +7,7 @@ using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.StateMachine;
+using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Leader;
@@ -48,7 +49,8 @@ internal sealed class LeaderRole
         Followers = new Followers(state, outbox, _leadership, machine.Integrity.IsTrusted);
         Reads = new LeaderReads(state, outbox, _leadership, Followers, leadershipTransfer, machine);
         _versionGate = new CommandVersionGate(state, outbox, machine, Followers);
-        var types = new CommandTypeValidator(state, machine, Followers);
+        var reader = new LogReader(state.Settings, outbox.Self, (props, name) => outbox.Spawn(props, $"{name}-{state.Term}"));
+        var types = new CommandTypeValidator(state, machine, Followers, reader);
         var disks = new DiskReserveGate(state, machine, _leadership, Followers);
         Admission = new AdmissionController(state, outbox, machine, _leadership, proposals, types, _versionGate, disks);
         Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, leadershipTransfer, Admission, types, machine);

@@ -79,7 +79,7 @@ internal sealed class SkipRequests(
             return $"the state machine of leader {state.Self} throws at {fault.Location}";
         }
 
-        if (log[request.Index].Kind is var kind && kind is not (EntryKind.Command or EntryKind.CompleteRestore))
+        if (log.SlotAt(request.Index).Kind is var kind && kind is not (EntryKind.Command or EntryKind.CompleteRestore))
         {
             return $"entry {request.Index} is a {kind}, not a command";
         }

@@ -91,11 +91,13 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
     public bool TryDeleteJournalPast(long sequenceNr)
     {
         var limit = _planner.MaxDeletable();
-        if (limit < sequenceNr)
+        if (limit < sequenceNr || machine.LastApplied < retained.NewestIndex)
         {
             return false;
         }
 
+        // The log must not offer entries that the journal can no longer return.
+        state.Log.CompactTo(Math.Max(state.Log.BaseIndex, retained.NewestIndex));
         _isDeleting = true;
         outbox.DeleteJournalTo(limit);
         return true;
@@ -131,7 +133,7 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
 
         var bytes = 0L;
         var index = snapshotIndex;
-        while (index > lowest && (bytes += state.Log[index].Size) <= limit)
+        while (index > lowest && (bytes += state.Log.SlotAt(index).Size) <= limit)
         {
             index--;
         }
@@ -145,11 +147,11 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
         state.Log.BaseIndex,
         followers.Select(static follower => follower.RetainEntriesAfter).OfType<long>(),
         state.Settings.Snapshots.ThresholdBytes + state.Settings.Snapshots.TrailingBytes,
-        at => state.Log[at].Size);
+        at => state.Log.SlotAt(at).Size);
 
     private void CompactJournal()
     {
-        if (!_isDeleting && _planner.NextDeleteTo(_compacted) is { } sequenceNr)
+        if (!_isDeleting && _planner.NextDeleteTo(Math.Min(_compacted, state.Log.BaseIndex)) is { } sequenceNr)
         {
             _isDeleting = true;
             outbox.DeleteJournalTo(sequenceNr);

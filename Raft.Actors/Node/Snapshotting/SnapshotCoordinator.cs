@@ -133,7 +133,7 @@ internal sealed class SnapshotCoordinator(
         // After a restore, the newest snapshot has the old state and the upload. It wastes disk space, and a restart would have
         // to build both states again.
         var isUrgent = state.IsLogFull || machine.LargeUploadEndedAt > retained.NewestIndex;
-        if (_policy.IsDue(machine.LastApplied, state.Now) || (isUrgent && !IsBackingOff))
+        if (_policy.IsDue(machine.LastApplied, state.Now, retained.Newest?.Content.Bytes ?? 0) || (isUrgent && !IsBackingOff))
         {
             BeginTaking();
         }

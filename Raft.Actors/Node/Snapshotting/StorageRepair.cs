@@ -4,6 +4,7 @@ using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Scrubbing;
 
 namespace Raft.Actors.Node.Snapshotting;
@@ -100,6 +101,24 @@ internal sealed class StorageRepair(
         else if (_deletionSnapshotNumber != newest.Number && !compaction.IsDeleting)
         {
             DeleteSegments(newest);
+        }
+    }
+
+    /// <summary>Repairs damage that a read of an applied entry has found.</summary>
+    public void OnEntryUnreadable(EntryUnreadable unreadable)
+    {
+        if (unreadable.SequenceNr <= _deleteTo)
+        {
+            return;
+        }
+
+        _deleteTo = unreadable.SequenceNr;
+        _staleSnapshotNumber = retained.HighestNumber;
+        Report($"entry {unreadable.Index} cannot be read from its journal: {unreadable.Reason}");
+        if (outbox.Timers.IsTimerActive(NodeTick.Scrub))
+        {
+            // A scrub finds further damage, and has the whole file deleted.
+            Schedule(TimeSpan.Zero);
         }
     }
 

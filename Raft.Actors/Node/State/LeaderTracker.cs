@@ -25,6 +25,12 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
     /// </summary>
     public bool IsQuiescent { get; set; }
 
+    /// <summary>Whether the leader's process seems to be gone. The next contact ends the suspicion.</summary>
+    public bool IsSuspected { get; set; }
+
+    /// <summary>When this server last received a heartbeat whose response extends a leader lease.</summary>
+    public TimeSpan? LeaseGrantedAt { get; set; }
+
     /// <summary>Sets the current leader.</summary>
     /// <param name="leader">The leader; none if it is unknown.</param>
     /// <param name="observedAddress">The address that its messages came from; null if it is unknown.</param>
@@ -41,6 +47,7 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
     {
         _firstContact = _firstContact ?? now;
         LastContact = now;
+        IsSuspected = false;
     }
 
     /// <summary>
@@ -49,7 +56,7 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
     public TimeSpan? TimeSinceContact(TimeSpan now) => IsQuiescent ? TimeSpan.Zero : now - LastContact;
 
     /// <summary>Returns whether a leader is known and was in contact within the given time.</summary>
-    public bool IsLive(TimeSpan now, TimeSpan within) => !Id.IsNone && TimeSinceContact(now) < within;
+    public bool IsLive(TimeSpan now, TimeSpan within) => !Id.IsNone && !IsSuspected && TimeSinceContact(now) < within;
 
     /// <summary>
     /// Returns whether the node started within the given time, in which case an earlier incarnation may have granted a leader

@@ -14,6 +14,7 @@ internal static class CapabilitiesFormat
             {
                 writer.Hash(revision);
                 writer.Bool(message.IsLeaderUntrusted);
+                writer.Bool(message.ClaimsLease);
             }
         }
     }
@@ -22,7 +23,7 @@ internal static class CapabilitiesFormat
     {
         var heartbeat = (Heartbeat)message with { KnownCapabilities = reader.Hash() };
         return reader.Remaining > 0
-            ? heartbeat with { KnownReport = reader.Hash(), IsLeaderUntrusted = reader.Bool() }
+            ? heartbeat with { KnownReport = reader.Hash(), IsLeaderUntrusted = reader.Bool(), ClaimsLease = reader.Bool() }
             : heartbeat;
     }
 

@@ -100,7 +100,7 @@ internal static class MessageTable
         Request<OpenExport>("q.eo", (ref f, m) => new(
             f.Index(m?.Export), f.Group(m?.Group), new(f.Index(m?.Verified.Term), f.Index(m?.Verified.CommitIndex)),
             f.Bytes(m?.Selection))),
-        Request<ReadExport>("q.er", (ref f, m) => new(f.Index(m?.Export), f.Index(m?.Offset))),
+        Request<ReadExport>("q.er", (ref f, m) => new(f.Index(m?.Export), f.Index(m?.Chunk))),
         Request<ReadChanges>("q.w", (ref f, m) => new(f.Index(m?.From), f.Bytes(m?.Prefix)) { Wait = f.Time(m?.Wait) }),
         Request<SkipEntry>("q.se", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term))),
         Request<WitnessState>("q.ws", IntegrityFormat.Write, IntegrityFormat.ReadWitnessState),

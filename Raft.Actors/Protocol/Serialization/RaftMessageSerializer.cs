@@ -101,6 +101,13 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
                 $"this version of RaftAkka does not support the message '{manifest}'; a later version may have written it");
     }
 
+    /// <summary>Deserializes a stored object, without copying its bytes if it is one of ours.</summary>
+    internal static object ReadStored(ActorSystem system, ReadOnlyMemory<byte> bytes, int serializer, string manifest) =>
+        system.Serialization.FindSerializerForType(typeof(IJournalEvent)) is RaftMessageSerializer ours
+            && ours.Identifier == serializer
+            ? ours.FromBinary(bytes, manifest)
+            : system.Serialization.Deserialize(bytes.ToArray(), serializer, manifest);
+
     private WireWriter Write(object message)
     {
         var format = FormatOf(message);

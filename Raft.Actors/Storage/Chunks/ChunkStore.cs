@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Akka.Persistence;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.Storage.Chunks;
 
@@ -83,7 +84,7 @@ internal sealed class ChunkStore : UntypedActor
         var stored = _folder.Read(sequenceNr);
         return new SelectedSnapshot(
             new SnapshotMetadata(load.PersistenceId, sequenceNr, DateTime.UnixEpoch),
-            Context.System.Serialization.Deserialize(stored.Bytes.ToArray(), stored.Serializer, stored.Manifest));
+            RaftMessageSerializer.ReadStored(Context.System, stored.Bytes, stored.Serializer, stored.Manifest));
     }
 
     private static StoredObject Serialize(object snapshot)

@@ -2,13 +2,14 @@ namespace Raft.Actors.Storage.Log;
 
 /// <summary>
 /// An immutable view of the log at one point in time, which replicators and the state machine can read while the node
-/// appends. Views share the log's storage; the log never overwrites a slot that a view can see.
+/// appends. Views share the log's storage; the log never overwrites a slot that a view can see, but it may evict
+/// the entry. A <see cref="LogReader"/> then reads it from the journal.
 /// </summary>
 internal sealed class LogView
 {
-    internal const int SegmentLength = 1024;
+    internal const int SegmentLength = 256;
 
-    private readonly LogEntry[][] _segments;
+    private readonly LogSlot[][] _segments;
     private readonly long _origin;
 
     /// <summary>Creates a view of the log's segments.</summary>
@@ -17,7 +18,7 @@ internal sealed class LogView
     /// <param name="baseIndex">See <see cref="BaseIndex"/>.</param>
     /// <param name="baseTerm">See <see cref="BaseTerm"/>.</param>
     /// <param name="lastIndex">See <see cref="LastIndex"/>.</param>
-    internal LogView(LogEntry[][] segments, long origin, long baseIndex, long baseTerm, long lastIndex)
+    internal LogView(LogSlot[][] segments, long origin, long baseIndex, long baseTerm, long lastIndex)
     {
         _segments = segments;
         _origin = origin;
@@ -39,23 +40,24 @@ internal sealed class LogView
     public long LastIndex { get; }
 
     /// <summary>The term of the last entry, or <see cref="BaseTerm"/>.</summary>
-    public long LastTerm => LastIndex == BaseIndex ? BaseTerm : this[LastIndex].Term;
+    public long LastTerm => LastIndex == BaseIndex ? BaseTerm : SlotAt(LastIndex).Term;
 
-    /// <summary>The entry at an index between <see cref="FirstIndex"/> and <see cref="LastIndex"/>.</summary>
+    /// <summary>An entry that is never evicted: the last one, or one that does not come from a client.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The index is not in the log.</exception>
+    /// <exception cref="InvalidOperationException">The entry was evicted.</exception>
+    public LogEntry this[long index] => SlotAt(index).Entry ?? throw new InvalidOperationException($"entry {index} was evicted");
+
+    /// <summary>Returns the slot of an index between <see cref="FirstIndex"/> and <see cref="LastIndex"/>.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The index is outside that range.</exception>
-    public LogEntry this[long index]
+    public ref readonly LogSlot SlotAt(long index)
     {
-        get
+        if (index < FirstIndex || index > LastIndex)
         {
-            if (index < FirstIndex || index > LastIndex)
-            {
-                throw new ArgumentOutOfRangeException(
-                    nameof(index), index, $"the log contains entries {FirstIndex} to {LastIndex}");
-            }
-
-            var offset = index - _origin;
-            return _segments[offset / SegmentLength][offset % SegmentLength];
+            throw NotInLog(index);
         }
+
+        var offset = index - _origin;
+        return ref _segments[offset / SegmentLength][offset % SegmentLength];
     }
 
     /// <summary>Returns the term at an index, or null if the index is neither in the log nor the base index.</summary>
@@ -68,44 +70,10 @@ internal sealed class LogView
 
         if (index > BaseIndex && index <= LastIndex)
         {
-            return this[index].Term;
+            return SlotAt(index).Term;
         }
 
         return null;
-    }
-
-    /// <summary>
-    /// Returns the entries from an index, within both limits. The first entry is always included, so that an entry larger
-    /// than the byte limit can still be replicated.
-    /// </summary>
-    public ImmutableArray<LogEntry> Slice(long from, int maxEntries, long maxBytes)
-    {
-        var end = Math.Min(LastIndex, from + maxEntries - 1);
-        if (end < from)
-        {
-            return [];
-        }
-
-        var bytes = 0L;
-        var last = from - 1;
-        while (last < end)
-        {
-            bytes += this[last + 1].Size;
-            if (bytes > maxBytes && last >= from)
-            {
-                break;
-            }
-
-            last++;
-        }
-
-        var slice = ImmutableArray.CreateBuilder<LogEntry>((int)(last - from + 1));
-        for (var index = from; index <= last; index++)
-        {
-            slice.Add(this[index]);
-        }
-
-        return slice.MoveToImmutable();
     }
 
     /// <summary>
@@ -119,7 +87,7 @@ internal sealed class LogView
         while (low < high)
         {
             var middle = low + ((high - low) / 2);
-            if (this[middle].Term >= term)
+            if (SlotAt(middle).Term >= term)
             {
                 high = middle;
             }
@@ -131,4 +99,26 @@ internal sealed class LogView
 
         return low;
     }
+
+    /// <summary>Counts the entries from an index that fit both limits. The byte limit does not apply to the first.</summary>
+    public int CountWithin(long from, int maxEntries, long maxBytes)
+    {
+        var count = 0;
+        var bytes = 0L;
+        while (count < maxEntries && from + count <= LastIndex)
+        {
+            bytes += SlotAt(from + count).Size;
+            if (bytes > maxBytes && count > 0)
+            {
+                break;
+            }
+
+            count++;
+        }
+
+        return count;
+    }
+
+    private ArgumentOutOfRangeException NotInLog(long index) =>
+        new(nameof(index), index, $"the log contains entries {FirstIndex} to {LastIndex}");
 }

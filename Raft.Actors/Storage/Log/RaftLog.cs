@@ -1,20 +1,23 @@
 namespace Raft.Actors.Storage.Log;
 
 /// <summary>
-/// A node's in-memory log (dissertation, figure 3.1), including entries that are not durable yet. Only the node modifies it;
+/// A node's log (dissertation, figure 3.1), including entries that are not durable yet. Only the node modifies it;
 /// other actors read a <see cref="LogView"/>.
 /// </summary>
 /// <remarks>
 /// Entries are stored in fixed-length segments. Appending writes only past the end of existing views, and truncating and
-/// compacting copy the affected segment, so a view never changes.
+/// compacting copy the affected segment, so a view never changes. Old entries are evicted, and only their slots remain.
 /// </remarks>
 internal sealed class RaftLog
 {
-    private LogEntry[][] _segments = new LogEntry[4][];
+    private LogSlot[][] _segments = new LogSlot[4][];
     private LogView? _view;
 
     // The log index of the first slot of the first segment.
     private long _origin;
+
+    // The entries after this index are all in memory.
+    private long _evictedTo;
 
     /// <summary>Creates an empty log whose first entry will have index 1.</summary>
     public RaftLog()
@@ -30,6 +33,7 @@ internal sealed class RaftLog
         LastIndex = baseIndex;
         LastTerm = baseTerm;
         _origin = baseIndex + 1;
+        _evictedTo = baseIndex;
     }
 
     /// <inheritdoc cref="LogView.BaseIndex" />
@@ -50,6 +54,9 @@ internal sealed class RaftLog
     /// <summary>The total size of the entries in bytes, as counted for size limits.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The size of the tail that is in memory.</summary>
+    public long CachedBytes { get; private set; }
+
     /// <summary>The skip entries in the log.</summary>
     public SkippedEntries Skips { get; } = new();
 
@@ -61,6 +68,9 @@ internal sealed class RaftLog
 
     /// <inheritdoc cref="LogView.TermAt" />
     public long? TermAt(long index) => View.TermAt(index);
+
+    /// <inheritdoc cref="LogView.SlotAt" />
+    public ref readonly LogSlot SlotAt(long index) => ref View.SlotAt(index);
 
     /// <summary>Appends an entry.</summary>
     /// <exception cref="InvalidOperationException">
@@ -85,10 +95,11 @@ internal sealed class RaftLog
 
         if (slot == 0 || _segments[segment] is null)
         {
-            _segments[segment] = new LogEntry[LogView.SegmentLength];
+            _segments[segment] = new LogSlot[LogView.SegmentLength];
         }
 
-        _segments[segment][slot] = entry;
+        _segments[segment][slot] = new LogSlot(entry);
+        CachedBytes += entry.Size;
         Bytes += entry.Size;
         LastIndex = entry.Index;
         LastTerm = entry.Term;
@@ -106,15 +117,17 @@ internal sealed class RaftLog
         }
 
         Bytes -= SizeOf(index, LastIndex);
+        CachedBytes -= SizeOf(Math.Max(index, _evictedTo + 1), LastIndex);
+        _evictedTo = Math.Min(_evictedTo, index - 1);
         LastTerm = TermAt(index - 1)!.Value;
         var kept = index - _origin;
         var segment = (int)(kept / LogView.SegmentLength);
         var slot = (int)(kept % LogView.SegmentLength);
-        var segments = new LogEntry[_segments.Length][];
+        var segments = new LogSlot[_segments.Length][];
         Array.Copy(_segments, segments, segment);
         if (slot > 0)
         {
-            segments[segment] = new LogEntry[LogView.SegmentLength];
+            segments[segment] = new LogSlot[LogView.SegmentLength];
             Array.Copy(_segments[segment], segments[segment], slot);
         }
 
@@ -135,6 +148,8 @@ internal sealed class RaftLog
 
         BaseTerm = TermAt(index)!.Value;
         Bytes -= SizeOf(FirstIndex, index);
+        CachedBytes -= SizeOf(_evictedTo + 1, index);
+        _evictedTo = Math.Max(_evictedTo, index);
         BaseIndex = index;
         Skips.CompactTo(index);
         var dropped = (int)((FirstIndex - _origin) / LogView.SegmentLength);
@@ -142,12 +157,12 @@ internal sealed class RaftLog
         if (dropped > 0 || slot > 0)
         {
             // Allocate a new array, because existing views still use the old one.
-            var segments = new LogEntry[Math.Max(4, _segments.Length - dropped)][];
+            var segments = new LogSlot[Math.Max(4, _segments.Length - dropped)][];
             Array.Copy(_segments, dropped, segments, 0, _segments.Length - dropped);
             if (slot > 0)
             {
                 // Release the compacted entries of the first segment too: with large commands, they can hold a gigabyte.
-                segments[0] = new LogEntry[LogView.SegmentLength];
+                segments[0] = new LogSlot[LogView.SegmentLength];
                 Array.Copy(_segments[dropped], slot, segments[0], slot, LogView.SegmentLength - slot);
             }
 
@@ -164,7 +179,7 @@ internal sealed class RaftLog
         var bytes = 0L;
         for (var index = from; index <= to; index++)
         {
-            bytes += this[index].Size;
+            bytes += SlotAt(index).Size;
         }
 
         return bytes;
@@ -173,14 +188,80 @@ internal sealed class RaftLog
     /// <summary>Discards all entries and sets a new base index and term.</summary>
     public void Reset(long baseIndex, long baseTerm)
     {
-        _segments = new LogEntry[4][];
+        _segments = new LogSlot[4][];
+        CachedBytes = 0;
         Bytes = 0;
         BaseIndex = baseIndex;
         BaseTerm = baseTerm;
         LastIndex = baseIndex;
         LastTerm = baseTerm;
         _origin = baseIndex + 1;
+        _evictedTo = baseIndex;
         _view = null;
         Skips.TruncateFrom(0);
     }
+
+    /// <summary>
+    /// Restores the base entry, which recovery had taken for the base because it did not know the term before it.
+    /// </summary>
+    public void Prepend(LogEntry entry, long sequenceNr, long previousTerm)
+    {
+        if (_origin > entry.Index)
+        {
+            _segments = [new LogSlot[LogView.SegmentLength], .. _segments];
+            _origin -= LogView.SegmentLength;
+        }
+
+        MutableSlot(entry.Index) = new LogSlot(entry) { SequenceNr = sequenceNr };
+        Bytes += entry.Size;
+        BaseIndex = entry.Index - 1;
+        BaseTerm = previousTerm;
+        _view = null;
+        Skips.TruncateFrom(0);
+        for (var index = FirstIndex; index <= LastIndex; index++)
+        {
+            if (SlotAt(index).Entry is { } cached)
+            {
+                Skips.Append(cached);
+            }
+        }
+    }
+
+    /// <summary>Records where entries are durable, unless they were truncated or compacted meanwhile.</summary>
+    public void OnStored(EntriesAppended appended, long sequenceNr)
+    {
+        foreach (var entry in appended.Entries)
+        {
+            if (entry.Index > BaseIndex && entry.Index <= LastIndex && MutableSlot(entry.Index).Term == entry.Term)
+            {
+                MutableSlot(entry.Index).SequenceNr = sequenceNr;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Evicts the oldest durable entries up to an index, until the rest fits a size. The last entry always stays.
+    /// </summary>
+    public void Evict(long upTo, long maxBytes)
+    {
+        while (CachedBytes > maxBytes && _evictedTo < Math.Min(upTo, LastIndex - 1))
+        {
+            ref var slot = ref MutableSlot(_evictedTo + 1);
+            if (slot.SequenceNr == 0)
+            {
+                return;
+            }
+
+            if (slot.IsEvictable)
+            {
+                slot.Evict();
+            }
+
+            CachedBytes -= slot.Size;
+            _evictedTo++;
+        }
+    }
+
+    private ref LogSlot MutableSlot(long index) =>
+        ref _segments[(index - _origin) / LogView.SegmentLength][(index - _origin) % LogView.SegmentLength];
 }

@@ -53,7 +53,7 @@ internal sealed class EventCodec(ExtendedActorSystem system)
         var serializer = reader.SignedInt();
         var manifest = reader.Text();
         var writer = reader.Text();
-        var payload = system.Serialization.Deserialize(reader.Bytes().ToArray(), serializer, manifest);
+        var payload = RaftMessageSerializer.ReadStored(system, reader.Bytes(), serializer, manifest);
         return new Persistent(payload, sequenceNr, persistenceId, manifest, isDeleted: false, ActorRefs.NoSender, writer);
     }
 

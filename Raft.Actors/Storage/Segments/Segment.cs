@@ -1,3 +1,4 @@
+using System.Buffers;
 using Microsoft.Win32.SafeHandles;
 using Raft.Actors.Storage.Files;
 
@@ -92,10 +93,11 @@ internal sealed class Segment : IDisposable
     /// <param name="ordinal">The segment's position in the sequence of segment files.</param>
     /// <param name="isLast">Whether this is the newest segment, whose last write may have been torn by a crash.</param>
     /// <param name="isReadOnly">Whether to open the file only for reading.</param>
+    /// <param name="buffer">Holds the file while it is scanned.</param>
     /// <exception cref="InvalidDataException">The segment is damaged.</exception>
-    public static Segment Open(string path, long ordinal, bool isLast, bool isReadOnly)
+    public static Segment Open(string path, long ordinal, bool isLast, bool isReadOnly, ArrayBufferWriter<byte> buffer)
     {
-        var bytes = ReadWhole(path);
+        var bytes = ReadWhole(path, buffer);
         if (SegmentHeader.TryDecode(bytes, out var from) is not { } header)
         {
             throw JournalDamage.Error($"{path} has no valid segment header: it is damaged, or not a journal segment");
@@ -120,7 +122,7 @@ internal sealed class Segment : IDisposable
     /// </summary>
     public static Segment? OpenIntactEnd(string path, long ordinal, string persistenceId, bool isLast, bool isReadOnly)
     {
-        var bytes = ReadWhole(path);
+        var bytes = ReadWhole(path, new());
         var stored = SegmentHeader.TryDecode(bytes, out var from);
         var header = stored;
         var scan = header is null ? null : SegmentScan.Of(bytes, header, from);
@@ -249,14 +251,18 @@ internal sealed class Segment : IDisposable
         }
     }
 
-    private static byte[] ReadWhole(string path)
+    private static ReadOnlySpan<byte> ReadWhole(string path, ArrayBufferWriter<byte> buffer)
     {
-        // Neither the maximum segment size nor a single write can produce a file that exceeds the maximum array length.
-        var length = new FileInfo(path).Length;
-        return length <= Array.MaxLength
-            ? File.ReadAllBytes(path)
-            : throw new InvalidDataException(
-                $"{path} has {length} bytes, which is too large: it is damaged, or not a journal segment");
+        using var file = File.OpenRead(path);
+        if (file.Length > Array.MaxLength)
+        {
+            throw new InvalidDataException(
+                $"{path} has {file.Length} bytes, which is too large: it is damaged, or not a journal segment");
+        }
+
+        var bytes = buffer.GetSpan((int)file.Length)[..(int)file.Length];
+        file.ReadExactly(bytes);
+        return bytes;
     }
 
     public void Delete()

@@ -268,7 +268,8 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         }
         catch (Exception exception)
         {
-            if (JournalDamage.IsCauseOf(exception))
+            // A running node that reads a few events repairs them itself, and must be able to write meanwhile.
+            if (JournalDamage.IsCauseOf(exception) && replay.ToSequenceNr == long.MaxValue)
             {
                 // The damage may be newer than the open log. Opening it again decides whether a snapshot covers it.
                 Close();

@@ -205,7 +205,9 @@ internal sealed class SegmentedLog : IDisposable
     {
         try
         {
-            files.ForEach(file => Add(file, isLast: file == files[^1]));
+            // All files share one buffer, because new memory costs more than reading them.
+            var buffer = new ArrayBufferWriter<byte>();
+            files.ForEach(file => Add(file, isLast: file == files[^1], buffer));
             CheckNoEventsMissing(confirmed);
         }
         catch (InvalidDataException error) when (JournalDamage.IsCauseOf(error))
@@ -311,7 +313,7 @@ internal sealed class SegmentedLog : IDisposable
         }
     }
 
-    private void Add(string path, bool isLast)
+    private void Add(string path, bool isLast, ArrayBufferWriter<byte> buffer)
     {
         var ordinal = OrdinalOf(path);
         if (_segments.Count > 0 && ordinal != _segments[^1].Ordinal + 1)
@@ -319,7 +321,7 @@ internal sealed class SegmentedLog : IDisposable
             throw JournalDamage.Error($"{_directory} is missing {Segment.NameOf(_segments[^1].Ordinal + 1)}");
         }
 
-        var segment = Segment.Open(path, ordinal, isLast, _isReadOnly);
+        var segment = Segment.Open(path, ordinal, isLast, _isReadOnly, buffer);
         _segments.Add(segment);
         if (segment.Header.PersistenceId != _persistenceId)
         {

@@ -58,7 +58,7 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
     /// <see cref="SnapshotSettings.Interval"/>; otherwise a small state would be written many times per second under load.
     /// The byte threshold applies immediately, because it bounds memory and disk use.
     /// </summary>
-    public bool IsDue(long lastApplied, TimeSpan now)
+    public bool IsDue(long lastApplied, TimeSpan now, long lastSnapshotBytes = 0)
     {
         var entries = lastApplied - SnapshotIndex;
         if (entries <= 0 || IsBackingOff(now))
@@ -66,7 +66,9 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
             return false;
         }
 
-        if (BytesSinceSnapshot >= Settings.ThresholdBytes
+        // A large state is not rewritten for a little log (dissertation, section 5.1.2).
+        var proportional = Math.Min(lastSnapshotBytes / 4, Settings.EffectiveMaxLogBytes / 2);
+        if (BytesSinceSnapshot >= Math.Max(Settings.ThresholdBytes, proportional)
             || (Settings.MaxAge > TimeSpan.Zero && now - _takenAt >= Settings.MaxAge))
         {
             return true;
@@ -78,7 +80,8 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
         }
 
         _checkedAt = now;
-        return entries >= Settings.ThresholdEntries;
+        return entries >= Settings.ThresholdEntries
+            && (proportional <= Settings.ThresholdBytes || BytesSinceSnapshot >= proportional / 8);
     }
 
     /// <summary>Records a completed snapshot and resets the backoff.</summary>

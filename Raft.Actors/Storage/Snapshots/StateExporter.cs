@@ -16,10 +16,12 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
     // A state machine may scan much data and yield little. Send a partial chunk after this time, or the client would time out.
     private static readonly TimeSpan MaxFillTime = TimeSpan.FromSeconds(1);
 
+    // The senders of the requests that have overtaken an earlier one.
+    private readonly Dictionary<long, IActorRef> _requests = [];
     private IEnumerator<ReadOnlyMemory<byte>>? _frames;
     private ReadOnlyMemory<byte> _remainder;
     private IRaftReply _next = first;
-    private long _offset;
+    private long _nextChunk = -1;
 
     protected override void PreStart() => SetReceiveTimeout(IdleTimeout);
 
@@ -33,14 +35,9 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
         {
             Sender.Tell(new SnapshotNotFound("an export with this ID is already open"));
         }
-        else if (message is ReadExport read && read.Offset != _offset)
-        {
-            Sender.Tell(new SnapshotNotFound($"the export is at offset {_offset}, not at {read.Offset}"));
-        }
         else
         {
-            Sender.Tell(_next);
-            Advance();
+            OnRequest((message as ReadExport)?.Chunk ?? -1);
         }
     }
 
@@ -52,6 +49,22 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
         }
     }
 
+    private void OnRequest(long chunk)
+    {
+        if (chunk < _nextChunk || chunk >= _nextChunk + ReadExport.Window)
+        {
+            Sender.Tell(new SnapshotNotFound($"the export is at chunk {_nextChunk}, not at {chunk}"));
+            return;
+        }
+
+        _requests[chunk] = Sender;
+        while (_requests.Remove(_nextChunk, out var client))
+        {
+            client.Tell(_next);
+            Advance();
+        }
+    }
+
     private void Advance()
     {
         if (_next is not ExportChunk { IsLast: false } sent)
@@ -60,7 +73,7 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
             return;
         }
 
-        _offset += sent.Bytes.Length;
+        _nextChunk++;
         try
         {
             _next = ReadAfter(sent);

@@ -4,6 +4,7 @@ using Raft.Actors.Node.Membership;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.StateMachine;
+using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
@@ -211,12 +212,14 @@ public sealed class LeaderComponentTests
     {
         State.Append(Entry(3, 2, bytes: 16 * 1024 * 1024));
         State.Append(Entry(4, 2));
-        var types = new CommandTypeValidator(State, _fixture.Machine, _leader.Followers);
+        var reader = new LogReader(State.Settings, ActorRefs.Nobody, _fixture.Outbox.Spawn);
+        var types = new CommandTypeValidator(State, _fixture.Machine, _leader.Followers, reader);
+        var other = OwnCapabilities.With(stateMachineVersion: 9);
         var change = new PendingChange(new DemoteVoter(Server2), ActorRefs.Nobody);
-        Assert.Matches("3 of 4", types.CheckLogTypes(OwnCapabilities, change));
-        Assert.Matches("3 of 4", types.CheckLogTypes(OwnCapabilities, change));
+        Assert.Matches("3 of 4", types.CheckLogTypes(other, change));
+        Assert.Matches("3 of 4", types.CheckLogTypes(other, change));
         _fixture.Now += State.Settings.HeartbeatInterval;
-        Assert.Null(types.CheckLogTypes(OwnCapabilities, change));
+        Assert.Null(types.CheckLogTypes(other, change));
     }
 
     [Fact]

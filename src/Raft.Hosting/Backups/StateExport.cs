@@ -117,9 +117,17 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
         var frames = new FrameReader();
         var offset = 0L;
         var checksum = 0u;
-        for (var next = ReadAsync(offset, cancellationToken); next is not null;)
+        var reads = new Queue<Task<IRaftReply>>();
+        var isLast = false;
+        for (var number = 0L; !isLast; number++)
         {
-            var response = await next.ConfigureAwait(false);
+            // The window opens gradually, because most partitions fit into one chunk.
+            while (reads.Count < Math.Min(number + 1, ReadExport.Window))
+            {
+                reads.Enqueue(ReadAsync(number + reads.Count, cancellationToken));
+            }
+
+            var response = await reads.Dequeue().ConfigureAwait(false);
             var chunk = response as ExportChunk ?? throw new RaftRequestException((RaftFailure)response);
             var bytes = chunk.Bytes;
             offset = offset + bytes.Length;
@@ -129,7 +137,7 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
                 throw new RaftRequestException(new SnapshotNotFound($"the chunk before byte {offset} was damaged in transit"));
             }
 
-            next = chunk.IsLast ? null : ReadAsync(offset, cancellationToken);
+            isLast = chunk.IsLast;
             while (frames.TryRead(ref bytes, out var block))
             {
                 yield return block;
@@ -185,6 +193,6 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
         }
     }
 
-    private Task<IRaftReply> ReadAsync(long offset, CancellationToken cancellationToken) =>
-        AskAsync(server, new ReadExport(id, offset), ResponseTimeout, cancellationToken);
+    private Task<IRaftReply> ReadAsync(long chunk, CancellationToken cancellationToken) =>
+        AskAsync(server, new ReadExport(id, chunk), ResponseTimeout, cancellationToken);
 }

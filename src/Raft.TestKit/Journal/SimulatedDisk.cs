@@ -257,6 +257,9 @@ internal sealed class SimulatedDisk
         HasUnreplayedWrite = false;
     }
 
+    public LogEntry ReadEntry(long sequenceNr, long index) =>
+        ((EntriesAppended)Decode(_rows[sequenceNr])).Entries.Single(entry => entry.Index == index);
+
     /// <summary>Deletes the events up to a sequence number, in one transaction.</summary>
     /// <returns>The time until the deletion completes.</returns>
     public TimeSpan Delete(Incarnation incarnation, long toSequenceNr)
@@ -309,7 +312,7 @@ internal sealed class SimulatedDisk
     {
         foreach (var (sequenceNr, row) in _rows)
         {
-            if (sequenceNr > to || max-- <= 0)
+            if (sequenceNr > to || (sequenceNr >= from && max-- <= 0))
             {
                 yield break;
             }

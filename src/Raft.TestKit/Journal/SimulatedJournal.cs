@@ -198,7 +198,11 @@ internal sealed class SimulatedJournal : WriteJournalBase
                 return;
             }
 
-            disk.BeginReading();
+            if (replay.ToSequenceNr == long.MaxValue)
+            {
+                disk.BeginReading();
+            }
+
             foreach (var persistent in disk.Read(replay.PersistenceId, replay.FromSequenceNr, replay.ToSequenceNr, replay.Max))
             {
                 foreach (var adapted in AdaptFromJournal(persistent))

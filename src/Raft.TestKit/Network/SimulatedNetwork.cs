@@ -84,7 +84,14 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
                 dispatcher: string.Empty),
             "pulse");
 
-    public void Cut(ServerId from, ServerId to) => _cuts[(from, to)] = _cuts.GetValueOrDefault((from, to)) + 1;
+    public void Cut(ServerId from, ServerId to)
+    {
+        _cuts[(from, to)] = _cuts.GetValueOrDefault((from, to)) + 1;
+        if (_servers.TryGetValue(from, out var server))
+        {
+            world.Hints?.OnDisconnected(server.Address);
+        }
+    }
 
     /// <summary>
     /// Undoes one call of <see cref="Cut"/> on a link. The link works again when all overlapping cuts have been undone.

@@ -1,4 +1,5 @@
 using Raft.Actors.Node;
+using Raft.Actors.Storage.Log;
 using Raft.TestKit.Journal;
 using Raft.TestKit.World;
 
@@ -92,6 +93,7 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
     {
         world.End(Incarnation!);
         Disk.OnCrash();
+        world.Hints?.OnDisconnected(Address);
     }
 
     /// <summary>Returns the node's current state, or null while it is down or replaying its journal.</summary>
@@ -99,6 +101,10 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
         Incarnation is { IsAlive: true, Node: { } node } && node.Observe() is { Role: not RaftRole.Recovering } observation
             ? observation
             : null;
+
+    /// <summary>Returns an entry of this server's log, from its disk if it was evicted.</summary>
+    public LogEntry ReadEntry(LogView log, long index) =>
+        log.SlotAt(index).Entry ?? Disk.ReadEntry(log.SlotAt(index).SequenceNr, index);
 
     /// <summary>Mounts a disk, which may be one that the server had before.</summary>
     public void Mount(SimulatedDisk disk, long now)

@@ -104,6 +104,9 @@ internal sealed class SimulatedWorld
 
     public long Steps { get; private set; }
 
+    /// <summary>Null if connections fail silently.</summary>
+    public ConnectionHints? Hints { get; set; }
+
     /// <summary>Schedules an action. It is skipped if its incarnation has ended by then.</summary>
     public void Schedule(TimeSpan delay, Incarnation? incarnation, Action action, ICancelable? cancelable = null)
     {

@@ -69,7 +69,7 @@ internal static class FailoverCommand
             {
                 for (var i = 0; i < sides.Length; i++)
                 {
-                    results[i].Add(await KillLeaderAsync(groups[i]!, sides[i].Load == Side.ByCalls));
+                    results[i].Add(await KillLeaderAsync(groups[i]!, sides[i].Load == Side.ByCalls, RecoveryDelay));
                     Console.WriteLine(
                         string.Create(
                             CultureInfo.InvariantCulture,
@@ -94,7 +94,7 @@ internal static class FailoverCommand
         return 0;
     }
 
-    private static async Task<double> KillLeaderAsync(ProcessGroup group, bool usesClient)
+    public static async Task<double> KillLeaderAsync(ProcessGroup group, bool usesClient, TimeSpan rest)
     {
         var leader = group.IndexOf(await group.LeaderAsync());
         var others = group.Running.Where(node => group.IndexOf(node) != leader).ToArray();
@@ -111,7 +111,7 @@ internal static class FailoverCommand
         await StartProbesAsync(usesClient ? others : []);
         var firstAt = await FirstCommitAsync(others);
         group.Start(leader);
-        await AwaitCatchUpAsync(group, leader);
+        await AwaitCatchUpAsync(group, leader, rest);
         return Stopwatch.GetElapsedTime(killedAt, firstAt).TotalMilliseconds;
     }
 
@@ -136,14 +136,14 @@ internal static class FailoverCommand
     }
 
     /// <summary>Waits until a restarted server has caught up with the leader.</summary>
-    private static async Task AwaitCatchUpAsync(ProcessGroup group, int index)
+    private static async Task AwaitCatchUpAsync(ProcessGroup group, int index, TimeSpan rest)
     {
         var target = (await (await group.LeaderAsync()).StatusAsync()).LastApplied;
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < WaitTimeout; await Task.Delay(20))
         {
             if ((await group[index].StatusAsync()).LastApplied >= target)
             {
-                await Task.Delay(RecoveryDelay);
+                await Task.Delay(rest);
                 return;
             }
         }

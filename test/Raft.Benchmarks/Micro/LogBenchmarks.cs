@@ -37,5 +37,5 @@ public class LogBenchmarks
     }
 
     [Benchmark]
-    public int Slice() => _view.Slice(Entries / 2 + 1, Entries, long.MaxValue).Length;
+    public int Slice() => _view.CountWithin(Entries / 2 + 1, Entries, long.MaxValue);
 }

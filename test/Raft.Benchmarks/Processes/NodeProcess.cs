@@ -37,6 +37,11 @@ internal sealed class NodeProcess : IDisposable
         }
     }
 
+    /// <summary>The resident memory that no file backs. Requires Linux.</summary>
+    public long AnonymousBytes => File.ReadLines($"/proc/{_process.Id}/status")
+        .Where(static line => line.StartsWith("RssAnon:", StringComparison.Ordinal))
+        .Sum(static line => 1024 * long.Parse(line["RssAnon:".Length..^"kB".Length], CultureInfo.InvariantCulture));
+
     /// <summary>Sends a command line to the process and returns its response line.</summary>
     /// <exception cref="InvalidOperationException">The process has exited.</exception>
     /// <exception cref="TimeoutException">No response arrived in time. The process cannot be used afterwards.</exception>
@@ -76,6 +81,13 @@ internal sealed class NodeProcess : IDisposable
     public void Kill()
     {
         _process.Kill();
+        _process.WaitForExit();
+    }
+
+    /// <summary>Sends SIGTERM, and waits for the exit.</summary>
+    public void Terminate()
+    {
+        using var signal = Process.Start("kill", $"{_process.Id}");
         _process.WaitForExit();
     }
 

@@ -246,6 +246,7 @@ internal sealed record Swarm
             Journal = new JournalSettings
             {
                 MaxEntriesPerEvent = random.Pick(1, 3, 512),
+                CacheBytes = random.Pick(1, 500, 5000, 64 << 20),
                 StallTimeout = TimeSpan.FromSeconds(random.Pick(1, 3)),
             },
             Sessions = new SessionSettings

@@ -48,7 +48,7 @@ internal sealed partial class RaftRules
         var start = _termStarts[now.Term];
         for (var index = Math.Max(old.Log.LastIndex, now.Log.BaseIndex) + 1; index <= now.Log.LastIndex; index++)
         {
-            if (_lowSince.Count > 0 && now.Log[index] is { Kind: EntryKind.Command } entry
+            if (_lowSince.Count > 0 && EntryOf(leader, now.Log, index) is { Kind: EntryKind.Command } entry
                 && entry.Timestamp - start.Timestamp > 2 * settings.HeartbeatTimeout.TotalMilliseconds
                 && now.Configuration.Voters.All(voter => _lowSince.TryGetValue(voter, out var since) && since < start.Time)
                 && RegisterMachine.IsWrite(RegisterCommand.Parse(entry.Data.Bytes.Span).Kind))

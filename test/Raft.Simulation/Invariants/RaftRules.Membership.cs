@@ -186,7 +186,7 @@ internal sealed partial class RaftRules
         var isStillInLog = previous is not null
             && previous.Index >= log.FirstIndex
             && previous.Index <= log.LastIndex
-            && ReferenceEquals(log[previous.Index], previous);
+            && ReferenceEquals(log.SlotAt(previous.Index).Entry, previous);
         var found = FindConfigurationBelow(log, log.LastIndex + 1, isStillInLog ? previous!.Index : log.FirstIndex);
         if (found is not null)
         {
@@ -200,7 +200,7 @@ internal sealed partial class RaftRules
     {
         for (var at = index - 1; at >= Math.Max(from, log.FirstIndex); at--)
         {
-            if (log[at].Kind == EntryKind.Configuration)
+            if (log.SlotAt(at).Kind == EntryKind.Configuration)
             {
                 return log[at];
             }

@@ -23,7 +23,7 @@ internal sealed partial class RaftRules
 
         for (var index = Math.Max(old.Log.LastIndex, now.Log.BaseIndex) + 1; index <= now.Log.LastIndex; index++)
         {
-            var entry = now.Log[index];
+            var entry = EntryOf(server, now.Log, index);
             if (entry.Term != now.Term)
             {
                 continue;
@@ -33,7 +33,7 @@ internal sealed partial class RaftRules
             if (!_firstStamps.TryGetValue(now.Term, out var first))
             {
                 _firstStamps[now.Term] = first = (entry.Timestamp, clock);
-                var stampBefore = index - 1 > now.Log.BaseIndex ? now.Log[index - 1].Timestamp : 0;
+                var stampBefore = index - 1 > now.Log.BaseIndex ? EntryOf(server, now.Log, index - 1).Timestamp : 0;
                 if (entry.Timestamp < stampBefore)
                 {
                     Report(

@@ -76,7 +76,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             return;
         }
 
-        if (now.Integrity.Problem is { } problem
+        if (now.Integrity.Problem is { } problem && !problem.EndsWith("the disk cannot be read", StringComparison.Ordinal)
             && !(server.Disk.Snapshots.WasDamaged && problem.StartsWith("the snapshot of entry", StringComparison.Ordinal)))
         {
             Report($"false alarm on {server.Id}: {problem}");
@@ -218,7 +218,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         // A compacted entry was already checked when it was appended.
         var lowest = Math.Max(now.BaseIndex, before?.BaseIndex ?? 0);
         var index = before is null ? lowest : Math.Max(lowest, Math.Min(before.LastIndex, now.LastIndex));
-        while (before is not null && index > lowest && !ReferenceEquals(before[index], now[index]))
+        while (before is not null && index > lowest && before.TermAt(index) != now.TermAt(index))
         {
             index--;
         }
@@ -226,7 +226,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         index = Math.Min(index, now.LastIndex);
         while (++index <= now.LastIndex)
         {
-            var entry = now[index];
+            var entry = EntryOf(server, now, index);
             var found = (EntryIdentity.Of(entry), now.TermAt(index - 1)!.Value, server);
             if (!_entries.TryAdd((index, entry.Term), found))
             {
@@ -325,10 +325,12 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             // quorum of the previous configuration (seed 340001366).
             _commitConfiguration = before is { Role: RaftRole.Leader } earlier
                 && CountHolders(
-                    now.CommitIndex, now.Log[now.CommitIndex].Term, earlier.Configuration) >= earlier.Configuration.QuorumSize
+                    now.CommitIndex, now.Log.SlotAt(now.CommitIndex).Term,
+                    earlier.Configuration) >= earlier.Configuration.QuorumSize
                 ? earlier.Configuration
                 : now.Configuration;
-            CheckMajorityHolds(now.CommitIndex, now.Log[now.CommitIndex].Term, $"{server} committed it in term {now.Term}");
+            CheckMajorityHolds(
+                now.CommitIndex, now.Log.SlotAt(now.CommitIndex).Term, $"{server} committed it in term {now.Term}");
         }
 
         if (now.Log.BaseIndex > 0
@@ -343,16 +345,17 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
 
         for (var index = Math.Max(before?.CommitIndex ?? 0, now.Log.BaseIndex) + 1; index <= now.CommitIndex; index++)
         {
-            var entry = EntryIdentity.Of(now.Log[index]);
+            var stored = EntryOf(server, now.Log, index);
+            var entry = EntryIdentity.Of(stored);
             if (index > _committed.LastIndex)
             {
                 _committed.Add(entry, now.Term, world.Now);
-                RecordConfiguration(now.Log[index]);
+                RecordConfiguration(stored);
             }
             else if (_committed[index] != entry)
             {
                 Report(
-                    $"state machine safety: {server} considers {now.Log[index]} committed, but "
+                    $"state machine safety: {server} considers {stored} committed, but "
                         + $"{index}/{_committed[index].Term} was committed there before");
                 return;
             }
@@ -393,4 +396,6 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         log.TermAt(index) is { } term ? $"{index}/{term}" : $"nothing at {index}";
 
     private readonly record struct LastObservation(RaftNode Node, NodeObservation State);
+
+    private LogEntry EntryOf(ServerId id, LogView log, long index) => servers.Find(one => one.Id == id)!.ReadEntry(log, index);
 }

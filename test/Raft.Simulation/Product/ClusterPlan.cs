@@ -23,6 +23,8 @@ internal sealed record ClusterPlan(
     /// </summary>
     public int FragileServers { get; init; } = 1;
 
+    public long LogCacheBytes { get; init; } = new JournalSettings().CacheBytes;
+
     public static ImmutableArray<string> FeatureNames { get; } =
         ["ledger", "durable", "sharded", "dictionary", "locks", "entities"];
 
@@ -75,7 +77,11 @@ internal sealed record ClusterPlan(
             integrity = integrity with { CheckInterval = TimeSpan.FromSeconds(2) };
         }
 
-        return new ClusterPlan(servers, group, integrity, features) { FragileServers = random.Pick(1, 1, servers - 1) };
+        return new ClusterPlan(servers, group, integrity, features)
+        {
+            FragileServers = random.Pick(1, 1, servers - 1),
+            LogCacheBytes = random.Pick(500, 20_000, 64 << 20),
+        };
     }
 
     private static List<(string Name, int Partitions)> DrawFeatures(SeededRandom random)

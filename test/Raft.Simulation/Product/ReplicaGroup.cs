@@ -114,7 +114,11 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
         while (recoveries == _recoveries && Math.Max(_inspectedTo, node.Log.BaseIndex) < node.CommitIndex)
         {
             _inspectedTo = Math.Max(_inspectedTo, node.Log.BaseIndex) + 1;
-            var entry = node.Log[_inspectedTo];
+            if (node.Log.SlotAt(_inspectedTo).Entry is not { } entry)
+            {
+                continue;
+            }
+
             if (entry.Kind == EntryKind.StartCheck)
             {
                 _checkStarts[entry.Index] = Cluster.Now;

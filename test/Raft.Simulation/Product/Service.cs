@@ -251,7 +251,12 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         };
         environment = environment with
         {
-            Settings = environment.Settings with { Integrity = cluster.Plan.Integrity, ShutdownOnRemove = false },
+            Settings = environment.Settings with
+            {
+                Integrity = cluster.Plan.Integrity,
+                ShutdownOnRemove = false,
+                Journal = environment.Settings.Journal with { CacheBytes = cluster.Plan.LogCacheBytes },
+            },
             Files = replica.Files,
             StateDirectory = static () => "simulated",
             FixedBuild = $"release {server.SupportedVersion}",

@@ -27,6 +27,7 @@ internal sealed class SimulatedCluster : ClientEnvironment
     {
         Plan = plan;
         World = new SimulatedWorld(seed, trace, clients: this) { Logged = OnLogged };
+        World.Hints = new ConnectionHints(World);
         Time = new ClientProcess(World, clockRate: 1) { StartedAt = SimulatedScheduler.Epoch };
         Coverage = new Coverage(World);
         Servers = [.. Enumerable.Range(1, plan.Group.Servers).Select(static number => new ServerId($"n{number}"))];

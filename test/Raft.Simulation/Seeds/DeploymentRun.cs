@@ -48,6 +48,7 @@ internal sealed class DeploymentRun
             RemoveAfter = TimeSpan.FromSeconds(_random.Pick(0, 5)),
         };
         _world.Logged = OnLogged;
+        _world.Hints = new ConnectionHints(_world);
         var plan = new GroupPlan { Servers = FirstServers, Spares = 3, Configure = Configure };
         _group = new SimulatedGroup(_world, plan, static _ => new KeyValueStateMachine());
         _group.Servers[_replicas..].ForEach(_group.Kill);

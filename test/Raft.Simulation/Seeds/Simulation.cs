@@ -149,6 +149,7 @@ internal static class Simulation
         {
             MaxTurnDuration = swarm.LongestTurn,
         };
+        world.Hints = new ConnectionHints(world);
         var group = new CheckedGroup(world, swarm);
         var rules = group.Rules;
         world.Logged = (incarnation, entry) => OnLogged(world, rules, incarnation, entry);

@@ -96,6 +96,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
                 StateDirectory = () => _directories.CreateStateDirectory(partition),
                 HeartbeatCoalescer = RaftExtension.Get(_system).GetHeartbeatCoalescer(_settings),
                 Elections = RaftExtension.Get(_system).Elections,
+                LogCache = RaftExtension.Get(_system).LogCache,
                 ArePeersAuthenticated = _arePeersAuthenticated,
                 HasGauges = true,
                 Files = _directories.FilesOf(partition),
