@@ -4,6 +4,7 @@ using Raft.Benchmarks.Endurance;
 using Raft.Benchmarks.Entities;
 using Raft.Benchmarks.Failover;
 using Raft.Benchmarks.Flood;
+using Raft.Benchmarks.Lifecycle;
 using Raft.Benchmarks.Load;
 using Raft.Benchmarks.Micro;
 using Raft.Benchmarks.Partitioned;
@@ -23,6 +24,8 @@ try
         ["compare", .. var options] => await CompareCommand.RunAsync(options),
         ["cold-start", .. var options] => await ColdStartCommand.RunAsync(options),
         ["failover", .. var options] => await FailoverCommand.RunAsync(options),
+        ["lifecycle", .. var options] => await LifecycleCommand.RunAsync(options),
+        ["check-pause", .. var options] => await CheckPauseCommand.RunAsync(options),
         ["micro", .. var options] => MicroCommand.Run(options),
         ["quiescence", .. var options] => await QuiescenceCommand.RunAsync(options),
         ["steady", .. var options] => await SteadyCommand.RunAsync(options),
@@ -65,6 +68,9 @@ static int Usage()
                     [--hosts EXECUTABLE,EXECUTABLE] [--rounds N] [--seconds S]
           failover  time from kill -9 of the leader to the next commit, RaftAkka and DotNext, timeouts 150-300 ms and 1-2 s
                     [--times N] [--only PART-OF-NAME]
+          lifecycle  pauses when a leader is killed or stopped, starts and memory, in turn with another build of the benchmarks
+                     [--only kill,stop,client,entities,partitions,memory,growth] [--against DIRECTORY] [--turns N]
+          check-pause  the longest write during a consistency check of a 26 MB JsonSnapshot [--turns N]
           micro     BenchmarkDotNet on the parts that need no disk or network: serializers, log, batches, quorum, reads
                     [--filter GLOB]
           quiescence  resource use, start and wake times of quiescent groups [--seconds S] [--groups N,N] [--hocon TEXT]

@@ -1,0 +1,68 @@
+using System.Diagnostics;
+using Raft.Benchmarks.Entities;
+using Raft.Benchmarks.Failover;
+using Raft.Benchmarks.Partitioned;
+using Raft.Benchmarks.Processes;
+
+namespace Raft.Benchmarks.Lifecycle;
+
+/// <summary>The pause after a leader is killed, for a <c>RaftClient</c>, for an entity, or for 16 quiescent partitions.</summary>
+internal sealed class NodeFailover(string kind, string directory, string executable) : IExperiment
+{
+    private const int Partitions = 16;
+
+    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
+
+    private readonly ProcessGroup _group = kind switch
+    {
+        "client" => new NodeGroup(directory, 3, "benchmark.probe-client-timeout = 10s", executable),
+        "entities" => new EntityProcesses(directory, string.Empty, executable: executable),
+        _ => new PartitionProcesses(directory, 3, Partitions, string.Empty, executable: executable),
+    };
+
+    public async Task<(string, double)[]> RunAsync()
+    {
+        if (!_group.Running.Any())
+        {
+            _group.StartAll();
+        }
+
+        return _group switch
+        {
+            EntityProcesses => [("write pause, ms", await KillBesideEntityAsync())],
+            PartitionProcesses => [("until all have leaders, ms", await KillPartitionsAsync())],
+            _ => [("write pause, ms", await FailoverCommand.KillLeaderAsync(_group, usesClient: true, Rest))],
+        };
+    }
+
+    public void Dispose() => _group.Dispose();
+
+    private async Task<double> KillBesideEntityAsync()
+    {
+        var leader = _group.IndexOf(await _group.LeaderAsync());
+        var follower = _group[(leader + 1) % _group.Count];
+        await follower.AskAsync($"start {Guid.NewGuid():N} 1");
+        await follower.AskAsync("write 200 30");
+        var clock = Stopwatch.StartNew();
+        _group.Kill(leader);
+        await follower.AskAsync("write 1 30");
+        var pause = clock.Elapsed.TotalMilliseconds;
+        var restarted = _group.Start(leader);
+        await HttpHosts.UntilAsync(async () => await restarted.AskAsync("position") != "-1");
+        await Task.Delay(Rest);
+        return pause;
+    }
+
+    private async Task<double> KillPartitionsAsync()
+    {
+        var led = await PartitionLeaders.AwaitAsync(_group, Partitions, mustBeBalanced: true);
+        var victim = led.Index().MaxBy(static server => server.Item.Length).Index;
+        var clock = Stopwatch.StartNew();
+        _group.Kill(victim);
+        await PartitionLeaders.AwaitAsync(_group, Partitions);
+        var pause = clock.Elapsed.TotalMilliseconds;
+        _group.Start(victim);
+        await Task.Delay(4 * Rest);
+        return pause;
+    }
+}
