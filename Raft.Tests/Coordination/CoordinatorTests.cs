@@ -302,7 +302,7 @@ public sealed class CoordinatorTests
         EnterAll("a", "b");
         var token = Token(new Acquire("leader", "a", 1));
         Assert.Equal(new Done(), Send(new Proclaim("leader", token, "http://a")));
-        Assert.Equal(new Holder(new Claim("a", 1), token, "http://a"), Assert.Single(Inspect("leader").Holders));
+        Assert.Equal(new Holder(new LockClaim("a", 1), token, "http://a"), Assert.Single(Inspect("leader").Holders));
         Send(new Acquire("leader", "b", 1, IsWaiting: true));
         Send(new Leave("a"));
         Assert.Equal(new Expired(), Send(new Proclaim("leader", token, "http://a")));

@@ -173,7 +173,7 @@ internal sealed class LockEndpoints
                     await WriteOkAsync(context, new { request.Owner, granted.Token, TimeToLiveMs = request.TimeToLive });
                     return true;
                 case Held held:
-                    await WriteConflictAsync(context, $"'{name}' is held by {request.OwnerNameOf(new Claim(held.Owner, 0))}");
+                    await WriteConflictAsync(context, $"'{name}' is held by {request.OwnerNameOf(new LockClaim(held.Owner, 0))}");
                     return false;
                 case Waiting waiting when waitDeadline.Remaining == TimeSpan.Zero:
                     await WriteConflictAsync(

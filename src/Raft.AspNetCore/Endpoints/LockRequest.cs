@@ -25,7 +25,7 @@ internal sealed record LockRequest(
     /// The coordinator claim for this request, with the owner name <c>owner@lock</c>. An HTTP client renews each of its locks
     /// separately, so each lock is registered as a separate owner with a single claim, which needs no ticket number.
     /// </summary>
-    public Claim Claim => new($"{Owner}@{Name}", 0);
+    public LockClaim Claim => new($"{Owner}@{Name}", 0);
 
     /// <summary>Whether the client supplied the owner name, and can therefore retry with it.</summary>
     public required bool HasExplicitOwner { get; init; }
@@ -56,7 +56,7 @@ internal sealed record LockRequest(
         target.Path.Split('/', 3) is [_, _, var name] ? Uri.UnescapeDataString(name) : string.Empty;
 
     /// <summary>Returns a claim's owner name as HTTP clients see it, without the lock name suffix.</summary>
-    public string OwnerNameOf(Claim claim) =>
+    public string OwnerNameOf(LockClaim claim) =>
         claim.Owner.EndsWith("@" + Name, StringComparison.Ordinal) ? claim.Owner[..^(Name.Length + 1)] : claim.Owner;
 
     /// <summary>

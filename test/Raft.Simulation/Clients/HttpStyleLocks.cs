@@ -71,7 +71,7 @@ internal sealed class HttpStyleLocks(
                 return null;
             }
 
-            await waitQueue.WaitForTurnAsync(acquire.Name, new Claim(acquire.Owner, 0), waiting, left, cancellationToken)
+            await waitQueue.WaitForTurnAsync(acquire.Name, new LockClaim(acquire.Owner, 0), waiting, left, cancellationToken)
                 .ConfigureAwait(false);
         }
     }

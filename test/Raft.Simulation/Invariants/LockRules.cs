@@ -121,7 +121,7 @@ internal sealed class LockRules(Action<string> report)
         TrackOwners(request, command);
     }
 
-    private static IEnumerable<Claim> ClaimsOf(ResourceInfo resource) =>
+    private static IEnumerable<LockClaim> ClaimsOf(ResourceInfo resource) =>
         resource.Holders.Select(static holder => holder.Claim).Concat(resource.Waiting);
 
     private void CheckOrder(
@@ -146,15 +146,16 @@ internal sealed class LockRules(Action<string> report)
         }
     }
 
-    private bool MayEnd(Claim claim, string name, ResourceInfo before, CoordinationCommand request, long now) => request switch
-    {
-        _ when !IsAlive(claim.Owner, now) => true,
-        Release release => release.Name == name && release.Owner == claim.Owner && release.Ticket == claim.Ticket
-            && (release.Token == 0 || before.Holders.Any(holder => holder.Claim == claim && holder.Token == release.Token)),
-        Leave leave => leave.Owner == claim.Owner,
-        Acquire acquire => acquire.Name == name && Supersedes(acquire.Owner, claim.Owner),
-        _ => false,
-    };
+    private bool MayEnd(LockClaim claim, string name, ResourceInfo before, CoordinationCommand request, long now) =>
+        request switch
+        {
+            _ when !IsAlive(claim.Owner, now) => true,
+            Release release => release.Name == name && release.Owner == claim.Owner && release.Ticket == claim.Ticket
+                && (release.Token == 0 || before.Holders.Any(holder => holder.Claim == claim && holder.Token == release.Token)),
+            Leave leave => leave.Owner == claim.Owner,
+            Acquire acquire => acquire.Name == name && Supersedes(acquire.Owner, claim.Owner),
+            _ => false,
+        };
 
     private bool Supersedes(string owner, string other) =>
         _origins.TryGetValue(owner, out var later) && _origins.TryGetValue(other, out var earlier)

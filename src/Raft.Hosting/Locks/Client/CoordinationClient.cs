@@ -113,7 +113,7 @@ public sealed class CoordinationClient : IAsyncDisposable
         var bucket = BucketOf(name);
         var queue = new WaitQueuePoller(bucket.Group, _time, _settings.PollInterval);
         var incarnation = (OwnerIncarnation?)null;
-        var claim = new Claim(name, 0);
+        var claim = new LockClaim(name, 0);
         var isUnresolved = true;
         try
         {
@@ -282,7 +282,7 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// <summary>
     /// Releases a claim. Retries until the group responds or the owner's incarnation expires, which also ends the claim.
     /// </summary>
-    internal async Task ReleaseAsync(OwnerIncarnation incarnation, string name, Claim claim)
+    internal async Task ReleaseAsync(OwnerIncarnation incarnation, string name, LockClaim claim)
     {
         while (!incarnation.IsExpired)
         {
@@ -331,7 +331,7 @@ public sealed class CoordinationClient : IAsyncDisposable
     private Task<CoordinationResult> ApplyAsync(string name, CoordinationCommand command, CancellationToken cancellationToken) =>
         BucketOf(name).Group.ApplyAsync(command, _settings.RequestTimeout, cancellationToken);
 
-    private Claim NextClaim(OwnerIncarnation incarnation) => new(incarnation.Name, Interlocked.Increment(ref _lastTicket));
+    private LockClaim NextClaim(OwnerIncarnation incarnation) => new(incarnation.Name, Interlocked.Increment(ref _lastTicket));
 
     private async Task<OwnerIncarnation> GetIncarnationAsync(OwnerRegistration bucket, CancellationToken cancellationToken)
     {

@@ -8,10 +8,10 @@ public sealed class HeldResource : IAsyncDisposable
 {
     private readonly CoordinationClient _client;
     private readonly OwnerIncarnation _incarnation;
-    private readonly Claim _claim;
+    private readonly LockClaim _claim;
     private int _isReleased;
 
-    internal HeldResource(CoordinationClient client, OwnerIncarnation incarnation, string name, Claim claim, long token)
+    internal HeldResource(CoordinationClient client, OwnerIncarnation incarnation, string name, LockClaim claim, long token)
     {
         _client = client;
         _incarnation = incarnation;

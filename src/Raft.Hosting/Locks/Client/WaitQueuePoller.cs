@@ -16,7 +16,7 @@ internal sealed class WaitQueuePoller(ICoordinationGroup group, TimeProvider tim
     /// <param name="timeout">The maximum time to wait.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     public async Task WaitForTurnAsync(
-        string name, Claim claim, Waiting waiting, TimeSpan timeout, CancellationToken cancellationToken)
+        string name, LockClaim claim, Waiting waiting, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var startedAt = time.GetTimestamp();
         var maxWait = TimeSpan.FromMilliseconds(Math.Min(waiting.NextExpiry, timeout.TotalMilliseconds));

@@ -13,15 +13,15 @@ internal sealed record Inspect(string Name) : CoordinationQuery;
 /// <summary>The holders and waiters of a lock, semaphore or election.</summary>
 /// <param name="Holders">The holders, ordered by fencing token; empty if the resource is free.</param>
 /// <param name="Waiting">The queued claims, in the order in which they will be granted.</param>
-public sealed record ResourceInfo(IReadOnlyList<Holder> Holders, IReadOnlyList<Claim> Waiting);
+public sealed record ResourceInfo(IReadOnlyList<Holder> Holders, IReadOnlyList<LockClaim> Waiting);
 
 /// <summary>An owner's request for a permit.</summary>
 /// <param name="Owner">The owner's name.</param>
 /// <param name="Ticket">The number that identifies this claim among the owner's claims.</param>
-public sealed record Claim(string Owner, long Ticket);
+public sealed record LockClaim(string Owner, long Ticket);
 
 /// <summary>A claim that was granted a permit.</summary>
 /// <param name="Claim">The granted claim.</param>
 /// <param name="Token">The grant's fencing token.</param>
 /// <param name="Value">The value that the holder has proclaimed; null if there is none.</param>
-public sealed record Holder(Claim Claim, long Token, string? Value = null);
+public sealed record Holder(LockClaim Claim, long Token, string? Value = null);

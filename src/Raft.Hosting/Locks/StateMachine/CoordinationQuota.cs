@@ -15,7 +15,7 @@ internal static class CoordinationQuota
     public static long SizeOfEntry(string name) => Overhead + SizeOf(name);
 
     /// <summary>Returns the size of a claim. It is the same while it waits and once it holds, so a grant needs no room.</summary>
-    public static long SizeOf(Claim claim) => Overhead + SizeOf(claim.Owner);
+    public static long SizeOf(LockClaim claim) => Overhead + SizeOf(claim.Owner);
 
     public static long SizeOf(string name, Resource? resource) => resource is null or { IsFree: true }
         ? 0

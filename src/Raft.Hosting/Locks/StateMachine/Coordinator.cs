@@ -243,7 +243,7 @@ public sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObs
                 $"permits = {acquire.Permits}: '{acquire.Name}' has {resource.Permits}, as long as anybody holds it");
         }
 
-        var claim = new Claim(acquire.Owner, acquire.Ticket);
+        var claim = new LockClaim(acquire.Owner, acquire.Ticket);
         if (resource.HeldBy(claim) is { } held)
         {
             if (acquire.Ticket > 0)
@@ -312,7 +312,7 @@ public sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObs
             return new Done();
         }
 
-        var ended = new Claim(release.Owner, release.Ticket);
+        var ended = new LockClaim(release.Owner, release.Ticket);
         var resource = _resources.GetValueOrDefault(release.Name);
         if (release is { Ticket: 0, Token: 0 } && owner.HasReceivedToken && resource?.HeldBy(ended) is not null)
         {
@@ -334,7 +334,7 @@ public sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObs
     /// Returns a held claim whose owner registered earlier at the same address as the given owner, and must therefore be
     /// dead; null if there is none.
     /// </summary>
-    private Claim? FindPredecessorClaim(Owner owner, Resource resource) => resource.Holders
+    private LockClaim? FindPredecessorClaim(Owner owner, Resource resource) => resource.Holders
         .Select(static holder => holder.Claim)
         .FirstOrDefault(claim => _owners.Find(claim.Owner) is { } other && owner.Supersedes(other));
 

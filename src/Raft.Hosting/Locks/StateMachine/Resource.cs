@@ -4,7 +4,7 @@ namespace Raft.Locks.StateMachine;
 /// <param name="Permits">The maximum number of concurrent holders.</param>
 /// <param name="Holders">The holders, ordered by fencing token.</param>
 /// <param name="Waiters">The queued claims in FIFO order. It is empty while a permit is free.</param>
-internal sealed record Resource(int Permits, ImmutableArray<Holder> Holders, ImmutableArray<Claim> Waiters)
+internal sealed record Resource(int Permits, ImmutableArray<Holder> Holders, ImmutableArray<LockClaim> Waiters)
 {
     public bool IsFree => Holders.IsEmpty;
 
@@ -12,25 +12,25 @@ internal sealed record Resource(int Permits, ImmutableArray<Holder> Holders, Imm
 
     public static Resource Free(int permits) => new(permits, [], []);
 
-    public Holder? HeldBy(Claim claim) => Holders.FirstOrDefault(holder => holder.Claim == claim);
+    public Holder? HeldBy(LockClaim claim) => Holders.FirstOrDefault(holder => holder.Claim == claim);
 
     public bool IsWantedBy(string owner) =>
         Holders.Any(holder => holder.Claim.Owner == owner) || Waiters.Any(claim => claim.Owner == owner);
 
-    public Resource Grant(Claim claim, long token) => this with { Holders = Holders.Add(new Holder(claim, token)) };
+    public Resource Grant(LockClaim claim, long token) => this with { Holders = Holders.Add(new Holder(claim, token)) };
 
     /// <summary>Replaces a holder's fencing token with a new one.</summary>
-    public Resource GrantAgain(Claim claim, long token) => this with
+    public Resource GrantAgain(LockClaim claim, long token) => this with
     {
         Holders = [.. Holders.RemoveAll(holder => holder.Claim == claim), HeldBy(claim)! with { Token = token }],
     };
 
-    public Resource Enqueue(Claim claim) => this with { Waiters = Waiters.Add(claim) };
+    public Resource Enqueue(LockClaim claim) => this with { Waiters = Waiters.Add(claim) };
 
     /// <summary>
     /// Removes a holder without promoting a waiter, so that another claim can be granted ahead of the queue.
     /// </summary>
-    public Resource Vacate(Claim ended) => this with { Holders = Holders.RemoveAll(holder => holder.Claim == ended) };
+    public Resource Vacate(LockClaim ended) => this with { Holders = Holders.RemoveAll(holder => holder.Claim == ended) };
 
     public Resource Proclaim(long token, string value) => this with
     {
@@ -40,7 +40,7 @@ internal sealed record Resource(int Permits, ImmutableArray<Holder> Holders, Imm
     /// <summary>Removes the matching claims, and grants the freed permits to the next waiters.</summary>
     /// <param name="shouldRemove">Selects the claims to remove.</param>
     /// <param name="nextToken">Returns a new fencing token for each grant.</param>
-    public Resource Without(Predicate<Claim> shouldRemove, Func<long> nextToken)
+    public Resource Without(Predicate<LockClaim> shouldRemove, Func<long> nextToken)
     {
         var holders = Holders.RemoveAll(holder => shouldRemove(holder.Claim)).ToBuilder();
         var waiters = Waiters.RemoveAll(shouldRemove);

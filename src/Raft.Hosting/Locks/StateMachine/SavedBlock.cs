@@ -29,7 +29,7 @@ internal sealed record SavedOwner(
     bool IsRevoked = false);
 
 /// <summary>A held resource in a snapshot.</summary>
-internal sealed record SavedResource(string Name, int Permits, IReadOnlyList<Holder> Holders, IReadOnlyList<Claim> Waiters);
+internal sealed record SavedResource(string Name, int Permits, IReadOnlyList<Holder> Holders, IReadOnlyList<LockClaim> Waiters);
 
 /// <summary>A nonzero counter in a snapshot.</summary>
 internal sealed record SavedCounter(string Name, long Value);
