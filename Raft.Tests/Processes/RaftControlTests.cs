@@ -54,8 +54,9 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         Assert.Matches($"^degraded: no more servers may fail .* {others[0].Id} is unreachable", verdict);
 
         await AssertSucceedsAsync("\"servers\"", "member", "list");
-        await AssertSucceedsAsync("nonvoter", "member", "demote", others[0].Id);
-        await AssertSucceedsAsync("\"servers\"", "member", "remove", others[0].Id);
+        await AssertSucceedsAsync("locks: done", "member", "demote", others[0].Id);
+        await AssertSucceedsAsync("nonvoter", "member", "list", "--group", "locks");
+        await AssertSucceedsAsync("locks: done", "member", "remove", others[0].Id);
         await AssertFailsAsync(1, "n9", "member", "promote", "n9");
         await AssertSucceedsAsync("kv: ", "backup", "create", _directory["state"]);
         await AssertSucceedsAsync("valid", "backup", "verify", _directory["state"]);
