@@ -129,7 +129,7 @@ internal sealed partial class RaftNode
         }
 
         // The hint may be false, and a live leader serves reads until its lease ends.
-        if (_state.Now - _state.Leader.LeaseGrantedAt < _state.Settings.HeartbeatTimeout)
+        if (MayHaveLeaseFromBeforeRestart || _state.Now - _state.Leader.LeaseGrantedAt < _state.Settings.HeartbeatTimeout)
         {
             return;
         }

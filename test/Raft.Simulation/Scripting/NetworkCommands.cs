@@ -1,3 +1,5 @@
+using Raft.Actors.Transport.Peers;
+
 namespace Raft.Simulation.Scripting;
 
 /// <summary>The scenario commands that inject network faults.</summary>
@@ -16,6 +18,14 @@ internal static class NetworkCommands
             {
                 world.Group.Network.Delay(from, to, time);
             }
+                }),
+        new("suspect SERVER at SERVER", static (world, tokens) =>
+        {
+            var suspect = world.Server(tokens.TakeServer(), tokens.Line);
+            tokens.Expect("at");
+            var watcher = world.Server(tokens.TakeServer(), tokens.Line);
+            var node = world.World.Paths.Node(watcher.Incarnation ?? throw tokens.Line.Error("that server was never started"));
+            world.World.System.ActorSelection(node).Tell(new PeerUnreachable(suspect.Address, Attempt: 0), ActorRefs.NoSender);
         }),
     ];
 
