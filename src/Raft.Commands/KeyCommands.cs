@@ -52,7 +52,7 @@ internal static class KeyCommands
         yield return options.WithRequest(new("delete", "Delete a key") { key }, parsed =>
             (HttpMethod.Delete, $"kv?key={parsed.Escaped(key)}"));
 
-        var list = new CliCommand("list", "List keys with their values; --json: with their versions") { prefix };
+        var list = new CliCommand("list", "List keys with their values; --json: a line per key, with its version") { prefix };
         list.SetAction((parsed, cancellationToken) => ListAsync(options, parsed, parsed.Escaped(prefix), cancellationToken));
         yield return list;
 
@@ -84,29 +84,29 @@ internal static class KeyCommands
         ServerOptions options, ParseResult parsed, string prefix, CancellationToken cancellationToken)
     {
         using var servers = options.ServersOf(parsed);
-        if (parsed.GetValue(options.AsJson))
-        {
-            return await servers.SendAndPrintAsync(
-                parsed, HttpMethod.Get, $"kv?prefix={prefix}", cancellationToken: cancellationToken);
-        }
-
         string? after = string.Empty;
         while (after is not null)
         {
-            var keys = new List<string>();
+            var keys = new List<JsonElement>();
             var exit = await servers.SendAndPrintAsync(
                 parsed, HttpMethod.Get, $"kv?prefix={prefix}&after={after}", cancellationToken: cancellationToken,
                 print: response =>
                 {
-                    keys.AddRange(response.GetProperty("keys").EnumerateArray().Select(static key => GetString(key, "key")));
-                    after = response.GetProperty("truncated").GetBoolean() ? keys[^1] : null;
+                    keys.AddRange(response.GetProperty("keys").EnumerateArray().Select(static key => key.Clone()));
+                    after = response.GetProperty("truncated").GetBoolean() ? GetString(keys[^1], "key") : null;
                 });
             if (exit != ExitCode.Success)
             {
                 return exit;
             }
 
-            foreach (var key in keys)
+            if (parsed.GetValue(options.AsJson))
+            {
+                keys.ForEach(key => parsed.Output().WriteLine(JsonSerializer.Serialize(key)));
+                continue;
+            }
+
+            foreach (var key in keys.Select(static key => GetString(key, "key")))
             {
                 using var response = await servers.SendAsync(
                     HttpMethod.Get, $"kv?key={key}", cancellationToken: cancellationToken);
