@@ -20,7 +20,13 @@ internal sealed partial class RaftNode
         _bootstrapper.OnCandidateSeen(request.Header);
         var refusal = FindReasonToIgnore(request.Header, request.LastLogTerm, request.LastLogIndex, isTransfer: false)
             ?? FindReasonToRefuse(request.Header, request.LastLogTerm, request.LastLogIndex);
-        LogRefusal("pre-vote", request.Header, refusal);
+
+        // A request with an empty log only opens the connection (Campaign.WarmUpConnections), and is no sign of trouble.
+        if (request.LastLogIndex > 0)
+        {
+            LogRefusal("pre-vote", request.Header, refusal);
+        }
+
         var granted = refusal is null;
         _outbox.Reply(new PreVoteResponse(_state.HeaderTo(candidate), request.Header.Term, granted));
         if (granted && _state.Role == RaftRole.PreCandidate
