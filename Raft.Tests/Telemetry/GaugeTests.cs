@@ -27,6 +27,7 @@ public sealed class GaugeTests(ITestOutputHelper output) : GroupTest(output, Tes
             Assert.True(Read("raft.follower.last_contact", leader.Id.Value, stopped.Id.Value) > 0);
             Assert.Equal(3, Read("raft.voters.configured", leader.Id.Value));
             Assert.Equal(2, Read("raft.voters.reachable", leader.Id.Value));
+            Assert.True(Read("raft.log.cache.size", leader.Id.Value) > 0);
             return Task.CompletedTask;
         });
         Assert.DoesNotContain(recorder.ReadGauges(), measured => measured.Tags["server"] == stopped.Id.Value);

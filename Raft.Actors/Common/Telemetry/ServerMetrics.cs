@@ -54,6 +54,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>The size and time of the newest snapshot, or null if there is none.</summary>
     public SnapshotSample? Snapshot { get; private set; }
 
+    /// <summary>The size of the log entries in memory.</summary>
+    public long LogCacheBytes { get; set; }
+
     /// <summary>The last measurement of the server's disk, or null if its space is unknown.</summary>
     public DiskSpace? Disk { get; set; }
 

@@ -44,7 +44,7 @@ internal sealed class LogEviction(NodeState state, StateMachineProxy machine, Lo
         if (bytes != _reportedBytes)
         {
             cache.AddBytes(bytes - _reportedBytes);
-            _reportedBytes = bytes;
+            _reportedBytes = bytes; state.Metrics.LogCacheBytes = bytes;
         }
     }
 }
