@@ -28,6 +28,9 @@ internal sealed class LockGroup(
 
     private readonly Dictionary<string, TimeSpan> _renewals = [];
 
+    /// <summary>Called when a time to live has passed since the process sent its last acknowledged renewal.</summary>
+    public Action? RenewalsLapsed { get; set; }
+
     /// <summary>Whether the process is partitioned from the group in both directions.</summary>
     public bool IsPartitioned { get; set; }
 
@@ -37,7 +40,8 @@ internal sealed class LockGroup(
     public async Task<CoordinationResult> ApplyAsync(
         CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var sent = world.Elapsed;
+        var sent = world.Elapsed; var sentByOwnClock = process.GetTimestamp();
+
         var applied = (Applied)await AskAsync(Next, timeout, cancellationToken).ConfigureAwait(false);
         if (command is not KeepAlive && random.Chance(_duplicateRate))
         {
@@ -46,7 +50,21 @@ internal sealed class LockGroup(
 
         var response = CoordinationJson.ReadResult(((ReadOnlyMemory<byte>)applied.Result!).Span);
         CheckNotExpiredEarly(command, response, sent);
+        var remaining = swarm.Load.LockTimeToLive - process.GetElapsedTime(sentByOwnClock);
+        if (response is KeptAlive && remaining > TimeSpan.Zero)
+        {
+            process.After(remaining + TimeSpan.FromMilliseconds(1), NotifyIfLapsed);
+        }
+
         return response;
+
+        void NotifyIfLapsed()
+        {
+            if (_renewals.Values.Max() == sent && process.GetElapsedTime(sentByOwnClock) >= swarm.Load.LockTimeToLive)
+            {
+                RenewalsLapsed?.Invoke();
+            }
+        }
 
         Apply Next() => new(LockTable.ToBytes(history.NextId(), command));
     }
