@@ -42,7 +42,7 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
         await AwaitAllAsync(_applications[..2], static status => status.Configuration.Servers.Length == 2);
 
         var (code, text, error) = await HostCommands.RunAsync(["member", "promote", "n3", "--url", Url]);
-        Assert.Equal((1, "the command is incomplete in 20 of 20 groups; repeat it"), (code, error.Trim()));
+        Assert.Equal((1, "the command is incomplete in 20 of 20 groups; fix the cause, and repeat it"), (code, error.Trim()));
         Assert.Contains("g20: notDone: server n3 is not a member", text, StringComparison.Ordinal);
 
         string[] add = ["add", "n3", $"127.0.0.1:{_ports[2]}", "--json"];

@@ -59,7 +59,7 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         await AssertSucceedsAsync("locks: done", "member", "demote", others[0].Id);
         await AssertSucceedsAsync("nonvoter", "member", "list", "--group", "locks");
         await AssertSucceedsAsync("locks: done", "member", "remove", others[0].Id);
-        await AssertFailsAsync(1, "n9", "member", "promote", "n9");
+        await AssertFailsAsync(1, "n9", "member", "promote", "n9", "--group", "kv");
         await AssertSucceedsAsync("kv: ", "backup", "create", _directory["state"]);
         await AssertSucceedsAsync("valid", "backup", "verify", _directory["state"]);
         await AssertFailsAsync(1, "add --yes", "backup", "restore", _directory["state"]);

@@ -69,16 +69,17 @@ public sealed class ReleaseTests : IDisposable
         await using var last = new ShopLoad(4, Servers);
         await last.CancelAsync(7);
         await last.ProgressAsync();
-        await DeployAsync(release: 4);
-        await last.WaitForDozensAsync();
-        counted += await last.StopAsync();
 
-        // Restarts that follow each other quickly leave no time for a consistency check.
+        // Quick restarts leave no time for a consistency check, and the snapshots of release 4 cannot be compared.
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         while (!_servers.Any(static server => server.Output.Contains(" were equal at ", StringComparison.Ordinal)))
         {
             await Task.Delay(100, deadline.Token);
         }
+
+        await DeployAsync(release: 4);
+        await last.WaitForDozensAsync();
+        counted += await last.StopAsync();
 
         Assert.Equal(counted, await last.TotalAsync());
         Assert.All(_servers, static server => Assert.DoesNotContain(" at entry ", server.Output, StringComparison.Ordinal));

@@ -60,7 +60,8 @@ internal sealed record GroupRequest(HttpMethod Method, string Path, string? Alre
         var failures = results.Count(static group => group.Value!["error"] is not null);
         if (failures > 0)
         {
-            await parsed.Error().WriteLineAsync($"the command is incomplete in {failures} of {groups.Length} groups; repeat it");
+            await parsed.Error().WriteLineAsync(
+                $"the command is incomplete in {failures} of {groups.Length} groups; fix the cause, and repeat it");
         }
 
         return failures > 0 ? ExitCode.Failure : ExitCode.Success;

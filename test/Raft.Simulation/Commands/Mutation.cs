@@ -171,7 +171,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "_leadership.Lease.RecordContact(header.From, _state.Now)"),
         new("hint: the leader lease is ignored", "Node/RaftNode.Follower.cs",
             "_state.Leader.LeaseGrantedAt < _state.Settings.HeartbeatTimeout", "_state.Leader.LeaseGrantedAt < TimeSpan.Zero"),
-                new("hint: a leader lease from before the restart is ignored", "Node/RaftNode.Follower.cs",
+        new("hint: a leader lease from before the restart is ignored", "Node/RaftNode.Follower.cs",
             "if (MayHaveLeaseFromBeforeRestart || ", "if ("),
         new("log cache: a query overtakes entries that are being read", "StateMachine/StateMachineActor.cs",
             "&& Sender.Equals(Context.Parent)", "&& Sender.Equals(Context.Parent) && message is not RunQueries"),
