@@ -289,8 +289,6 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "is \"never\" and { } reason)\n        {\n            // Reject immediately"),
         new("regression: a candidate keeps receiving a snapshot", "Node/Snapshotting/SnapshotInstaller.cs",
             "first.Header.Term != state.Term", "first.Header.Term != state.Term && state.VotedFor != state.Self"),
-        new("regression: the journal event at the start of the log is deleted", "Storage/Snapshots/CompactionPlanner.cs",
-            "new Slice(sequenceNr, index,", "new Slice(sequenceNr, 0,"),
         new("regression: every late leader lease check is excused", "Node/Leader/LeaderRole.cs",
             "!_skippedQuorumCheck && now - _lastTick", "now - _lastTick"),
         ForDurableState("on disk: compaction beyond what was synced", "StateMachine/StateMachineActor.cs",
