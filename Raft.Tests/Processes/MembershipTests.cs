@@ -79,7 +79,13 @@ public sealed class MembershipTests(ITestOutputHelper output)
         var (moved, follower) = (others[0], others[1]);
 
         // Converge first: a server without the last entry would not be elected, and the server that has the entry could not
-        // reach it at its new address (docs/operations/maintenance.md).
+        // reach it at its new address (docs/operations/maintenance.md). The first consistency check appends entries too.
+        await group.ConvergedAsync((await leader.Client.PutAsync("first", "value")).Index);
+        await group.EventuallyAsync(() =>
+        {
+            Assert.Contains("n1, n2, n3 were equal at ", leader.Output, StringComparison.Ordinal);
+            return Task.CompletedTask;
+        });
         await group.ConvergedAsync((await leader.Client.PutAsync("before", "value")).Index);
         moved.Kill();
         var number = int.Parse(moved.Id[1..], System.Globalization.CultureInfo.InvariantCulture);

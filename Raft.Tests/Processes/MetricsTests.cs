@@ -71,7 +71,8 @@ public sealed class MetricsTests(ITestOutputHelper output)
     public async Task Collector_receives_metrics_and_spans_from_three_processes_for_one_write()
     {
         await using var collector = await OtlpCollector.StartAsync();
-        using var group = new HostGroup(output, collector.ConfigureExport);
+        using var group = new HostGroup(output, options =>
+            collector.ConfigureExport(options with { Configuration = $"{options.Configuration}raft.backup.directory = none\n" }));
         await group.StartAsync();
         var leader = await group.LeaderAsync();
         var followers = group.Hosts.Where(host => host != leader).ToArray();
