@@ -88,5 +88,5 @@ internal enum ReplicaTick
     ReleaseSpace,
     Commit,
     FetchTimeout,
-    Scrub,
+    Scrub, ExpireQueries,
 }

@@ -33,9 +33,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private readonly StateEraser _eraser;
     private readonly EntryApplier _applier;
     private readonly LogReader _logReader;
-
-    // The node's messages since a read from the journal began. A query must not overtake the entries committed before it.
-    private readonly List<object> _held = [];
+    private readonly HeldMessages _held;
 
     public StateMachineActor(ReplicaEnvironment environment)
     {
@@ -57,6 +55,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _restorer = new(_replica, _condition, _state, _marks, _timedCommands, _checks, _durable, _fetcher);
         _preparation = new(_replica, _condition, _state, _restorer);
         _eraser = new(_replica, _condition, _state, _quarantine);
+        _held = new(_replica);
         _logReader = new(environment.Settings, Context.Parent, Context.ActorOf);
         _applier = new(_replica, _condition, _state, _timedCommands, _checks, _witnesses, _logReader);
     }
@@ -150,7 +149,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     protected override void PostStop()
     {
         // Their clients get the same responses as for the messages that are still in the mailbox.
-        _held.ForEach(message => Context.System.EventStream.Publish(new Akka.Event.DeadLetter(message, Context.Parent, Self)));
+        _held.TakeAll().ForEach(message =>
+            Context.System.EventStream.Publish(new Akka.Event.DeadLetter(message, Context.Parent, Self)));
         using (_state.Disk)
         {
             _restorer.Abort();
@@ -190,9 +190,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         }
 
         _logReader.OnRead(read);
-        var held = _held.ToArray();
-        _held.Clear();
-        Array.ForEach(held, HandleInOrder);
+        _held.TakeAll().ForEach(HandleInOrder);
     }
 
     private void HandleInOrder(object message)
@@ -232,6 +230,9 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 break;
             case RunQueries request:
                 _queries.OnQueries(request);
+                break;
+            case ReplicaTick.ExpireQueries:
+                _held.ExpireQueries();
                 break;
             case GetSupportedVersion:
                 Context.Parent.Tell(new VersionSupported(_state.SupportedVersion));

@@ -40,11 +40,7 @@ internal readonly record struct PendingReply(long Index, IActorRef Client)
 }
 
 /// <summary>From the node: run these queries after all previously sent entries have been applied.</summary>
-internal sealed record RunQueries(ImmutableArray<ClientQuery> Queries)
-{
-    public static RunQueries One(object query, IActorRef client, TimeSpan? staleness = null) =>
-        new([new ClientQuery(query, client, staleness)]);
-}
+internal sealed record RunQueries(ImmutableArray<ClientQuery> Queries);
 
 /// <summary>From the node: a client's <see cref="OpenExport"/> or <see cref="ReadExport"/>.</summary>
 internal sealed record ExportRequested(IRaftRequest Request, IActorRef Client);
@@ -58,8 +54,11 @@ internal sealed record PreparationRequested(long RestoreId, IActorRef Client);
 /// <summary>A query and the client that is waiting for its result.</summary>
 /// <param name="Query">The query; null to request the revision at which a new watch starts.</param>
 /// <param name="Client">The actor that receives the result.</param>
+/// <param name="Since">When the read arrived at the node.</param>
+/// <param name="Deadline">When the read fails if it is still waiting for entries from the journal.</param>
 /// <param name="Staleness">The upper bound on the result's age that is reported to the client.</param>
-internal readonly record struct ClientQuery(object? Query, IActorRef Client, TimeSpan? Staleness = null);
+internal readonly record struct ClientQuery(
+    object? Query, IActorRef Client, TimeSpan Since, TimeSpan Deadline, TimeSpan? Staleness = null);
 
 /// <summary>To the node: the state machine has applied all entries up to an index.</summary>
 /// <param name="Index">The index of the last applied entry.</param>

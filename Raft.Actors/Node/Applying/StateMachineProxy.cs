@@ -148,7 +148,8 @@ internal sealed class StateMachineProxy(
     public void Tell(object message) => outbox.Tell(_actor, message);
 
     /// <summary>Runs a query after all dispatched entries have been applied.</summary>
-    public void Serve(object query, IActorRef client) => Tell(RunQueries.One(query, client));
+    public void Serve(object query, IActorRef client) =>
+        Tell(new RunQueries([new ClientQuery(query, client, state.Now, state.Now + state.Settings.Reads.Timeout)]));
 
     /// <summary>
     /// Runs a bounded-staleness read. Returns false, and does nothing, if this server's staleness is unknown or exceeds the
@@ -161,7 +162,7 @@ internal sealed class StateMachineProxy(
             return false;
         }
 
-        Tell(RunQueries.One(read.Query!, read.Client, knownStaleness));
+        Tell(new RunQueries([new ClientQuery(read.Query!, read.Client, read.Since, read.Deadline, knownStaleness)]));
         return true;
     }
 
@@ -184,13 +185,13 @@ internal sealed class StateMachineProxy(
                         new ReadIndexResponse(state.HeaderTo(request.Header.From), request.Sequence, state.CommitIndex));
                     break;
                 case { IsWatchStart: true }:
-                    queries.Add(new ClientQuery(null, read.Client));
+                    queries.Add(new ClientQuery(null, read.Client, read.Since, read.Deadline));
                     break;
                 case { Query: null }:
                     outbox.Tell(read.Client, new LeaderVerified(state.Term, state.CommitIndex));
                     break;
                 case { MaxStaleness: null, Query: { } query }:
-                    queries.Add(new ClientQuery(query, read.Client));
+                    queries.Add(new ClientQuery(query, read.Client, read.Since, read.Deadline));
                     break;
                 case { MaxStaleness: { } bound }:
                     if (!TryServeBounded(read, staleness))

@@ -1,0 +1,52 @@
+namespace Raft.Actors.StateMachine;
+
+/// <summary>
+/// The node's messages since a read from the journal began. A query must not overtake the entries committed before it, so it
+/// waits here, but no longer than its deadline.
+/// </summary>
+internal sealed class HeldMessages(ReplicaContext replica)
+{
+    private List<object> _messages = [];
+
+    public void Add(object message)
+    {
+        _messages.Add(message);
+        if (message is RunQueries && !replica.Timers.IsTimerActive(ReplicaTick.ExpireQueries))
+        {
+            var delay = replica.Settings.HeartbeatInterval;
+            replica.Timers.StartSingleTimer(ReplicaTick.ExpireQueries, ReplicaTick.ExpireQueries, delay);
+        }
+    }
+
+    public List<object> TakeAll()
+    {
+        var messages = _messages;
+        _messages = [];
+        return messages;
+    }
+
+    public void ExpireQueries()
+    {
+        var now = replica.Clock.HighResMonotonicClock;
+        foreach (var message in TakeAll())
+        {
+            if (message is not RunQueries { Queries: var queries })
+            {
+                Add(message);
+                continue;
+            }
+
+            foreach (var expired in queries.Where(IsExpired))
+            {
+                expired.Client.Tell(new ReadTimedOut(now - expired.Since), replica.Node);
+            }
+
+            if (queries.RemoveAll(IsExpired) is { IsEmpty: false } waiting)
+            {
+                Add(new RunQueries(waiting));
+            }
+        }
+
+        bool IsExpired(ClientQuery query) => query.Deadline <= now;
+    }
+}
