@@ -45,7 +45,9 @@ internal sealed class NodeFailover(string kind, string directory, string executa
         await follower.AskAsync("write 200 30");
         var clock = Stopwatch.StartNew();
         _group.Kill(leader);
-        await follower.AskAsync("write 1 30");
+
+        // The count includes the earlier events, so this writes one more.
+        await follower.AskAsync("write 201 30");
         var pause = clock.Elapsed.TotalMilliseconds;
         var restarted = _group.Start(leader);
         await HttpHosts.UntilAsync(async () => await restarted.AskAsync("position") != "-1");
