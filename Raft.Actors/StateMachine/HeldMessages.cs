@@ -25,6 +25,29 @@ internal sealed class HeldMessages(ReplicaContext replica)
         return messages;
     }
 
+    /// <summary>
+    /// Handles messages until one has to wait, and holds the rest. They are also held if one throws, so that their clients get a
+    /// response when the actor stops.
+    /// </summary>
+    public void HandleUntil(Func<bool> mustWait, IEnumerable<object> messages, Action<object> handle)
+    {
+        var remaining = new Queue<object>(messages);
+        try
+        {
+            while (!mustWait() && remaining.TryDequeue(out var message))
+            {
+                handle(message);
+            }
+        }
+        finally
+        {
+            foreach (var message in remaining)
+            {
+                Add(message);
+            }
+        }
+    }
+
     public void ExpireQueries()
     {
         var now = replica.Clock.HighResMonotonicClock;

@@ -122,7 +122,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
 
     public void ApplyDeferred()
     {
-        Array.ForEach(_restorer.TakeDeferred(), HandleInOrder);
+        HandleInOrder(_restorer.TakeDeferred());
     }
 
     protected override void PreStart()
@@ -190,20 +190,11 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         }
 
         _logReader.OnRead(read);
-        _held.TakeAll().ForEach(HandleInOrder);
+        HandleInOrder(_held.TakeAll());
     }
 
-    private void HandleInOrder(object message)
-    {
-        if (_logReader.IsReading)
-        {
-            _held.Add(message);
-        }
-        else
-        {
-            HandleOrIsolate(message);
-        }
-    }
+    private void HandleInOrder(IEnumerable<object> messages) =>
+        _held.HandleUntil(() => _logReader.IsReading, messages, HandleOrIsolate);
 
     private void HandleOrIsolate(object message)
     {
