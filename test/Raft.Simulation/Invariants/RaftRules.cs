@@ -218,7 +218,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         // A compacted entry was already checked when it was appended.
         var lowest = Math.Max(now.BaseIndex, before?.BaseIndex ?? 0);
         var index = before is null ? lowest : Math.Max(lowest, Math.Min(before.LastIndex, now.LastIndex));
-        while (before is not null && index > lowest && before.TermAt(index) != now.TermAt(index))
+        while (before is not null && index > lowest && WasReplaced(before.SlotAt(index), now.SlotAt(index)))
         {
             index--;
         }
@@ -396,6 +396,9 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         log.TermAt(index) is { } term ? $"{index}/{term}" : $"nothing at {index}";
 
     private readonly record struct LastObservation(RaftNode Node, NodeObservation State);
+
+    private static bool WasReplaced(in LogSlot before, in LogSlot now) =>
+        before.Term != now.Term || (now.Entry is not null && !ReferenceEquals(before.Entry, now.Entry));
 
     private LogEntry EntryOf(ServerId id, LogView log, long index) => servers.Find(one => one.Id == id)!.ReadEntry(log, index);
 }
