@@ -61,5 +61,5 @@ internal static class LogBuilder
     public static TimeSpan Milliseconds(double milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
 
     public static ImmutableArray<LogEntry> Slice(this LogView log, long from, int maxEntries, long maxBytes) =>
-        [.. Enumerable.Range(0, log.CountWithin(from, maxEntries, maxBytes)).Select(offset => log[from + offset])];
+        new LogReader(null!, ActorRefs.Nobody, null!).Slice(log, from, maxEntries, maxBytes);
 }

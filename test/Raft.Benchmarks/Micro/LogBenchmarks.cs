@@ -11,6 +11,9 @@ public class LogBenchmarks
 
     private readonly EncodedPayload _data = SampleEntries.Payload(256);
     private readonly RaftLog _log = new();
+
+    // Nothing is evicted, so the reader needs no journal.
+    private readonly LogReader _reader = new(null!, null!, null!);
     private LogView _view = null!;
 
     [Params(1, 64, 512)]
@@ -37,5 +40,5 @@ public class LogBenchmarks
     }
 
     [Benchmark]
-    public int Slice() => _view.CountWithin(Entries / 2 + 1, Entries, long.MaxValue);
+    public int Slice() => _reader.Slice(_view, Entries / 2 + 1, Entries, long.MaxValue).Length;
 }
