@@ -88,5 +88,6 @@ internal enum ReplicaTick
     ReleaseSpace,
     Commit,
     FetchTimeout,
-    Scrub, ExpireQueries,
+    Scrub,
+    ExpireQueries,
 }

@@ -106,7 +106,7 @@ internal sealed class DirectoryStorage : GroupStorage
                 throw new RaftConfigurationException(
                     $"raft.storage.directory = '{settings.Directory}': server {server} of group {group} has no journal there "
                     + $"(neither {Path.Combine(directory, JournalDirectory.DatabaseFileName)} nor {Segment.NameOf(1)}). "
-                + "Raft__Group and Raft__ServerId select another");
+                    + "Raft__Group and Raft__ServerId select another");
             }
 
             FormatMarker.Require(directory);

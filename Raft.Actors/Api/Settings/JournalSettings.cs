@@ -33,8 +33,7 @@ public sealed record JournalSettings
 
     /// <summary>
     /// How many bytes of log entries all groups of the process together keep in memory (<c>cache-bytes</c>). Older entries are
-    /// read
-    /// from the journal when they are needed. Must be positive. The default is 64 MiB.
+    /// read from the journal when they are needed. Must be positive. The default is 64 MiB.
     /// </summary>
     public long CacheBytes { get; init; }
 

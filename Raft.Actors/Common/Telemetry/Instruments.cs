@@ -141,11 +141,11 @@ internal static class Instruments
         static server => server.IsLeader ? server.ReachableVoters - server.State.Configuration.QuorumSize : null);
 
     public static ObservableGauge<long> LogCacheSize { get; } = Gauge<long>(
-    "raft.log.cache.size", "By", "The size of the log entries that the server holds in memory.",
-    static server => server.LogCacheBytes);
+        "raft.log.cache.size", "By", "The size of the log entries that the server holds in memory.",
+        static server => server.LogCacheBytes);
 
     public static ObservableGauge<long> SnapshotSize { get; } = Gauge<long>(
-            "raft.snapshot.size", "By", "The size of the server's newest snapshot.", static server => server.Snapshot?.Bytes);
+        "raft.snapshot.size", "By", "The size of the server's newest snapshot.", static server => server.Snapshot?.Bytes);
 
     public static ObservableGauge<double> SnapshotAge { get; } = Gauge<double>(
         "raft.snapshot.age", "s",

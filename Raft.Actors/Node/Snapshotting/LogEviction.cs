@@ -44,7 +44,8 @@ internal sealed class LogEviction(NodeState state, StateMachineProxy machine, Lo
         if (bytes != _reportedBytes)
         {
             cache.AddBytes(bytes - _reportedBytes);
-            _reportedBytes = bytes; state.Metrics.LogCacheBytes = bytes;
+            _reportedBytes = bytes;
+            state.Metrics.LogCacheBytes = bytes;
         }
     }
 }

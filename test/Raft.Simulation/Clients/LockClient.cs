@@ -75,12 +75,12 @@ internal sealed class LockClient : ISimulatedClient
             var held = await client.AcquireAsync(name, timeout, LockTable.PermitsOf(name), cancellationToken)
                 .ConfigureAwait(false);
             lockGroup.RenewalsLapsed = () =>
-{
-    if (held is { IsHeld: true })
-    {
-        _history.Report($"{incarnation} still holds '{name}' a time to live after it sent its last renewal");
-    }
-};
+            {
+                if (held is { IsHeld: true })
+                {
+                    _history.Report($"{incarnation} still holds '{name}' a time to live after it sent its last renewal");
+                }
+            };
             return held is null ? null : new AcquiredLock(name, held.Token, () => held.IsHeld, held.DisposeAsync);
         }
     }

@@ -40,8 +40,8 @@ internal sealed class LockGroup(
     public async Task<CoordinationResult> ApplyAsync(
         CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var sent = world.Elapsed; var sentByOwnClock = process.GetTimestamp();
-
+        var sent = world.Elapsed;
+        var sentByOwnClock = process.GetTimestamp();
         var applied = (Applied)await AskAsync(Next, timeout, cancellationToken).ConfigureAwait(false);
         if (command is not KeepAlive && random.Chance(_duplicateRate))
         {

@@ -18,7 +18,7 @@ internal static class NetworkCommands
             {
                 world.Group.Network.Delay(from, to, time);
             }
-                }),
+        }),
         new("suspect SERVER at SERVER", static (world, tokens) =>
         {
             var suspect = world.Server(tokens.TakeServer(), tokens.Line);
