@@ -79,7 +79,7 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>Handles an election timeout: an eligible voter starts a pre-vote or an election.</summary>
-    private void OnElectionTimeout()
+    private void OnElectionTimeout(bool hasPermit = false)
     {
         var hadStableLeader = _state.Leader.Tenure > StableLeaderTimeouts * _state.Settings.HeartbeatTimeout;
         if (!_state.Leader.Id.IsNone)
@@ -95,7 +95,7 @@ internal sealed partial class RaftNode
         else if (!_state.Configurations.MayCampaign(_state.Self, _state.Identity.Journal)
             || !IsEligibleToLead
             || _faults.TryDeferElection()
-            || (!hadStableLeader && IsElectionThrottled()))
+            || (!hasPermit && !hadStableLeader && IsElectionThrottled()))
         {
             // Becoming a follower also ends any earlier campaign, even if responses to it are still arriving.
             BecomeFollower(default);
@@ -139,14 +139,14 @@ internal sealed partial class RaftNode
         {
             _logger.Info(
                 "{Server} failed to reconnect to leader {Leader}, and campaigned at once", PersistenceId, _state.Leader.Id);
-            OnElectionTimeout();
+            OnElectionTimeout(hasPermit: true);
         }
     }
 
     /// <summary>
     /// Returns whether an election must wait for the rate limit that the process's groups share, which applies at startup and
-    /// on retries. The first attempt after losing a stable leader is never delayed, and neither is a sole voter, whose election
-    /// puts no load on other processes.
+    /// on retries and hints. The first timeout after a stable leader is never delayed, and neither is a sole voter, whose
+    /// election puts no load on other processes.
     /// </summary>
     private bool IsElectionThrottled()
     {

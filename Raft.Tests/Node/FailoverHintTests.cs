@@ -1,3 +1,5 @@
+using Raft.Actors.Node;
+using Raft.Actors.Node.Elections;
 using Raft.Actors.Transport.Peers;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
@@ -7,19 +9,36 @@ namespace Raft.Tests.Node;
 /// <summary>Elections that start because the leader's process seems to be gone.</summary>
 public sealed class FailoverHintTests(ITestOutputHelper output) : GroupTest(output)
 {
+    private readonly ElectionRateLimiter _limiter = new();
     private bool _firstServerUsesLeases;
 
     [Theory]
     [InlineData(3)]
     [InlineData(5)]
-    public async Task Hints_elect_a_leader_long_before_the_timeout(int size) =>
-        Assert.InRange(await FailOverAsync(size), TimeSpan.Zero, TimeSpan.FromMilliseconds(500));
+    public async Task Hints_elect_a_leader_long_before_the_timeout(int size)
+    {
+        await StartAsync(size);
+        Assert.InRange(await FailOverAsync(), TimeSpan.Zero, TimeSpan.FromMilliseconds(500));
+    }
+
+    [Fact]
+    public async Task Hint_needs_only_one_permit_of_the_election_rate_limit()
+    {
+        await StartAsync(3);
+
+        // A permit in the future uses up all those before it.
+        var allButOne = TimeSpan.FromSeconds(ElectionRateLimiter.PerSecond - 2) / ElectionRateLimiter.PerSecond;
+        Assert.True(_limiter.TryAcquire(Sys.Scheduler.HighResMonotonicClock + allButOne, timerLag: TimeSpan.Zero));
+
+        Assert.InRange(await FailOverAsync(), TimeSpan.Zero, TimeSpan.FromMilliseconds(500));
+    }
 
     [Fact]
     public async Task Leader_lease_is_waited_out_even_by_followers_that_use_none()
     {
         _firstServerUsesLeases = true;
-        Assert.InRange(await FailOverAsync(3), TimeSpan.FromSeconds(1), TimeSpan.MaxValue);
+        await StartAsync(3);
+        Assert.InRange(await FailOverAsync(), TimeSpan.FromSeconds(1), TimeSpan.MaxValue);
     }
 
     [Fact]
@@ -43,6 +62,9 @@ public sealed class FailoverHintTests(ITestOutputHelper output) : GroupTest(outp
         Reads = new() { Lease = _firstServerUsesLeases && number == 1 },
     };
 
+    private protected override RaftEnvironment Customize(RaftEnvironment environment) =>
+        environment with { Elections = _limiter };
+
     private async Task StartAsync(int size)
     {
         StartGroup(size);
@@ -57,9 +79,8 @@ public sealed class FailoverHintTests(ITestOutputHelper output) : GroupTest(outp
         await Eventually(async () => Assert.Equal(this[1], await Leader()));
     }
 
-    private async Task<TimeSpan> FailOverAsync(int size)
+    private async Task<TimeSpan> FailOverAsync()
     {
-        await StartAsync(size);
         Network.Isolate(Id(1));
         var start = Now;
         Servers.Remove(this[1]).ToList().ForEach(Hint);
