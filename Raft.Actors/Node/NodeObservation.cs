@@ -27,6 +27,12 @@ internal readonly record struct NodeObservation(
     /// <summary>Whether the node is quiescent: it neither sends nor expects heartbeats.</summary>
     public bool IsQuiescent { get; init; }
 
+    /// <inheritdoc cref="ReplicaCheck.IsCopy" />
+    public bool IsCopy { get; init; }
+
+    /// <summary>Whether the node leads and is sending its snapshot to a follower.</summary>
+    public bool IsSendingSnapshot { get; init; }
+
     /// <summary>The last consistency check, and any damage or divergence.</summary>
     public required IntegrityStatus Integrity { get; init; }
 }

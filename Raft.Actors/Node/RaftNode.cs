@@ -177,6 +177,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     {
         BrokenSafety = _state.Safety.Violation ?? _state.Safety.Contradiction,
         IsQuiescent = _leader?.Quiescence.IsQuiescent ?? _state.Leader.IsQuiescent,
+        IsCopy = _machine.Integrity.History.IsCopy,
+        IsSendingSnapshot = _leader?.Followers.Members.Any(static follower => follower.Transfer is not null) == true,
         Integrity = _state.Metrics.Integrity,
     };
 

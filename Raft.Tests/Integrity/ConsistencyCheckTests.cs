@@ -61,6 +61,29 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
     }
 
     [Fact]
+    public async Task Outvoted_leader_that_cannot_transfer_leadership_sends_no_snapshot()
+    {
+        TrailingEntries = 0;
+        StartGroup(5);
+        var leader = await Leader();
+        var lagging = Servers.Remove(leader)[0];
+        await StopAsync(lagging);
+        await Apply(leader, "pay");
+        Assert.IsType<SnapshotTaken>(await Ask<object>(leader, new TakeSnapshot()));
+        Network.Drop(static message => message is TimeoutNow);
+        await Diverge(leader);
+        await AwaitStatus(leader, static status => status.Integrity.IsIsolated);
+
+        lagging = StartServer(lagging.Settings);
+        await ElapseTime(TimeSpan.FromSeconds(5));
+
+        Assert.Equal(leader.Id, (await StatusOf(lagging)).LeaderId);
+        Assert.False(await StatusOf(lagging) is { Snapshot.Index: > 0 });
+        Network.Heal();
+        await AwaitConsistent(200);
+    }
+
+    [Fact]
     public async Task Diverged_replica_serves_no_read_watch_or_export_but_still_counts_toward_the_quorum()
     {
         Integrity = Integrity with { MaxRepairs = 1 };

@@ -45,6 +45,9 @@ internal sealed class Replica
 
     public TimeSpan? IsolatedSince { get; set; }
 
+    /// <summary>Whether the state was marked as a copy when the process started, and the node does not know that yet.</summary>
+    public bool HasUnreadCopyMark { get; set; }
+
     /// <summary>Whether the replica has a state, and would have one after a restart.</summary>
     public bool IsIntact => Node is { HasState: true, Integrity.IsIsolated: false, LastApplied: > 0 }
         && DamagedAt is null && !Disk.Snapshots.WasDamaged;

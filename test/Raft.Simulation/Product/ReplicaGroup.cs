@@ -78,6 +78,12 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
 
         var replica = ReplicaOn(server);
         replica.IsolatedSince = node.Integrity.IsIsolated ? replica.IsolatedSince ?? Cluster.Now : null;
+        replica.HasUnreadCopyMark &= !node.IsCopy;
+        if (node is { Integrity.IsIsolated: true, IsSendingSnapshot: true })
+        {
+            Cluster.Report($"an isolated leader sends its snapshot; {Name} {replica}");
+        }
+
         if (node.Role == RaftRole.Leader && !_leaders.TryAdd(node.Term, server.Id) && _leaders[node.Term] != server.Id)
         {
             Cluster.Report($"two leaders in one term; {Name} {replica}");

@@ -242,11 +242,17 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         var replica = GroupOf(partition)[server.Id];
         server.SupportedVersion = cluster.Releases.GetValueOrDefault(server.Id);
         replica.IsolatedSince = null;
+        replica.HasUnreadCopyMark = replica.Files.ReadMarks().IsCopy;
         State.NetworkOf(partition).OnSend = (sender, message, _) =>
         {
             if (message is InstallSnapshot or StateChunk)
             {
                 replica.Group.OnServed(replica.Group[sender.Id], "its state");
+            }
+
+            if (message is HeartbeatResponse { Report.Hash: not null } && replica.Group[sender.Id].HasUnreadCopyMark)
+            {
+                cluster.Report($"a copied state took part in a check as an original; {replica.Group.Name} {sender.Id}");
             }
         };
         environment = environment with
