@@ -71,6 +71,8 @@ public sealed class DashboardTests(ITestOutputHelper output)
         group.Log($"the new leader was shown after {clock.ElapsedMilliseconds} ms");
         Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
         await AwaitVerdictAsync(page, $"degraded: no more servers may fail (limited by kv). In kv, {leader.Id} is unreachable");
+        Assert.Single(await page.QuerySelectorAllAsync("#cluster .bad[data-name^=n]"));
+        Assert.True(await page.EvaluateExpressionAsync<bool>("document.querySelector('#members').clientWidth > innerWidth / 2"));
 
         for (var i = 0; i < 48; i++)
         {

@@ -188,9 +188,9 @@ function fillTable(table, items, columns, isBad) {
   if (!items) return;
   table.createTHead().insertRow().append(...Object.values(columns).map(title => element('th', title)));
   table.createTBody().append(...items.map(item => {
-    const row = element('tr', '', { class: isBad(item) ? 'bad' : '' });
+    const row = element('tr', '');
     row.append(...Object.entries(columns).map(([key, title]) => {
-      const cell = element('td', '', { 'data-name': title });
+      const cell = element('td', '', { 'data-name': title, class: isBad(item, key) ? 'bad' : '' });
       cell.append(item[key] instanceof Node ? item[key] : [item[key] ?? '?'].flat().join(', '));
       return cell;
     }));
@@ -271,7 +271,7 @@ function showCluster() {
     ...Object.fromEntries(servers.map(id => [`on ${id}`, stateOf(group.name, id) ?? ''])),
   }));
   const columns = { name: 'Group', tolerance: 'May fail', ...Object.fromEntries(servers.map(id => [`on ${id}`, id])) };
-  fillTable(find('cluster'), rows, columns, row => row.group.problem);
+  fillTable(find('cluster'), rows, columns, (row, key) => row.group.problem && !['leader', 'follower'].includes(row[key]));
 }
 
 // Polled separately, because this request waits for unreachable servers. An outdated verdict is never left on the page.
