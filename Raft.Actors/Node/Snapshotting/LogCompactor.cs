@@ -85,19 +85,28 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
 
     /// <summary>
     /// Deletes all journal events that the newest snapshot covers, provided that they include the given sequence number;
-    /// otherwise returns false. The trailing entries stay in memory for the followers. Requires that no deletion is in
-    /// progress.
+    /// otherwise returns false. Either way the covered entries leave the log, so that followers get the snapshot instead.
+    /// Requires that no deletion is in progress.
     /// </summary>
     public bool TryDeleteJournalPast(long sequenceNr)
     {
-        var limit = _planner.MaxDeletable();
-        if (limit < sequenceNr || machine.LastApplied < retained.NewestIndex)
+        if (machine.LastApplied < retained.NewestIndex)
         {
             return false;
         }
 
-        // The log must not offer entries that the journal can no longer return.
-        state.Log.CompactTo(Math.Max(state.Log.BaseIndex, retained.NewestIndex));
+        // This cannot wait for the deletion, which may need a commit, and thus a follower that is stuck at a damaged entry.
+        if (state.Log.BaseIndex < retained.NewestIndex)
+        {
+            state.Log.CompactTo(retained.NewestIndex);
+        }
+
+        var limit = _planner.MaxDeletable();
+        if (limit < sequenceNr)
+        {
+            return false;
+        }
+
         _isDeleting = true;
         outbox.DeleteJournalTo(limit);
         return true;

@@ -10,8 +10,8 @@ using Raft.Actors.Storage.Scrubbing;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>
-/// Schedules the <see cref="StorageScrubber"/> and repairs what it finds. A running node has its state and its log in memory, so
-/// it needs no peer: a new snapshot replaces a damaged one, and lets the journal delete a damaged segment.
+/// Schedules the <see cref="StorageScrubber"/> and repairs what it finds. A running node has its state, so it needs no peer:
+/// a new snapshot replaces a damaged one, and lets the journal delete a damaged segment.
 /// </summary>
 internal sealed class StorageRepair(
     NodeState state, Outbox outbox, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots,

@@ -83,6 +83,20 @@ public sealed class StorageRepairTests
         Assert.Null(_repair.Damage);
     }
 
+    // The later entries may be uncommitted until a follower that needs the unreadable ones has received the snapshot.
+    [Fact]
+    public void Damaged_entries_leave_the_log_before_their_segment_can_be_deleted()
+    {
+        _fixture.ApplyUpTo(5);
+        _fixture.AppendUpTo(7);
+        _repair.Handle(new SegmentDamaged("segment", LastSequenceNr: 2, "checksum"));
+
+        _repair.RepairIfDue();
+        CompleteSnapshot();
+
+        Assert.Equal((0, 5), (_fixture.Outbox.DeletedTo, _fixture.State.Log.BaseIndex));
+    }
+
     [Fact]
     public void Failed_deletion_is_retried_only_when_the_next_scrub_reports_the_segment()
     {
