@@ -19,8 +19,9 @@ public static class JsonSnapshot
 {
     /// <summary>Captures the state, so that later commands may modify it.</summary>
     /// <remarks>
-    /// A state of records, classes, arrays, lists, sets and dictionaries is copied, and serialized in the background. One that
-    /// declares an interface, derived types or a recursive type is serialized at once, while commands wait.
+    /// A state of records, classes, arrays, lists and dictionaries is copied, and serialized in the background. So are hash sets
+    /// and immutable collections of immutable items. A state that declares another collection, a tuple, an interface, derived
+    /// types or a recursive type is serialized at once, while commands wait.
     /// </remarks>
     /// <typeparam name="TState">The type of the state.</typeparam>
     /// <param name="state">The state, which must round-trip through JSON without loss.</param>
