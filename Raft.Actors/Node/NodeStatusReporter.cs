@@ -40,11 +40,12 @@ internal sealed class NodeStatusReporter(
         Restore = machine.ManualRestore,
         Identity = state.Identity.Group,
         Journal = state.Identity.Journal,
-        NotServing = serving.NotServingReason,
+        NotServing = serving.NotServingReason ?? machine.StallReason,
         Software = LocalCapabilities.Software,
         Failure = machine.StoppedAt?.AsFailure,
         CommandTimes = leader is null ? null : proposals.Latencies.Times,
         IsQuiescent = leader?.Quiescence.IsQuiescent ?? state.Leader.IsQuiescent,
+        IsDiskFull = state.Disk.Shortage is not null,
         Build = state.Identity.Build,
         Integrity = Integrity,
     };

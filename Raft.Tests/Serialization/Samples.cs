@@ -405,6 +405,7 @@ internal static class Samples
         {
             Build = Build,
             Integrity = new IntegrityStatus { LastCheck = Check, Problem = "why", IsIsolated = true, Repairs = 2 },
+            IsDiskFull = true,
         }),
         ("EntriesAppended/check", new EntriesAppended(
         [

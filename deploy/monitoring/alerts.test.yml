@@ -82,3 +82,17 @@ tests:
         exp_samples:
           - { labels: '{alertname="RaftBackupOverdue", job="old"}', value: 1 }
           - { labels: '{alertname="RaftBackupOverdue", job="never"}', value: 1 }
+
+  - name: One state machine is blocked, one is busy, and one is idle.
+    interval: 30s
+    input_series:
+      - { series: 'raft_commit_index{server="blocked"}', values: '9x20' }
+      - { series: 'raft_apply_index{server="blocked"}', values: '8x20' }
+      - { series: 'raft_commit_index{server="busy"}', values: '9+5x20' }
+      - { series: 'raft_apply_index{server="busy"}', values: '8+5x20' }
+      - { series: 'raft_commit_index{server="idle"}', values: '9x20' }
+      - { series: 'raft_apply_index{server="idle"}', values: '9x20' }
+    promql_expr_test:
+      - eval_time: 9m
+        expr: count by (alertname, server) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="RaftStateMachineStalled", server="blocked"}', value: 1 }]

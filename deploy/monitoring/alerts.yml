@@ -77,6 +77,14 @@ groups:
           summary: Server {{ $labels.peer }} of group {{ $labels.group }} has lagged by over 1000 entries for 15 minutes.
           description: Check that it is running and that its disk is as fast as those of the other servers.
 
+      - alert: RaftStateMachineStalled
+        expr: (raft_commit_index > raft_apply_index) and (changes(raft_apply_index[2m]) == 0)
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: Server {{ $labels.server }} of group {{ $labels.group }} does not apply its committed entries.
+          description: See `notServing` in its /status.
+
       - alert: RaftNodeRestarts
         expr: increase(raft_node_restarts_total[15m]) > 2
         labels: { severity: warning }

@@ -96,6 +96,12 @@ public sealed record RaftStatus(
     /// </summary>
     public bool IsQuiescent { get; init; }
 
+    /// <summary>
+    /// Whether the server's disk is down to <c>raft.admission.disk-reserve</c>. Writes that need this server for their quorum
+    /// then fail with <see cref="DiskFull"/>.
+    /// </summary>
+    public bool IsDiskFull { get; init; }
+
     /// <summary>The server's state machine, build and runtime; null if it does not report them.</summary>
     public ServerBuild? Build { get; init; }
 

@@ -16,9 +16,14 @@ namespace Raft.Actors.Node.Applying;
 internal sealed class StateMachineProxy(
     NodeState state, Outbox outbox, VersionSupport version, ReplicaIntegrity integrity, PayloadCodec codec)
 {
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
+
     private IActorRef _actor = ActorRefs.Nobody;
     private string? _loadFailure;
     private bool _hasQueriedVersion;
+
+    // When the state machine last reported progress, or received entries while it was idle.
+    private TimeSpan _progressAt;
 
     // A snapshot that is not loaded yet, because the state machine does not support its version.
     private (StoredSnapshot Snapshot, bool LibraryOnly)? _withheld;
@@ -131,6 +136,12 @@ internal sealed class StateMachineProxy(
         }
     }
 
+    /// <summary>Describes a state machine that has entries to apply, but makes no progress; otherwise null.</summary>
+    public string? StallReason => LastApplied < LastDispatched && state.Now - _progressAt > StallTimeout
+        ? $"its state machine has applied nothing for {(long)(state.Now - _progressAt).TotalSeconds} s, after entry "
+            + $"{LastApplied}. A command, a query or the disk blocks it; if that does not end, restart the server"
+        : null;
+
     /// <summary>Attaches the state machine actor that the node has started.</summary>
     public void Start(IActorRef actor) => _actor = actor;
 
@@ -217,6 +228,7 @@ internal sealed class StateMachineProxy(
             LargeUploadEndedAt = applied.Index;
         }
 
+        _progressAt = state.Now;
         LastApplied = applied.Index;
         ManualRestore = applied.Restore;
         RemovalCheck = applied.RemovalCheck;
@@ -233,6 +245,11 @@ internal sealed class StateMachineProxy(
     {
         if (HasState || Loading is not null)
         {
+            if (LastApplied >= LastDispatched)
+            {
+                _progressAt = state.Now;
+            }
+
             var skips = state.Log.Skips;
             var limit = version.ApplyLimit(skips.GetApplyLimit(state.CommitIndex));
             LastDispatched = Math.Max(LastDispatched, limit);

@@ -125,7 +125,7 @@ internal static class ReplyFormat
         }
 
         writer.EndBlock(details);
-        var hasIntegrity = IntegrityFormat.HasFields(message);
+        var hasIntegrity = IntegrityFormat.HasFields(message) || message.IsDiskFull;
         if (message.CommandTimes is not null || message.IsQuiescent || hasIntegrity)
         {
             writer.Duration(message.CommandTimes?.Median);
@@ -141,6 +141,11 @@ internal static class ReplyFormat
         {
             IntegrityFormat.Write(ref writer, message);
         }
+
+        if (message.IsDiskFull)
+        {
+            writer.Bool(true);
+        }
     }
 
     public static RaftStatus ReadRaftStatus(ref WireReader reader)
@@ -153,7 +158,8 @@ internal static class ReplyFormat
         }
 
         status = reader.Remaining > 0 ? status with { IsQuiescent = reader.Bool() } : status;
-        return reader.Remaining > 0 ? IntegrityFormat.ReadInto(status, ref reader) : status;
+        status = reader.Remaining > 0 ? IntegrityFormat.ReadInto(status, ref reader) : status;
+        return reader.Remaining > 0 ? status with { IsDiskFull = reader.Bool() } : status;
     }
 
     private static RaftStatus ReadDetails(RaftStatus status, ref WireReader reader)

@@ -10,6 +10,9 @@ internal enum MemberState
 
     Nonvoter,
 
+    /// <summary>It keeps up, but its disk is down to the reserve, so it counts only for reads and deletions.</summary>
+    Full,
+
     /// <summary>It responds, but is too far behind, or out of the leader's reach, to take part in a commit.</summary>
     Lagging,
 
@@ -19,7 +22,7 @@ internal enum MemberState
     /// <summary>It has lost the journal with which it voted, or has never had one.</summary>
     Empty,
 
-    /// <summary>Its state machine has stopped, or its state is being repaired.</summary>
+    /// <summary>Its state machine has stopped or is blocked, or its state is being repaired.</summary>
     Faulted,
 
     Unreachable,
@@ -64,7 +67,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     {
         get
         {
-            var failed = Members.Where(static member => member.State >= MemberState.Lagging).ToList();
+            var failed = Members.Where(static member => member.State >= MemberState.Full).ToList();
             if (Name.EndsWith('*'))
             {
                 return "the partitions are unknown. Wait for their map; if that was lost or recovered, run 'raftctl partition "
@@ -104,9 +107,15 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
     /// <summary>Returns whether stopping a server would cost the quorum, although waiting for another could avoid that.</summary>
     public bool Needs(ServerId server) =>
-        Tolerance == 0
-        && Members.Any(static member => member.State >= MemberState.Lagging)
-        && Members.Any(member => member.Server.Id == server && member.CountsTowardQuorum);
+        Needs(server, failedFrom: MemberState.Full) || Needs(server, failedFrom: MemberState.Lagging);
+
+    private bool Needs(ServerId server, MemberState failedFrom)
+    {
+        var working = Members.RemoveAll(member => member.State >= failedFrom || member.Server.Suffrage != Suffrage.Voter);
+        return working.Length == (Voters / 2) + 1
+            && Members.Any(member => member.State >= failedFrom)
+            && working.Any(member => member.Server.Id == server);
+    }
 
     private static RaftStatus? Newest(IEnumerable<RaftStatus> statuses) =>
         statuses.MaxBy(static status => (status.LastLogTerm, status.LastLogIndex));
@@ -141,7 +150,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
         if (leader.ServerId == server.Id)
         {
-            return MemberState.Leader;
+            return own.IsDiskFull ? MemberState.Full : MemberState.Leader;
         }
 
         var keepsUp = leader.Followers.Any(follower => follower.ServerId == server.Id
@@ -153,12 +162,18 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             return MemberState.Lagging;
         }
 
+        if (own.IsDiskFull)
+        {
+            return MemberState.Full;
+        }
+
         return server.Suffrage == Suffrage.Voter ? MemberState.Follower : MemberState.Nonvoter;
     }
 
     private static string AdviceFor(MemberHealth member) => member.State switch
     {
         MemberState.Unreachable => $"Start {member.Server.Id}, or replace it",
+        MemberState.Full => $"Delete data, or enlarge the disk of {member.Server.Id}",
         MemberState.Faulted => $"{member.Server.Id} is not serving: {member.Status!.NotServing}",
         _ => $"Wait until {member.Server.Id} has caught up; if it does not, check its disk and its network",
     };

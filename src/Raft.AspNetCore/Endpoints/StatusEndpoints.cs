@@ -130,6 +130,7 @@ internal sealed class StatusEndpoints(
             status.LeaderAddress,
             LastLeaderContactMs = Milliseconds(status.LastLeaderContact),
             status.IsQuiescent,
+            status.IsDiskFull,
             status.CommitIndex,
             status.LastApplied,
             status.DurableIndex,
