@@ -19,6 +19,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
 
     private readonly Dictionary<int, ReplicaGroup> _groups = [];
     private readonly TimeSpan[] _succeededAt = new TimeSpan[Callers];
+    private DecideMove? _lastDecision;
 
     public SimulatedCluster Cluster => cluster;
 
@@ -112,6 +113,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         _groups.Clear();
         Rules = new PartitionRules(cluster.World) { Violations = cluster.Violations, Counts = cluster.Coverage.Counts };
         Rules.OnMoveChanged = OnMoveChanged;
+        Rules.OnMoveChanged += RepeatEarlierDecision;
         var mapKind = IsDurable ? GroupKind.FixedMap : GroupKind.Map;
         var plan = cluster.Plan.Group with
         {
@@ -220,6 +222,20 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
     protected abstract object QueryOf(KeyHistory key);
 
     protected abstract long[] Decode(object result);
+
+    // A deposed mover's decision may arrive during the next move. Random delays produce that only once in thousands of seeds.
+    private void RepeatEarlierDecision(SlotMove move)
+    {
+        if (move.IsCommitted is { } commits)
+        {
+            _lastDecision = new DecideMove(move.Id, commits);
+        }
+        else if (_lastDecision?.Move < move.Id && Root.Leader is { } leader && Random.Chance(0.2))
+        {
+            var late = new Apply(PartitionJson.Write<MapCommand>(_lastDecision));
+            State.NetworkOf(Partition.MapId).Tell(leader.Server.Incarnation!, late, ActorRefs.Nobody);
+        }
+    }
 
     private async Task CallRepeatedlyAsync(int caller)
     {
