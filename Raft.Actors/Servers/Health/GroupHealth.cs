@@ -112,7 +112,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     private bool Needs(ServerId server, MemberState failedFrom)
     {
         var working = Members.RemoveAll(member => member.State >= failedFrom || member.Server.Suffrage != Suffrage.Voter);
-        return working.Length == (Voters / 2) + 1
+        return working.Length == Quorum.SizeOf(Voters)
             && Members.Any(member => member.State >= failedFrom)
             && working.Any(member => member.Server.Id == server);
     }
