@@ -91,6 +91,7 @@ public sealed class HostileBytesTests
                 HeartbeatResponse { LowDisk: not null } => 6,
                 HeartbeatResponse { ReportRevision: not null } => 5,
                 RaftStatus { IsDiskFull: true } => 4,
+                RaftStatus { Build: not null } => 3,
                 HeartbeatResponse { CanQuiesce: true } => 4,
                 Heartbeat { KnownReport: not null } or RaftStatus { IsQuiescent: true } => 2,
                 HeartbeatResponse { State: not null } => 3,

@@ -398,15 +398,8 @@ internal static class Samples
                 IsolatedAt = 129,
             },
         }),
-        ("RaftStatus/integrity", new RaftStatus(
-            "bank", new ServerId("n1"), RaftRole.Leader, 300, new ServerId("n1"), new ServerId("n1"), null,
-            131, 130, 1, 132, 300, 131, Servers, 3, null,
-            [new FollowerStatus(new ServerId("n2"), ProgressState.Replicate, 131, 132, null) { Build = Build }])
-        {
-            Build = Build,
-            Integrity = new IntegrityStatus { LastCheck = Check, Problem = "why", IsIsolated = true, Repairs = 2 },
-            IsDiskFull = true,
-        }),
+        ("RaftStatus/integrity", CheckedStatus() with { IsDiskFull = true }),
+        ("RaftStatus/integrity-with-room", CheckedStatus()),
         ("EntriesAppended/check", new EntriesAppended(
         [
             new LogEntry(130, 300, EntryKind.StartCheck, IntegrityFormat.Encode(new CheckStart(true, default)), default, 1),
@@ -451,6 +444,15 @@ internal static class Samples
     public static readonly Configuration Configuration = Servers;
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
+
+    private static RaftStatus CheckedStatus() => new(
+        "bank", new ServerId("n1"), RaftRole.Leader, 300, new ServerId("n1"), new ServerId("n1"), null,
+        131, 130, 1, 132, 300, 131, Servers, 3, null,
+        [new FollowerStatus(new ServerId("n2"), ProgressState.Replicate, 131, 132, null) { Build = Build }])
+    {
+        Build = Build,
+        Integrity = new IntegrityStatus { LastCheck = Check, Problem = "why", IsIsolated = true, Repairs = 2 },
+    };
 }
 
 public sealed record Deposit(string Account, long Amount);
