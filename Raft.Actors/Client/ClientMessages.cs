@@ -19,36 +19,19 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
     /// </summary>
     internal bool IsIdempotent { get; init; }
 
-    /// <summary>
-    /// The poll's number and group identity if the request belongs to a watch or to a query that reads page by page;
-    /// otherwise null.
-    /// </summary>
+    /// <summary>The poll if the request belongs to a watch; otherwise null.</summary>
     internal WatchPoll? Poll { get; init; }
-
-    /// <summary>
-    /// Returns a failure if the request's watch began before the group was bootstrapped again, because its index refers to
-    /// the old group's log. Returns null otherwise.
-    /// </summary>
-    /// <param name="identity">The group's current identity; null if it is not known.</param>
-    internal ChangesCompacted? CheckGroupIdentity(string? identity) =>
-        Poll?.GroupIdentity is { } watchIdentity && identity is not null && watchIdentity != identity
-        && Request is ReadChanges read
-            ? new ChangesCompacted(read.From)
-            : null;
 }
 
 /// <summary>Identifies one poll of a watch.</summary>
 /// <param name="Number">The poll's sequence number within the watch, which rotates the polls through the servers.</param>
-/// <param name="GroupIdentity">The identity of the group that the watch's index belongs to; null if it is not known.</param>
-internal sealed record WatchPoll(long Number, string? GroupIdentity)
+/// <param name="From">The first index that the poll requests.</param>
+/// <param name="Source">The history to which that index refers; the default before the first response.</param>
+internal sealed record WatchPoll(long Number, long From, ChangeSource Source)
 {
-    /// <summary>Adds the group's identity to a successful response.</summary>
-    public static object Stamp(object response, string? identity) => response switch
-    {
-        ChangesRead read => read with { GroupIdentity = identity },
-        ReadResult read => read with { GroupIdentity = identity },
-        _ => response,
-    };
+    /// <summary>Returns the response, or <see cref="ChangesCompacted"/> if its changes belong to another history.</summary>
+    public object Check(object response) =>
+        response is ChangesRead read && !read.Source.Continues(Source) ? new ChangesCompacted(From) : response;
 }
 
 /// <summary>

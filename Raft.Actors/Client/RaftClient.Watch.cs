@@ -44,13 +44,6 @@ public sealed partial class RaftClient
         }
     }
 
-    /// <summary>
-    /// Reads one page of a paged query, linearizably. The result includes the group's identity, so that the caller can detect
-    /// that the group was bootstrapped again between pages.
-    /// </summary>
-    internal Task<ReadResult> ReadPageAsync(object query, TimeSpan timeout, CancellationToken cancellationToken) =>
-        AskAsync<ReadResult>(new ClientRequest(new Read(query), timeout) { Poll = new WatchPoll(0, null) }, cancellationToken);
-
     /// <summary>Long-polls the servers for changes and yields every response, including empty ones.</summary>
     internal async IAsyncEnumerable<ChangesRead> ReadChangesAsync(
         long from, ReadOnlyMemory<byte> prefix, TimeSpan wait, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -77,9 +77,6 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             case ClientRequest request when _calls.All.Count >= _settings.MaxRequests && !request.IsIdempotent:
                 Sender.Tell(new Overloaded(_calls.All.Count, _settings.MinBackoff));
                 break;
-            case ClientRequest request when request.CheckGroupIdentity(_servers.Identity) is { } compacted:
-                Sender.Tell(compacted);
-                break;
             case ClientRequest request:
                 Start(request.Request, GetSendMode(request), request.Timeout ?? _settings.Timeout, Sender, request.Poll);
                 break;
@@ -180,11 +177,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             return;
         }
 
-        // A watch needs the group's identity, to detect later that the group was bootstrapped again. A client with externally
-        // maintained contacts learns it only by probing, so mark the view as stale.
-        _isViewSuspect |= poll is not null && _servers.Identity is null;
-
-        // The response to a poll must pass through this actor, which adds the group's identity.
+        // The response to a poll must pass through this actor, which checks its source.
         call.ReplyTo = new ResponseRef(Self, call, _clientPath, poll is null ? caller as ResponseTask : null);
         Send(call);
     }
@@ -351,7 +344,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 break;
             default:
                 _servers.RecordResponse(call, Sender);
-                Finish(call, call.Poll is null ? response : WatchPoll.Stamp(response, _servers.Identity));
+                Finish(call, call.Poll?.Check(response) ?? response);
                 break;
         }
     }

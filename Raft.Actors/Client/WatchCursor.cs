@@ -13,7 +13,7 @@ internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftCl
     private long _polls;
     private int _refusals;
     private TimeSpan _overloadedFor;
-    private string? _groupIdentity;
+    private ChangeSource _source;
 
     /// <summary>The index of the next change to read.</summary>
     public long Next { get; private set; } = from;
@@ -21,7 +21,7 @@ internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftCl
     /// <summary>Creates the next request. The client's actor retries it on other servers until the timeout.</summary>
     /// <param name="wait">How long the server may wait for a change.</param>
     public ClientRequest NextRequest(TimeSpan wait) =>
-        new(new ReadChanges(Next, prefix) { Wait = wait }, settings.WatchTimeout) { Poll = new(_polls++, _groupIdentity) };
+        new(new ReadChanges(Next, prefix) { Wait = wait }, settings.WatchTimeout) { Poll = new(_polls++, Next, _source) };
 
     /// <summary>Advances past the changes in a response.</summary>
     public void Advance(ChangesRead read)
@@ -29,7 +29,10 @@ internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftCl
         Next = read.Next;
         _refusals = 0;
         _overloadedFor = TimeSpan.Zero;
-        _groupIdentity ??= read.GroupIdentity;
+        if (!read.Source.Group.IsNone)
+        {
+            _source = read.Source;
+        }
     }
 
     /// <summary>Returns the failure that ends the watch, or null if it should retry after the minimum backoff.</summary>

@@ -53,7 +53,7 @@ internal sealed class HeldMessages(ReplicaContext replica)
         var now = replica.Clock.HighResMonotonicClock;
         foreach (var message in TakeAll())
         {
-            if (message is not RunQueries { Queries: var queries })
+            if (message is not RunQueries { Queries: var queries } batch)
             {
                 Add(message);
                 continue;
@@ -66,7 +66,7 @@ internal sealed class HeldMessages(ReplicaContext replica)
 
             if (queries.RemoveAll(IsExpired) is { IsEmpty: false } waiting)
             {
-                Add(new RunQueries(waiting));
+                Add(batch with { Queries = waiting });
             }
         }
 

@@ -32,7 +32,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         var sendAt = clock.HighResMonotonicClock + Turn.MaxDuration;
         foreach (var query in request.Queries)
         {
-            if (RunOrStartQuery(query) is { } response)
+            if (RunOrStartQuery(query, request.Group) is { } response)
             {
                 _queryResponses.Add((query.Client, response));
             }
@@ -78,10 +78,14 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         _queryResponses.Clear();
     }
 
-    private ReadResult ResponseTo(ClientQuery request, object? result) =>
-        new(state.LastApplied, result) { Staleness = request.Staleness, RevisionOffset = state.Sessions.RevisionOffset };
+    private ReadResult ResponseTo(ClientQuery request, GroupIdentity group, object? result) => new(state.LastApplied, result)
+    {
+        Staleness = request.Staleness,
+        RevisionOffset = state.Sessions.RevisionOffset,
+        Group = group,
+    };
 
-    private IRaftReply? RunOrStartQuery(ClientQuery request)
+    private IRaftReply? RunOrStartQuery(ClientQuery request, GroupIdentity group)
     {
         if (condition.IsUnavailable)
         {
@@ -95,7 +99,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
 
         if (request.Query is null)
         {
-            return new ChangesRead(state.Revision + 1, []);
+            return new ChangesRead(state.Revision + 1, []) { Source = new ChangeSource(group) };
         }
 
         try
@@ -103,10 +107,10 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             var query = replica.Decoder.DecodeQuery(request.Query);
             if (state.Disk?.BeginQuery(query) is not { } work)
             {
-                return ResponseTo(request, replica.Decoder.CopyResult(state.Machine.Query(query)));
+                return ResponseTo(request, group, replica.Decoder.CopyResult(state.Machine.Query(query)));
             }
 
-            _startedQueries.Add(CreateQueryWork(work, ResponseTo(request, null), request.Client));
+            _startedQueries.Add(CreateQueryWork(work, ResponseTo(request, group, null), request.Client));
             return null;
         }
         catch (Exception exception)

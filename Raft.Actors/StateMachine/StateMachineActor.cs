@@ -384,6 +384,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             return;
         }
 
+        _replica.Changes?.Group = committed.Group;
         var nextReply = 0;
         try
         {

@@ -40,7 +40,7 @@ internal readonly record struct PendingReply(long Index, IActorRef Client)
 }
 
 /// <summary>From the node: run these queries after all previously sent entries have been applied.</summary>
-internal sealed record RunQueries(ImmutableArray<ClientQuery> Queries);
+internal sealed record RunQueries(ImmutableArray<ClientQuery> Queries, GroupIdentity Group);
 
 /// <summary>From the node: a client's <see cref="OpenExport"/> or <see cref="ReadExport"/>.</summary>
 internal sealed record ExportRequested(IRaftRequest Request, IActorRef Client);

@@ -90,7 +90,7 @@ public sealed class ClientLivenessTests
         var server = FakeServer(request => request switch
         {
             _ when isStarting => new Unavailable("it is starting"),
-            ReadChanges read => new ChangesRead(read.From, []),
+            ReadChanges read => new ChangesRead(read.From, []) { Source = new ChangeSource(identity) },
             _ => Statuses.Of("old", RaftRole.Leader, 1) with { Identity = identity },
         });
         var settings = _world.ClientSettings with { Contacts = [OldServer] };
@@ -135,7 +135,43 @@ public sealed class ClientLivenessTests
         object? ReadSlot() => ((ReadResult)Ask(router, new SlotRequest(0, new ClientRequest(new Read("address"))))).Result;
     }
 
-    private static MapMachine MapOf(string identity, long generation, string address)
+    /// <summary>The router's map is up to five seconds old, so it can still be that of the lost cluster.</summary>
+    [Theory]
+    [InlineData("new", 1, 2, 0, false)]
+    [InlineData("new", 2, 2, 7, false)]
+    [InlineData("old", 2, 2, 7, true)]
+    [InlineData("new", 1, 1, 7, true)]
+    public void Slot_watch_continues_only_in_the_same_group_or_after_a_move(
+        string nextMap, int nextPartition, uint nextGroup, int seconds, bool continues)
+    {
+        StartGroup();
+        var map = MapOf("old", 1, OldServer);
+        var identity = new GroupIdentity(1);
+        var codec = RaftSerialization.CodecOf(_clock.System);
+        var changes = SlotEnvelope.WrapResult(SlotChanges.Write(new ChangesRead(5, []), codec));
+        var groups = new GroupAccess(
+            _world.ClientSettings with { Contacts = [OldServer] },
+            (partition, _) => FakeServer(request => request switch
+            {
+                Read read when partition == Partition.MapId => new ReadResult(1, map.Query(read.Query)),
+                Read => new ReadResult(1, changes) { Group = identity },
+                _ => Statuses.Of("n", RaftRole.Leader, 1),
+            }),
+            1);
+        var router = Spawn(Props.Create(() => new RouterActor(groups, codec)));
+        var cursor = new WatchCursor(1, default, _world.ClientSettings);
+        cursor.Advance((ChangesRead)Poll());
+
+        map = MapOf(nextMap, 2, OldServer, nextPartition);
+        identity = new GroupIdentity(nextGroup);
+        _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(seconds));
+
+        Assert.IsType(continues ? typeof(ChangesRead) : typeof(ChangesCompacted), Poll());
+
+        object Poll() => Ask(router, new SlotRequest(0, cursor.NextRequest(TimeSpan.Zero)));
+    }
+
+    private static MapMachine MapOf(string identity, long generation, string address, int partition = 1)
     {
         var machine = new MapMachine();
         using var restore = machine.BeginRestore();
@@ -144,8 +180,8 @@ public sealed class ClientLivenessTests
             Identity = identity,
             Generation = generation,
             Servers = [new PartitionServer("n", address)],
-            Partitions = [new Partition(1) { Replicas = ["n"], IsBootstrapped = true }],
-            Owners = [.. Enumerable.Repeat(1, Slots.Count)],
+            Partitions = [new Partition(partition) { Replicas = ["n"], IsBootstrapped = true }],
+            Owners = [.. Enumerable.Repeat(partition, Slots.Count)],
         }));
         restore.Complete();
         return machine;

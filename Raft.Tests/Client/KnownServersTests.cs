@@ -81,7 +81,7 @@ public sealed class KnownServersTests
         {
             var poll = new ClientCall(1, new ReadChanges(1, default), SendMode.Immediate, null, default)
             {
-                Poll = new(round, null),
+                Poll = new(round, 0, default),
             };
             return (watch, _servers.SelectServer(poll, default));
         }));

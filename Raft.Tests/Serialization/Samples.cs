@@ -136,7 +136,7 @@ internal static class Samples
         ("ReadTimedOut", new ReadTimedOut(TimeSpan.FromSeconds(5))),
         ("TooStale", new TooStale(TimeSpan.FromSeconds(7), TimeSpan.FromSeconds(5))),
         ("TooStale/unknown", new TooStale(null, TimeSpan.FromSeconds(5))),
-        ("ReadResult/bounded", new ReadResult(128, "text") { Staleness = TimeSpan.FromMilliseconds(120) }),
+        ("ReadResult/bounded", new ReadResult(128, "text") { Staleness = TimeSpan.FromMilliseconds(120), Group = Group }),
         ("GetLeader", new GetLeader()),
         ("GetStatus", new GetStatus()),
         ("Shutdown", new Shutdown()),
@@ -224,7 +224,7 @@ internal static class Samples
         ("ReadChanges", new ReadChanges(131, Bytes("user/")) { Wait = TimeSpan.FromSeconds(1) }),
         ("ChangesRead",
             new ChangesRead(140, [new KeyChange(131, Bytes("user/1"), Bytes("a")), new KeyChange(139, Bytes("user/2"), null)])),
-        ("ChangesRead/empty", new ChangesRead(141, [])),
+        ("ChangesRead/empty", new ChangesRead(141, []) { Source = new ChangeSource(Group) }),
         ("ChangesForgotten", new ChangesCompacted(130)),
         ("SnapshotNotFound", new SnapshotNotFound("this server has no snapshot yet")),
         ("RaftStatus/transfer", new RaftStatus(

@@ -176,12 +176,19 @@ public sealed record ReadResult(long Index, object? Result) : IRaftReply
 
     internal long RevisionOffset { get; init; }
 
-    /// <inheritdoc cref="ChangesRead.GroupIdentity"/>
-    internal string? GroupIdentity { get; init; }
+    /// <summary>The identity of the responding server's group; none if it has not joined one.</summary>
+    internal GroupIdentity Group { get; init; }
 
     /// <summary>
     /// For a <see cref="ReadConsistency.Bounded"/> read, the actual staleness bound: the result reflects every write
     /// committed at least this long before the response, on the node's clock. Null for other reads.
     /// </summary>
     public TimeSpan? Staleness { get; init; }
+
+    /// <summary>Compares the public properties, so that a test can expect a result that it has constructed.</summary>
+    public bool Equals(ReadResult? other) => other is not null
+        && Index == other.Index && Revision == other.Revision && Staleness == other.Staleness && Equals(Result, other.Result);
+
+    /// <inheritdoc />
+    public override int GetHashCode() => HashCode.Combine(Index, Revision, Staleness, Result);
 }

@@ -160,7 +160,7 @@ internal sealed class StateMachineProxy(
 
     /// <summary>Runs a query after all dispatched entries have been applied.</summary>
     public void Serve(object query, IActorRef client) =>
-        Tell(new RunQueries([new ClientQuery(query, client, state.Now, state.Now + state.Settings.Reads.Timeout)]));
+        Run([new ClientQuery(query, client, state.Now, state.Now + state.Settings.Reads.Timeout)]);
 
     /// <summary>
     /// Runs a bounded-staleness read. Returns false, and does nothing, if this server's staleness is unknown or exceeds the
@@ -173,7 +173,7 @@ internal sealed class StateMachineProxy(
             return false;
         }
 
-        Tell(new RunQueries([new ClientQuery(read.Query!, read.Client, read.Since, read.Deadline, knownStaleness)]));
+        Run([new ClientQuery(read.Query!, read.Client, read.Since, read.Deadline, knownStaleness)]);
         return true;
     }
 
@@ -216,7 +216,7 @@ internal sealed class StateMachineProxy(
 
         if (queries.Count > 0)
         {
-            Tell(new RunQueries(queries.DrainToImmutable()));
+            Run(queries.DrainToImmutable());
         }
     }
 
@@ -423,4 +423,6 @@ internal sealed class StateMachineProxy(
             Tell(new CopyMarked(integrity.History.IsCopy));
         }
     }
+
+    private void Run(ImmutableArray<ClientQuery> queries) => Tell(new RunQueries(queries, state.Identity.Group));
 }

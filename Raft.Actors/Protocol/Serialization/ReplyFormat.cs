@@ -44,6 +44,7 @@ internal static class ReplyFormat
         WriteResult(ref writer, message.Result, codec);
         writer.Duration(message.Staleness);
         writer.Index(message.RevisionOffset);
+        writer.Group(message.Group);
     }
 
     public static object ReadReadResult(ref WireReader reader, PayloadCodec codec)
@@ -51,7 +52,12 @@ internal static class ReplyFormat
         var index = reader.Index();
         return ReadResult(ref reader, codec, out var result) is { } reason
             ? new StateMachineFailed(0, reason, Outcome.NotDone)
-            : new ReadResult(index, result) { Staleness = reader.Duration(), RevisionOffset = reader.Index() };
+            : new ReadResult(index, result)
+            {
+                Staleness = reader.Duration(),
+                RevisionOffset = reader.Index(),
+                Group = reader.Group(),
+            };
     }
 
     public static void Write(ref WireWriter writer, RaftStatus message)

@@ -17,6 +17,8 @@ internal static class WatchFormat
                 writer.Bytes(value.Span);
             }
         }
+
+        writer.Group(message.Source.Group);
     }
 
     public static ChangesRead ReadChangesRead(ref WireReader reader)
@@ -29,6 +31,6 @@ internal static class WatchFormat
                 reader.Index(), reader.Bytes(), reader.Bool() ? reader.Bytes() : default(ReadOnlyMemory<byte>?)));
         }
 
-        return new ChangesRead(next, changes.MoveToImmutable());
+        return new ChangesRead(next, changes.MoveToImmutable()) { Source = new ChangeSource(reader.Group()) };
     }
 }

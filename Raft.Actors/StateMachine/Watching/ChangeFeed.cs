@@ -61,6 +61,26 @@ public sealed class ChangeFeed(long maxBytes)
         }
     }
 
+    /// <summary>The identity of the group whose changes the feed holds. It is set before the first command is applied.</summary>
+    internal GroupIdentity Group
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return field;
+            }
+        }
+
+        set
+        {
+            lock (_lock)
+            {
+                field = value;
+            }
+        }
+    }
+
     /// <summary>Records an applied command. A command at or below <see cref="Last"/> is a replay, and is ignored.</summary>
     /// <param name="command">The command. Its changes get its <see cref="Command.Revision"/> as their index.</param>
     /// <param name="changes">

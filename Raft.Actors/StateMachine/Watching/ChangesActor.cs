@@ -52,7 +52,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
                 break;
             case ReadTimedOut timedOut:
                 timedOut.Node.List?.Remove(timedOut.Node);
-                timedOut.Node.Value.Client.Tell(new ChangesRead(timedOut.Node.Value.From, []), Self);
+                Respond(timedOut.Node.Value, []);
                 break;
             default:
                 Unhandled(message);
@@ -85,7 +85,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
 
         if (read.Wait <= TimeSpan.Zero)
         {
-            Sender.Tell(new ChangesRead(pending.From, []), Self);
+            Respond(pending, []);
         }
         else if (!hasLeader)
         {
@@ -190,11 +190,14 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
 
         if (_batch.Count > 0)
         {
-            pending.Client.Tell(new ChangesRead(pending.From, [.. _batch]), Self);
+            Respond(pending, [.. _batch]);
         }
 
         return _batch.Count > 0;
     }
+
+    private void Respond(PendingRead pending, ImmutableArray<KeyChange> changes) =>
+        pending.Client.Tell(new ChangesRead(pending.From, changes) { Source = new ChangeSource(feed.Group) }, Self);
 
     /// <summary>
     /// Subscribes once to the feed, so that this actor receives <see cref="MoreChanges"/> when the feed grows.

@@ -28,7 +28,7 @@ public sealed class DeadLetterResponderTests : Akka.TestKit.Xunit2.TestKit
         HandleDeadLetter(new Read("query"), _node);
         Assert.Equal(NotDone, ExpectMsg<RaftFailure>());
 
-        HandleDeadLetter(new RunQueries([new("query", TestActor, default, default)]), _child);
+        HandleDeadLetter(new RunQueries([new("query", TestActor, default, default)], default), _child);
         Assert.Equal(NotDone, ExpectMsg<RaftFailure>());
     }
 
@@ -73,7 +73,7 @@ public sealed class DeadLetterResponderTests : Akka.TestKit.Xunit2.TestKit
         var elsewhere = new PathOnlyActorRef(_node.Path.Parent / "other");
 
         HandleDeadLetter(new Read("query"), elsewhere);
-        HandleDeadLetter(new RunQueries([new("query", TestActor, default, default)]), elsewhere);
+        HandleDeadLetter(new RunQueries([new("query", TestActor, default, default)], default), elsewhere);
         HandleDeadLetter(new ViewTaken(1, 1, 1, [], null, view), elsewhere);
         HandleDeadLetter(new Shutdown(), _node);
 

@@ -93,7 +93,8 @@ public sealed class RestoredGroupQueryTests
         await using var restarted = new Application(group[0]);
         await (await restarted.StartAsync("order")).WriteAsync(Events(20));
 
-        await ExpectFailureAsync(stream, 20);
+        // Only the rest of the old group's page may still arrive.
+        await ExpectFailureAsync(stream, 9);
     }
 
     private static object[] Events(int count) => [.. Enumerable.Repeat<object>(new Tagged("event", ["tag"]), count)];

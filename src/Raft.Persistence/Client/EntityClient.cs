@@ -117,7 +117,7 @@ internal sealed class EntityClient
     {
         var read = await ReadAsync(new ReadVersioned(query), null, cancellationToken).ConfigureAwait(false);
         var versioned = DecodeResult<VersionedResult>(read.Result);
-        var version = versioned.Version with { Group = read.GroupIdentity };
+        var version = versioned.Version with { Group = read.Group };
         return (Expect<T>(versioned.Result), new ReadPoint(read.Revision, version));
     }
 
@@ -175,9 +175,8 @@ internal sealed class EntityClient
 
         try
         {
-            var read = await (query is ReadVersioned
-                ? _client.ReadPageAsync(bytes, timeout, cancellationToken)
-                : _client.ReadAsync(bytes, ReadConsistency.Linearizable, timeout, cancellationToken)).ConfigureAwait(false);
+            var read = await _client.ReadAsync(bytes, ReadConsistency.Linearizable, timeout, cancellationToken)
+                .ConfigureAwait(false);
             Metrics.RecordRead("leader");
             return read;
         }

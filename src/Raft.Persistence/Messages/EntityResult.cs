@@ -1,3 +1,5 @@
+using Raft.Messages;
+
 namespace Raft.Persistence.Messages;
 
 /// <summary>The status of one write after its command was applied.</summary>
@@ -111,11 +113,11 @@ internal sealed record VersionedResult(StateVersion Version, EntityResult Result
 /// <param name="Changes">The number of changes other than appended events.</param>
 internal readonly record struct StateVersion(long Epoch, long LastPosition, long Changes)
 {
-    /// <summary>The group's identity, which the client adds; null if it is unknown or the local server responded.</summary>
-    public string? Group { get; init; }
+    /// <summary>The group's identity, which the client copies from the read's response.</summary>
+    public GroupIdentity Group { get; init; }
 
     /// <summary>Whether this version can be a successor of an earlier one.</summary>
     public bool Continues(StateVersion earlier) => earlier is { LastPosition: 0, Changes: 0 }
-        || (Epoch == earlier.Epoch && LastPosition >= earlier.LastPosition && Changes >= earlier.Changes
-            && (Group is null || earlier.Group is null || Group == earlier.Group));
+        || (Group == earlier.Group && Epoch == earlier.Epoch
+            && LastPosition >= earlier.LastPosition && Changes >= earlier.Changes);
 }

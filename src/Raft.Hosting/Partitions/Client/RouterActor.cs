@@ -45,9 +45,6 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             case SlotRequest when _pendingCount >= Groups.Client.MaxRequests:
                 Sender.Tell(new Overloaded(_pendingCount, Groups.Client.MinBackoff));
                 break;
-            case SlotRequest request when request.Request.CheckGroupIdentity(Identity) is { } rejection:
-                Sender.Tell(rejection);
-                break;
             case SlotRequest request:
                 StartCall(request.Slot, request.Request);
                 break;
@@ -127,11 +124,11 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             _pendingCount++;
             var deadline = Now + (request.Timeout ?? Groups.Client.Timeout);
 
-            // A watch is bound to the map's identity instead of a partition's, because its slot may move.
+            // A slot may move, so this actor checks the source of its changes, and the partition's client does not.
             Send(new Call(slot, request with { Request = wrapped, Poll = null }, Sender, Now, deadline)
             {
                 Watch = request.Request as ReadChanges,
-                IsPoll = request.Poll is not null,
+                Poll = request.Poll,
             });
         }
         catch (PayloadException invalid)
@@ -197,6 +194,12 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     private void OnChanges(Call call, int partition, ReadChanges watch, ReadResult result)
     {
         var response = SlotChanges.Read(SlotEnvelope.BytesOf(SlotEnvelope.ResultOf(result.Result))!.Value, codec);
+        if (response is ChangesRead changes)
+        {
+            response = changes with { Source = new ChangeSource(result.Group, partition, Identity) };
+            response = call.Poll?.Check(response) ?? response;
+        }
+
         var remaining = call.Deadline - Now;
         if (response is not ChangesRead read || read.Next != watch.From || watch.Wait <= TimeSpan.Zero
             || remaining <= TimeSpan.Zero)
@@ -216,7 +219,6 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     private void Finish(Call call, object response)
     {
         _pendingCount--;
-        response = call.IsPoll ? WatchPoll.Stamp(response, Identity) : response;
 
         // Without a session, a refusal proves only that this attempt was not applied. A duplicate may have been.
         var mayBeApplied = call is { Refusals: > 0, Request.IsIdempotent: true };
@@ -269,7 +271,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         /// <summary>The caller's original request if it polls for changes; otherwise null.</summary>
         public ReadChanges? Watch { get; init; }
 
-        /// <summary>Whether the request is a watch poll, whose response must carry the partition map's identity.</summary>
-        public bool IsPoll { get; init; }
+        /// <inheritdoc cref="ClientRequest.Poll"/>
+        public WatchPoll? Poll { get; init; }
     }
 }
