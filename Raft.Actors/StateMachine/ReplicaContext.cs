@@ -23,10 +23,11 @@ namespace Raft.Actors.StateMachine;
 /// <param name="Resources">The disk and the memory for manual restores.</param>
 /// <param name="Space">Limits the disk space of repairs and state transfers.</param>
 /// <param name="Changes">The feed in which the state machine publishes its changes, or null.</param>
+/// <param name="Busy">Lets the node notice that the actor is blocked.</param>
 internal record ReplicaEnvironment(
     Func<IStateMachine> Factory, PayloadCodec Codec, RaftSettings Settings, SnapshotSource Snapshots, Func<string> Directory,
     FailedEntries? Failed, ServerMetrics Metrics, IReplicaFiles Files, string? FixedBuild, RestoreResources Resources,
-    RepairSpace Space, ChangeFeed? Changes);
+    RepairSpace Space, ChangeFeed? Changes, BusyMarker Busy);
 
 /// <summary>The environment and the actor's services, which all components of a <see cref="StateMachineActor"/> use.</summary>
 internal sealed record ReplicaContext : ReplicaEnvironment

@@ -166,6 +166,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
 
     protected override void OnReceive(object message)
     {
+        _replica.Busy.Since = _replica.Clock.HighResMonotonicClock;
         if (message is EntriesRead read)
         {
             OnEntriesRead(read);
@@ -178,6 +179,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         {
             HandleOrIsolate(message);
         }
+
+        _replica.Busy.Since = null;
     }
 
     private void OnEntriesRead(EntriesRead read)

@@ -19,8 +19,26 @@ public sealed class MemberHealthTests(ITestOutputHelper output) : IntegrityTest(
 
         Assert.NotNull(HealthRules.FindReadinessProblem(stalled));
         Assert.Equal(0, health.Tolerance);
-        Assert.Contains("has applied nothing for", health.Problem, StringComparison.Ordinal);
+        Assert.Contains("has been blocked for", health.Problem, StringComparison.Ordinal);
         await AwaitStatus(follower, static status => status.NotServing is null);
+    }
+
+    [Fact]
+    public async Task Blocked_leader_makes_its_group_unavailable_and_may_be_stopped()
+    {
+        var (leader, _, _) = await StartThree();
+        await Apply(leader, "pay");
+        var machine = (IInternalActorRef)((IInternalActorRef)leader.Supervisor).GetChild(["node", "state-machine"]);
+        machine.Suspend();
+        leader.Supervisor.Tell(new Apply("pay"), ActorRefs.NoSender);
+
+        await AwaitStatus(leader, static status => status.NotServing is not null);
+        var health = await HealthAsync();
+        machine.Resume();
+
+        Assert.Equal(-1, health.Tolerance);
+        Assert.Contains("restart the server", health.Problem, StringComparison.Ordinal);
+        Assert.False(health.Needs(leader.Id));
     }
 
     [Fact]
@@ -43,6 +61,9 @@ public sealed class MemberHealthTests(ITestOutputHelper output) : IntegrityTest(
         Assert.True((await HealthAsync()).Needs(leader.Id));
         Assert.True((await HealthAsync()).Needs(follower.Id));
     }
+
+    [Fact]
+    public void Group_without_known_members_is_unavailable() => Assert.Equal(-1, GroupHealth.Of("test", []).Tolerance);
 
     private async Task<GroupHealth> HealthAsync() => GroupHealth.Of("test", await Task.WhenAll(Servers.Select(StatusOf)));
 }

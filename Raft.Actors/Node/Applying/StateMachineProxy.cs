@@ -22,7 +22,7 @@ internal sealed class StateMachineProxy(
     private string? _loadFailure;
     private bool _hasQueriedVersion;
 
-    // When the state machine last reported progress, or received entries while it was idle.
+    // When the state machine last reported progress, or began the work that its next entries wait for.
     private TimeSpan _progressAt;
 
     // A snapshot that is not loaded yet, because the state machine does not support its version.
@@ -136,11 +136,24 @@ internal sealed class StateMachineProxy(
         }
     }
 
-    /// <summary>Describes a state machine that has entries to apply, but makes no progress; otherwise null.</summary>
-    public string? StallReason => LastApplied < LastDispatched && state.Now - _progressAt > StallTimeout
-        ? $"its state machine has applied nothing for {(long)(state.Now - _progressAt).TotalSeconds} s, after entry "
-            + $"{LastApplied}. A command, a query or the disk blocks it; if that does not end, restart the server"
-        : null;
+    /// <summary>The marker that the state machine actor sets while it handles a message.</summary>
+    public BusyMarker Busy { get; } = new();
+
+    /// <summary>Describes a state machine that has work to do, but makes no progress; otherwise null.</summary>
+    public string? StallReason
+    {
+        get
+        {
+            var since = LastApplied < LastDispatched ? _progressAt : Busy.Since;
+            if (state.Now - since is not { } stalled || stalled <= StallTimeout)
+            {
+                return null;
+            }
+
+            return $"its state machine has been blocked for {(long)stalled.TotalSeconds} s after entry {LastApplied}, by a "
+                + "command, a query or the disk. If that does not end, restart the server";
+        }
+    }
 
     /// <summary>Attaches the state machine actor that the node has started.</summary>
     public void Start(IActorRef actor) => _actor = actor;
@@ -247,7 +260,7 @@ internal sealed class StateMachineProxy(
         {
             if (LastApplied >= LastDispatched)
             {
-                _progressAt = state.Now;
+                _progressAt = Busy.Since ?? state.Now;
             }
 
             var skips = state.Log.Skips;

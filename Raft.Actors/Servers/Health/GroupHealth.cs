@@ -59,8 +59,10 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             .SelectMany(static equal => equal),
     ];
 
-    /// <summary>How many more voters may fail; -1 if the group has no quorum.</summary>
-    public int Tolerance => Math.Max(-1, Members.Count(static member => member.CountsTowardQuorum) - ((Voters / 2) + 1));
+    /// <summary>How many more voters may fail; -1 if the group has no quorum, or a leader that does not serve.</summary>
+    public int Tolerance => Leader?.NotServing is not null
+        ? -1
+        : Math.Max(-1, Members.Count(static member => member.CountsTowardQuorum) - ((Voters / 2) + 1));
 
     /// <summary>What is wrong and what to do about it; null if every member is healthy.</summary>
     public string? Problem
@@ -180,6 +182,11 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
     private string AdviceWithoutQuorum()
     {
+        if (Leader is { NotServing: { } reason })
+        {
+            return $"The leader {Leader.ServerId} is not serving: {reason}";
+        }
+
         if (Leader is not null)
         {
             return AdviceFor(Members.MaxBy(static member => member.State)!);
