@@ -36,13 +36,14 @@ public sealed class RemotePortAttackTests(ITestOutputHelper output)
             Assert.Equal(KnownOutcome.Done, (await leader.Client.PutAsync("key", "value")).Outcome);
         }
 
-        // Hosts start at different times, so their first connection attempts may fail.
+        // Hosts start at different times, so their first connection attempts may fail, and the bootstrap may have to wait.
         foreach (var host in group.Hosts)
         {
             Assert.DoesNotContain(
                 host.Output.Split('\n'),
-                static line => line.Contains(" WARN ", StringComparison.Ordinal) && !line.Contains(
-                    " remoting: ", StringComparison.Ordinal));
+                static line => line.Contains(" WARN ", StringComparison.Ordinal)
+                    && !line.Contains(" remoting: ", StringComparison.Ordinal)
+                    && !line.Contains("cannot bootstrap the group yet", StringComparison.Ordinal));
             Assert.DoesNotContain(" ERROR ", host.Output, StringComparison.Ordinal);
         }
     }
