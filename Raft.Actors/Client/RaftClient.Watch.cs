@@ -35,7 +35,8 @@ public sealed partial class RaftClient
     public async IAsyncEnumerable<KeyChange> WatchAsync(
         long from, ReadOnlyMemory<byte> prefix = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        await foreach (var read in ReadChangesAsync(from, prefix, Settings.WatchWait, cancellationToken).ConfigureAwait(false))
+        var reads = ReadChangesAsync(from, source: default, prefix, Settings.WatchWait, cancellationToken);
+        await foreach (var read in reads.ConfigureAwait(false))
         {
             foreach (var change in read.Changes)
             {
@@ -46,9 +47,10 @@ public sealed partial class RaftClient
 
     /// <summary>Long-polls the servers for changes and yields every response, including empty ones.</summary>
     internal async IAsyncEnumerable<ChangesRead> ReadChangesAsync(
-        long from, ReadOnlyMemory<byte> prefix, TimeSpan wait, [EnumeratorCancellation] CancellationToken cancellationToken)
+        long from, ChangeSource source, ReadOnlyMemory<byte> prefix, TimeSpan wait,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        for (var cursor = new WatchCursor(from, prefix, Settings); ;)
+        for (var cursor = new WatchCursor(from, prefix, Settings, source); ;)
         {
             ChangesRead read;
             try

@@ -4,7 +4,9 @@ namespace Raft.Actors.Client;
 /// <param name="from">The first log index to report, or 0 for changes from now on.</param>
 /// <param name="prefix">The key prefix to watch.</param>
 /// <param name="settings">The client's settings.</param>
-internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftClientSettings settings)
+/// <param name="source">The history to which the first index refers; by default, that of the first response.</param>
+internal sealed class WatchCursor(
+    long from, ReadOnlyMemory<byte> prefix, RaftClientSettings settings, ChangeSource source = default)
 {
     // The number of rejections after which a watch gives up; most groups have fewer servers than this. A rejection may be
     // specific to one server, which may have installed a snapshot or run a release without a change feed.
@@ -13,7 +15,7 @@ internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftCl
     private long _polls;
     private int _refusals;
     private TimeSpan _overloadedFor;
-    private ChangeSource _source;
+    private ChangeSource _source = source;
 
     /// <summary>The index of the next change to read.</summary>
     public long Next { get; private set; } = from;
@@ -49,5 +51,6 @@ internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftCl
         Outcome.NotDone,
         attempts,
         $"the watch failed to read changes from index {Next} for {settings.WatchTimeout.TotalSeconds:0.#} s "
-            + $"({nameof(settings.WatchTimeout)}): {cause}; nothing was missed, so watch again from that index");
+            + $"({nameof(settings.WatchTimeout)}): {cause}; watch again from that index, or read the state anew if the "
+            + "group was bootstrapped again");
 }

@@ -69,8 +69,8 @@ public enum WatchEnd : byte
     Refused = 2,
 
     /// <summary>
-    /// No server with a leader has responded for <see cref="RaftClientSettings.WatchTimeout"/>. Nothing was missed: watch again
-    /// from <see cref="WatchEnded.Next"/>.
+    /// No server with a leader has responded for <see cref="RaftClientSettings.WatchTimeout"/>. Watch again from
+    /// <see cref="WatchEnded.Next"/>, or read the state anew if the group was bootstrapped again meanwhile.
     /// </summary>
     TimedOut = 3,
 }

@@ -10,7 +10,7 @@ internal sealed class BusyMarker
 
     private long _since = Idle;
 
-    /// <summary>The time on the monotonic clock at which the current message began; null between messages.</summary>
+    /// <summary>The time on the monotonic clock at which the current message or query began; null while idle.</summary>
     public TimeSpan? Since
     {
         get => Volatile.Read(ref _since) is not Idle and var ticks ? new TimeSpan(ticks) : null;

@@ -37,10 +37,11 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
                 _queryResponses.Add((query.Client, response));
             }
 
-            // Slow queries must not hold back the responses of a whole batch.
+            // Slow queries must not hold back the responses of a whole batch, or add up to look like a blocked one.
             if (clock.HighResMonotonicClock >= sendAt)
             {
                 SendQueryResponses();
+                replica.Busy.Since = clock.HighResMonotonicClock;
                 sendAt = clock.HighResMonotonicClock + Turn.MaxDuration;
             }
         }
@@ -82,7 +83,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
     {
         Staleness = request.Staleness,
         RevisionOffset = state.Sessions.RevisionOffset,
-        Group = group,
+        Source = new ChangeSource(group),
     };
 
     private IRaftReply? RunOrStartQuery(ClientQuery request, GroupIdentity group)

@@ -138,7 +138,9 @@ public sealed class ClientLivenessTests
     /// <summary>The router's map is up to five seconds old, so it can still be that of the lost cluster.</summary>
     [Theory]
     [InlineData("new", 1, 2, 0, false)]
+    [InlineData("new", 2, 2, 0, false)]
     [InlineData("new", 2, 2, 7, false)]
+    [InlineData("old", 2, 2, 0, true)]
     [InlineData("old", 2, 2, 7, true)]
     [InlineData("new", 1, 1, 7, true)]
     public void Slot_watch_continues_only_in_the_same_group_or_after_a_move(
@@ -147,6 +149,7 @@ public sealed class ClientLivenessTests
         StartGroup();
         var map = MapOf("old", 1, OldServer);
         var identity = new GroupIdentity(1);
+        var owner = 1;
         var codec = RaftSerialization.CodecOf(_clock.System);
         var changes = SlotEnvelope.WrapResult(SlotChanges.Write(new ChangesRead(5, []), codec));
         var groups = new GroupAccess(
@@ -154,7 +157,8 @@ public sealed class ClientLivenessTests
             (partition, _) => FakeServer(request => request switch
             {
                 Read read when partition == Partition.MapId => new ReadResult(1, map.Query(read.Query)),
-                Read => new ReadResult(1, changes) { Group = identity },
+                Read when partition != owner => new Unavailable("it has no such partition"),
+                Read => new ReadResult(1, changes) { Source = new ChangeSource(identity) },
                 _ => Statuses.Of("n", RaftRole.Leader, 1),
             }),
             1);
@@ -164,6 +168,7 @@ public sealed class ClientLivenessTests
 
         map = MapOf(nextMap, 2, OldServer, nextPartition);
         identity = new GroupIdentity(nextGroup);
+        owner = nextPartition;
         _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(seconds));
 
         Assert.IsType(continues ? typeof(ChangesRead) : typeof(ChangesCompacted), Poll());

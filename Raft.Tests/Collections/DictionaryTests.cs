@@ -16,17 +16,21 @@ public sealed class DictionaryTests : IDisposable
 {
     private readonly ActorSystem _system = ActorSystem.Create("dictionary", "akka { loglevel = OFF, stdout-loglevel = OFF }");
     private readonly CancellationTokenSource _timeout = new(CollectionsGroup.Timeout);
-    private readonly ChangeFeed _feed = new(1 << 20);
-    private readonly KeyValueStateMachine _machine;
     private readonly RaftClient _client;
+    private ChangeFeed _feed = new(1 << 20);
+    private KeyValueStateMachine _machine;
     private Func<IRaftRequest, RaftFailure?> _intercept = static _ => null;
     private long _index = 1;
+    private ChangeSource _source = new(new GroupIdentity(1));
 
     public DictionaryTests()
     {
         _machine = new KeyValueStateMachine(_feed);
         var actor = _system.ActorOf(actor => actor.Receive<ClientRequest>((clientRequest, context) =>
-            context.Sender.Tell(_intercept(clientRequest.Request) ?? Respond(clientRequest.Request))));
+        {
+            var response = _intercept(clientRequest.Request) ?? Respond(clientRequest.Request);
+            context.Sender.Tell(clientRequest.Poll?.Check(response) ?? response);
+        }));
         _client = new RaftClient(actor, CollectionsGroup.Timeout);
     }
 
@@ -117,6 +121,45 @@ public sealed class DictionaryTests : IDisposable
             var text = change.IsRemoved ? $"-{change.Key}" : $"{change.Key}={change.Value}";
             return change.IsLast ? text : $"{text} {await StepAsync()}";
         }
+    }
+
+    [Fact]
+    public async Task Watch_reports_the_difference_if_the_group_is_replaced_before_its_first_poll()
+    {
+        Commit(("old", "1"));
+        await using var watch = Open<string, string>().WatchAsync().GetAsyncEnumerator(_timeout.Token);
+        Assert.True(await watch.MoveNextAsync());
+
+        ReplaceGroup();
+        Commit(("first", "1"));
+        Commit(("second", "1"));
+
+        foreach (var expected in new[] { ("first", false), ("second", false), ("old", true) })
+        {
+            Assert.True(await watch.MoveNextAsync());
+            Assert.Equal(expected, (watch.Current.Key, watch.Current.IsRemoved));
+        }
+    }
+
+    [Fact]
+    public async Task GetAllAsync_starts_again_if_the_group_is_replaced_between_pages()
+    {
+        var large = new string('x', 200_000);
+        Commit(("a", large));
+        Commit(("b", large));
+        var reads = 0;
+        _intercept = request =>
+        {
+            if (request is Read && ++reads == 2)
+            {
+                ReplaceGroup();
+                Commit(("c", "new"));
+            }
+
+            return null;
+        };
+
+        Assert.Equal(["c"], (await Open<string, string>().GetAllAsync()).Value.Keys);
     }
 
     [Fact]
@@ -249,6 +292,14 @@ public sealed class DictionaryTests : IDisposable
         where TKey : notnull
         where TValue : notnull => new(_client, "d");
 
+    private void ReplaceGroup()
+    {
+        _feed = new ChangeFeed(1 << 20);
+        _machine = new KeyValueStateMachine(_feed);
+        _index = 1;
+        _source = new ChangeSource(new GroupIdentity(2));
+    }
+
     private void Commit(params (string Key, string? Value)[] changes) =>
         Apply(KeyValueTransaction.Encode(changes.Select(static change => change.Value is null
             ? KeyValueCommand.Delete(Encoding.UTF8.GetBytes($"d/{change.Key}"))
@@ -269,9 +320,9 @@ public sealed class DictionaryTests : IDisposable
         return request switch
         {
             Apply apply => new Applied(_index + 1, 1, Apply((byte[])apply.Command)),
-            Read read => new ReadResult(_index, _machine.Query(read.Query)),
+            Read read => new ReadResult(_index, _machine.Query(read.Query)) { Source = _source },
             ReadChanges read when _feed.Take(read.From, read.Prefix.Span, 1000, changes, out _, out var next) == FeedState.Current
-                => new ChangesRead(next, [.. changes]),
+                => new ChangesRead(next, [.. changes]) { Source = _source },
             _ => new ChangesCompacted(_feed.CompactedIndex),
         };
     }

@@ -136,7 +136,7 @@ internal static class Samples
         ("ReadTimedOut", new ReadTimedOut(TimeSpan.FromSeconds(5))),
         ("TooStale", new TooStale(TimeSpan.FromSeconds(7), TimeSpan.FromSeconds(5))),
         ("TooStale/unknown", new TooStale(null, TimeSpan.FromSeconds(5))),
-        ("ReadResult/bounded", new ReadResult(128, "text") { Staleness = TimeSpan.FromMilliseconds(120), Group = Group }),
+        ("ReadResult/bounded", new ReadResult(128, "text") { Staleness = TimeSpan.FromMilliseconds(120), Source = new(Group) }),
         ("GetLeader", new GetLeader()),
         ("GetStatus", new GetStatus()),
         ("Shutdown", new Shutdown()),

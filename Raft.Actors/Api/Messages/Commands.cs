@@ -176,8 +176,8 @@ public sealed record ReadResult(long Index, object? Result) : IRaftReply
 
     internal long RevisionOffset { get; init; }
 
-    /// <summary>The identity of the responding server's group; none if it has not joined one.</summary>
-    internal GroupIdentity Group { get; init; }
+    /// <summary>The history to which the revision refers.</summary>
+    internal ChangeSource Source { get; init; }
 
     /// <summary>
     /// For a <see cref="ReadConsistency.Bounded"/> read, the actual staleness bound: the result reflects every write

@@ -44,7 +44,7 @@ internal static class ReplyFormat
         WriteResult(ref writer, message.Result, codec);
         writer.Duration(message.Staleness);
         writer.Index(message.RevisionOffset);
-        writer.Group(message.Group);
+        writer.Group(message.Source.Group);
     }
 
     public static object ReadReadResult(ref WireReader reader, PayloadCodec codec)
@@ -56,7 +56,7 @@ internal static class ReplyFormat
             {
                 Staleness = reader.Duration(),
                 RevisionOffset = reader.Index(),
-                Group = reader.Group(),
+                Source = new ChangeSource(reader.Group()),
             };
     }
 

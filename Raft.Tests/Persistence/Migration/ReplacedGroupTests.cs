@@ -68,7 +68,7 @@ public sealed class ReplacedGroupTests : IAsyncLifetime, IDisposable
     [InlineData(1)]
     public async Task Watch_of_the_old_group_gets_no_change_from_the_new_one(long from)
     {
-        await using var polls = _client.ReadChangesAsync(from, default, TimeSpan.Zero, default).GetAsyncEnumerator();
+        await using var polls = _client.ReadChangesAsync(from, default, default, TimeSpan.Zero, default).GetAsyncEnumerator();
         Assert.True(await polls.MoveNextAsync());
 
         RouteTo(_new);

@@ -140,7 +140,8 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         long version, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(version);
-        return DecodeChangesAsync(_store.WatchAsync(_format.Prefix, version, CancellationToken.None), cancellationToken);
+        var batches = _store.WatchAsync(_format.Prefix, version, source: default, CancellationToken.None);
+        return DecodeChangesAsync(batches, cancellationToken);
     }
 
     /// <inheritdoc />

@@ -117,7 +117,7 @@ internal sealed class EntityClient
     {
         var read = await ReadAsync(new ReadVersioned(query), null, cancellationToken).ConfigureAwait(false);
         var versioned = DecodeResult<VersionedResult>(read.Result);
-        var version = versioned.Version with { Group = read.Group };
+        var version = versioned.Version with { Group = read.Source.Group };
         return (Expect<T>(versioned.Result), new ReadPoint(read.Revision, version));
     }
 

@@ -31,12 +31,12 @@ internal sealed class KeyValueClient(RaftClient client)
         };
     }
 
-    public async Task<(T Response, long Index)> ReadAsync<T>(Read read, CancellationToken cancellationToken)
+    public async Task<(T Result, ReadResult Response)> ReadAsync<T>(Read read, CancellationToken cancellationToken)
         where T : KeyValueQueryResult
     {
         var response = await client.RequestAsync<ReadResult>(read, null, cancellationToken).ConfigureAwait(false);
         var result = KeyValueQueryResult.Decode(BytesOf(response.Result)) as T;
-        return (result ?? throw UnexpectedResult(response.Result, Outcome.NotDone), response.Revision);
+        return (result ?? throw UnexpectedResult(response.Result, Outcome.NotDone), response);
     }
 
     /// <summary>Reads all keys with a prefix as of a single revision. The servers keep no state for the reader.</summary>
@@ -60,9 +60,10 @@ internal sealed class KeyValueClient(RaftClient client)
     /// changed any of them.
     /// </summary>
     public async IAsyncEnumerable<ImmutableArray<KeyChange>> WatchAsync(
-        ReadOnlyMemory<byte> prefix, long after, [EnumeratorCancellation] CancellationToken cancellationToken)
+        ReadOnlyMemory<byte> prefix, long after, ChangeSource source,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var reads = client.ReadChangesAsync(after + 1, prefix, client.Settings.WatchWait, cancellationToken);
+        var reads = client.ReadChangesAsync(after + 1, source, prefix, client.Settings.WatchWait, cancellationToken);
         await foreach (var read in reads.ConfigureAwait(false))
         {
             foreach (var batch in read.Changes.GroupBy(static change => change.Index))
@@ -82,7 +83,7 @@ internal sealed class KeyValueClient(RaftClient client)
         while (true)
         {
             yield return copy.ReplaceWith(await CopyWithRetriesAsync(prefix, cancellationToken).ConfigureAwait(false));
-            var batches = WatchAsync(prefix, copy.Index, cancellationToken).GetAsyncEnumerator(cancellationToken);
+            var batches = WatchAsync(prefix, copy.Index, copy.Source, cancellationToken).GetAsyncEnumerator(cancellationToken);
             await using (batches.ConfigureAwait(false))
             {
                 while (await MoveNextUnlessCompactedAsync(batches).ConfigureAwait(false))
@@ -145,7 +146,13 @@ internal sealed class KeyValueClient(RaftClient client)
         while (page.Truncated)
         {
             var before = copy.Index;
+            var source = copy.Source;
             page = await AddPageAsync(copy, prefix, page.Entries[^1].Key, cancellationToken).ConfigureAwait(false);
+            if (!copy.Source.Continues(source))
+            {
+                return null;
+            }
+
             var last = Math.Min(page.LastCommand, copy.Index);
             if (last > before && !await TryCatchUpAsync(copy, prefix, before, last, cancellationToken).ConfigureAwait(false))
             {
@@ -160,11 +167,12 @@ internal sealed class KeyValueClient(RaftClient client)
         KeyValueCopy copy, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after, CancellationToken cancellationToken)
     {
         var read = new Read(KeyValueQuery.Page(prefix, after).Encode());
-        var (page, index) = await ReadAsync<KeyValueQueryResult.Page>(read, cancellationToken).ConfigureAwait(false);
+        var (page, response) = await ReadAsync<KeyValueQueryResult.Page>(read, cancellationToken).ConfigureAwait(false);
 
         // In a partitioned group, each key slot numbers its commands separately, whereas the response carries the partition's
         // revision. Watches use the slot's numbers.
-        copy.Index = PartitionClient.IsSlotClient(client) ? page.LastCommand : index;
+        copy.Index = PartitionClient.IsSlotClient(client) ? page.LastCommand : response.Revision;
+        copy.Source = response.Source;
         foreach (var entry in page.Entries)
         {
             copy.Apply(new KeyChange(entry.Version, entry.Key, entry.Value));
@@ -184,7 +192,7 @@ internal sealed class KeyValueClient(RaftClient client)
         try
         {
             // Do not long-poll: these changes are committed, so another server has them if this one lags.
-            var reads = client.ReadChangesAsync(after + 1, prefix, TimeSpan.Zero, timeout.Token);
+            var reads = client.ReadChangesAsync(after + 1, copy.Source, prefix, TimeSpan.Zero, timeout.Token);
             await foreach (var read in reads.ConfigureAwait(false))
             {
                 foreach (var change in read.Changes.TakeWhile(change => change.Index <= last))

@@ -13,6 +13,9 @@ internal sealed class KeyValueCopy
     /// <summary>The revision at which the copy was read.</summary>
     public long Index { get; set; }
 
+    /// <summary>The history to which <see cref="Index"/> refers.</summary>
+    public ChangeSource Source { get; set; }
+
     public void Apply(KeyChange change)
     {
         _entries.Remove(KeyValueEntry.Probe(change.Key));
@@ -38,6 +41,7 @@ internal sealed class KeyValueCopy
         ];
         _entries = newer._entries;
         Index = newer.Index;
+        Source = newer.Source;
         return changes;
     }
 }

@@ -79,6 +79,9 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             case MapCall call:
                 call.ReplyTo.Tell(result, Self);
                 break;
+            case SlotCall { IsRoutedAgain: true } sent when result is DeadlineExceeded:
+                Send(sent.Call);
+                break;
             case SlotCall sent:
                 OnSlotResponse(sent.Call, sent.Partition, result);
                 break;
@@ -99,6 +102,8 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
 
     private bool IsSuperseded(int partition, int slot) =>
         Map.Owners.IsEmpty || (Map.Owners[slot] != partition && Map.Find(partition) is null);
+
+    private ChangeSource SourceOf(ReadResult read, int partition) => read.Source with { Partition = partition, Map = Identity };
 
     private void Forward(ReplicaRequest request)
     {
@@ -148,7 +153,10 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         }
         else if (BootstrappedPartitionOf(call.Slot) is { } partition)
         {
-            Ask(partition.Id, call.Request with { Timeout = remaining }, new SlotCall(call, partition.Id));
+            // A partition that no longer exists cannot refuse. A watch has a long timeout, so it consults the map in between.
+            var isRoutedAgain = call.Watch is not null && remaining > 2 * RefreshInterval;
+            var timeout = isRoutedAgain ? RefreshInterval : remaining;
+            Ask(partition.Id, call.Request with { Timeout = timeout }, new SlotCall(call, partition.Id, isRoutedAgain));
         }
         else
         {
@@ -182,7 +190,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         Finish(call, response switch
         {
             Applied applied => applied with { Result = SlotEnvelope.ResultOf(applied.Result) },
-            ReadResult read => read with { Result = SlotEnvelope.ResultOf(read.Result) },
+            ReadResult read => read with { Result = SlotEnvelope.ResultOf(read.Result), Source = SourceOf(read, partition) },
             _ => response,
         });
     }
@@ -196,7 +204,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         var response = SlotChanges.Read(SlotEnvelope.BytesOf(SlotEnvelope.ResultOf(result.Result))!.Value, codec);
         if (response is ChangesRead changes)
         {
-            response = changes with { Source = new ChangeSource(result.Group, partition, Identity) };
+            response = changes with { Source = SourceOf(result, partition) };
             response = call.Poll?.Check(response) ?? response;
         }
 
@@ -260,7 +268,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
 
     private sealed record MapCall(IActorRef ReplyTo);
 
-    private sealed record SlotCall(Call Call, int Partition);
+    private sealed record SlotCall(Call Call, int Partition, bool IsRoutedAgain);
 
     private sealed record SignalWait(Call Call, ChangesRead Changes);
 
