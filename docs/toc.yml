@@ -8,6 +8,8 @@
     href: guide/tutorial.md
   - name: State machines
     href: guide/state-machines.md
+  - name: Low-level state machines
+    href: guide/low-level-state-machines.md
   - name: Hosting
     href: guide/hosting.md
   - name: Dictionaries

@@ -1,67 +1,77 @@
 namespace Raft;
 
-/// <summary>A strongly typed client of a Raft group.</summary>
-/// <typeparam name="TCommand">The command type: bytes, or a type listed in <c>raft.types</c>.</typeparam>
-/// <typeparam name="TResult">The type of the results that the state machine returns for commands.</typeparam>
-public interface IRaftGroup<in TCommand, TResult>
-    where TCommand : notnull
+/// <summary>
+/// The typed client of a group, or of one hash slot of a partitioned group. <see cref="RaftClient"/> implements it, and so do the
+/// clients of the test kit.
+/// </summary>
+public interface IRaftGroup
 {
-    /// <summary>Replicates a command and returns the state machine's result.</summary>
-    /// <param name="command">The command to apply.</param>
+    /// <summary>Replicates a command and returns its handler's result.</summary>
+    /// <typeparam name="TResult">The result's type, as the command declares it.</typeparam>
+    /// <param name="command">The command. It is copied before this method returns its task.</param>
     /// <param name="timeout">The time limit, including retries. The default is the client's timeout.</param>
     /// <param name="cancellationToken">Stops waiting. The command may still be applied.</param>
-    /// <returns>The state machine's result.</returns>
     /// <exception cref="RaftRequestException">
-    /// The command failed; <see cref="RaftRequestException.Outcome"/> tells whether it was not applied or may have been. If
-    /// it was applied but its result is not a <typeparamref name="TResult"/>, the outcome is <see cref="Outcome.Done"/>.
+    /// The command failed. <see cref="RaftRequestException.Outcome"/> is <see cref="Outcome.NotDone"/> if it was not applied,
+    /// <see cref="Outcome.Unknown"/> if it may have been, and <see cref="Outcome.Done"/> if its result is unavailable.
     /// </exception>
-    Task<TResult> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
+    Task<TResult> ApplyAsync<TResult>(
+        ICommand<TResult> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
 
-    /// <summary>Runs a read-only query against the state machine (dissertation 6.4).</summary>
-    /// <typeparam name="TQueryResult">The type of the query's result.</typeparam>
-    /// <param name="query">The query to pass to the state machine.</param>
+    /// <summary>Replicates a command that has no result, and completes once it is applied.</summary>
+    /// <inheritdoc cref="ApplyAsync{TResult}" path="/param|/exception"/>
+    Task ApplyAsync(ICommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
+
+    /// <summary>Runs a query, without appending to the log (dissertation 6.4), and returns its handler's result.</summary>
+    /// <typeparam name="TResult">The result's type, as the query declares it.</typeparam>
+    /// <param name="query">The query.</param>
     /// <param name="consistency">The required consistency. The default is linearizable.</param>
     /// <param name="timeout">The time limit, including retries. The default is the client's timeout.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
-    /// <returns>The query's result.</returns>
     /// <exception cref="RaftRequestException">
-    /// No server could serve the query at the required consistency in time, the query failed, or its result is not a
-    /// <typeparamref name="TQueryResult"/>.
+    /// No server could serve the query at the required consistency in time, or its handler threw. It is safe to retry.
     /// </exception>
-    Task<TQueryResult> ReadAsync<TQueryResult>(
-        object query,
+    Task<TResult> ReadAsync<TResult>(
+        IQuery<TResult> query,
         ReadConsistency consistency = ReadConsistency.Linearizable,
         TimeSpan? timeout = null,
         CancellationToken cancellationToken = default);
+
+    /// <summary>Runs a linearizable query, and also returns the revision after which a watch continues its result.</summary>
+    /// <inheritdoc cref="ReadAsync" path="/typeparam|/param[@name!='consistency']|/exception"/>
+    Task<(TResult Result, long Revision)> ReadWithRevisionAsync<TResult>(
+        IQuery<TResult> query, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Streams what commands publish (<see cref="CommandContext.Publish"/>), in order and without gaps, even if servers fail.
+    /// </summary>
+    /// <typeparam name="TValue">The type of the values under the prefix, or one of their base types.</typeparam>
+    /// <param name="prefix">The start of the keys to watch. An empty string matches all.</param>
+    /// <param name="after">
+    /// A revision from <see cref="ReadWithRevisionAsync"/> or <see cref="Change{TValue}.ResumeAfter"/>. By default the watch
+    /// begins when the stream is first enumerated.
+    /// </param>
+    /// <param name="cancellationToken">Ends the stream.</param>
+    /// <returns>A stream that ends only by cancellation or with an exception.</returns>
+    /// <exception cref="RaftRequestException">
+    /// The next changes are no longer available, so read the state anew (<see cref="ChangesCompacted"/>); a value has another
+    /// type (<see cref="WrongResultType"/>); or no server has responded for <see cref="RaftClientSettings.WatchTimeout"/>.
+    /// </exception>
+    IAsyncEnumerable<Change<TValue>> WatchAsync<TValue>(
+        string prefix, long? after = null, CancellationToken cancellationToken = default);
 }
 
-/// <summary>A strongly typed wrapper around a <see cref="RaftClient"/>. This type is thread-safe.</summary>
-/// <typeparam name="TCommand">The command type: bytes, or a type listed in <c>raft.types</c>.</typeparam>
-/// <typeparam name="TResult">The type of the results that the state machine returns for commands.</typeparam>
-/// <param name="client">The client that sends the requests.</param>
-public sealed class RaftGroup<TCommand, TResult>(RaftClient client) : IRaftGroup<TCommand, TResult>
-    where TCommand : notnull
+/// <summary>A change that a command has published.</summary>
+/// <typeparam name="TValue">The value's type.</typeparam>
+/// <param name="Key">The key.</param>
+/// <param name="Value">The new value; the type's default if the key was removed.</param>
+/// <param name="IsRemoved">Whether the key was removed.</param>
+/// <param name="Revision">The command's <see cref="CommandContext.Revision"/>. All its changes share it.</param>
+public sealed record Change<TValue>(string Key, TValue? Value, bool IsRemoved, long Revision)
 {
-    /// <inheritdoc />
-    public async Task<TResult> ApplyAsync(
-        TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        CastResult<TResult>(
-            (await client.ApplyAsync(command, timeout, cancellationToken).ConfigureAwait(false)).Result, Outcome.Done);
-
-    /// <inheritdoc />
-    public async Task<TQueryResult> ReadAsync<TQueryResult>(
-        object query,
-        ReadConsistency consistency = ReadConsistency.Linearizable,
-        TimeSpan? timeout = null,
-        CancellationToken cancellationToken = default) =>
-        CastResult<TQueryResult>(
-            (await client.ReadAsync(query, consistency, timeout, cancellationToken).ConfigureAwait(false)).Result,
-            Outcome.NotDone);
-
-    internal static T CastResult<T>(object? result, Outcome outcome) => result switch
-    {
-        T expected => expected,
-        null when default(T) is null => default!,
-        _ => throw new RaftRequestException(new WrongResultType(typeof(T).ToString(), result?.GetType().ToString(), outcome)),
-    };
+    /// <summary>
+    /// The revision to save once this change is processed. A watch after it misses nothing, and repeats only changes of the same
+    /// command.
+    /// </summary>
+    public long ResumeAfter { get; init; } = Revision;
 }

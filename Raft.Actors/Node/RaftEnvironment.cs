@@ -5,6 +5,7 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.StateMachine;
 using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Actors.Transport.Peers;
@@ -30,6 +31,9 @@ internal sealed record RaftEnvironment(
 {
     /// <summary>The state machine's change feed for watchers; null if it publishes no changes.</summary>
     public ChangeFeed? Changes { get; init; }
+
+    /// <summary>Where the state machine's outbox is delivered. By default every attempt fails for lack of a handler.</summary>
+    public OutboxTarget Outbox { get; init; } = OutboxHandlers.NoneFor(Settings.Group);
 
     /// <summary>
     /// Whether the list of servers may be that of an existing group, so that an empty server first listens for its survivors. A

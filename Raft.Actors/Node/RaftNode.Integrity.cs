@@ -21,6 +21,7 @@ internal sealed partial class RaftNode
             case StateMachineCreated created:
                 _state.Identity.OnStateMachineCreated(created.Build);
                 _machine.OperatorRule = created.OperatorRule;
+                _machine.CommandFilter = created.CommandFilter;
                 break;
             case HashingProbed probed:
                 integrity.IsHashable ??= probed.IsHashable;

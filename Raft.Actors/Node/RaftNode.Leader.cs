@@ -1,5 +1,6 @@
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader;
+using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Node;
 
@@ -16,6 +17,7 @@ internal sealed partial class RaftNode
             _state, _outbox, _proposals, _leadershipTransfer, _restores, _machine, _retainedSnapshots, _snapshots, _compaction,
             _observations, Context.System.Scheduler.Now);
         BecomeRole(RaftRole.Leader, _leader.Handle);
+        _machine.Tell(new LeadershipChanged(_state.Term));
         _leader.Start(_followerReads.TakeAll());
     }
 
@@ -35,7 +37,13 @@ internal sealed partial class RaftNode
 
     private void EndLeadership()
     {
-        _leader?.End();
+        if (_leader is null)
+        {
+            return;
+        }
+
+        _leader.End();
         _leader = null;
+        _machine.Tell(new LeadershipChanged(Term: null));
     }
 }

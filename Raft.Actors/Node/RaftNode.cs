@@ -154,7 +154,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var replica = new ReplicaEnvironment(
             _environment.StateMachine, _environment.Codec, _state.Settings, source, _environment.StateDirectory,
             _environment.PreviousFailure, _environment.Metrics, _environment.Files, _environment.FixedBuild,
-            _environment.RestoreResources, space, _environment.Changes, _machine.Busy);
+            _environment.RestoreResources, space, _environment.Changes, _machine.Busy, _environment.Outbox);
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(replica));
         _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
         base.PreStart();

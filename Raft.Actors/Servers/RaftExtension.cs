@@ -9,6 +9,7 @@ using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.Servers;
 using Raft.Actors.Servers.Discovery;
 using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
@@ -99,7 +100,33 @@ public sealed class RaftExtension : IExtension
     /// The node shuts down gracefully with the actor system. Await <see cref="ActorSystem.WhenTerminated"/> in <c>Main</c>:
     /// on SIGTERM, Akka.NET terminates the actor system but not the process.
     /// </remarks>
-    public IActorRef Start(RaftSettings settings, Func<IStateMachine> stateMachine, ChangeFeed? changes = null)
+    public IActorRef Start(RaftSettings settings, Func<IStateMachine> stateMachine, ChangeFeed? changes = null) =>
+        Start(settings, stateMachine, changes, OutboxHandlers.NoneFor(settings.Group));
+
+    /// <summary>Starts this actor system's server of a group with a <see cref="StateMachine{TState}"/>.</summary>
+    /// <param name="settings">The server's settings, usually from <c>RaftSettings.Create</c>.</param>
+    /// <param name="stateMachine">Creates an empty state machine. It is called now, and for each start of the node.</param>
+    /// <param name="outbox">The handlers of the messages that its commands send; none by default.</param>
+    /// <exception cref="RaftConfigurationException">
+    /// The settings are inconsistent, <c>raft.types</c> lacks one of the <see cref="TypedStateMachine.MessageTypes"/>, or the
+    /// state cannot be serialized.
+    /// </exception>
+    /// <inheritdoc cref="Start(RaftSettings, Func{IStateMachine}, ChangeFeed)"/>
+    public IActorRef Start(RaftSettings settings, Func<TypedStateMachine> stateMachine, OutboxHandlers? outbox = null)
+    {
+        var listed = PayloadCodec.ResolveTypes(_system.Settings.Config.GetStringList("raft.types", []));
+        if (stateMachine().Validate().MessageTypes.Except(listed).FirstOrDefault() is { } missing)
+        {
+            throw new RaftConfigurationException(
+                $"raft.types lacks {missing}, which the state machine of group '{settings.Group}' declares; create the actor "
+                + "system with RaftSystem.Create<TStateMachine>, or pass the state machine's MessageTypes to RaftSystem.Create");
+        }
+
+        var target = (outbox ?? new OutboxHandlers()).ForGroup(settings.Group);
+        return Start(settings, stateMachine, new ChangeFeed(settings.Watch.MaxBytes), target);
+    }
+
+    internal IActorRef Start(RaftSettings settings, Func<IStateMachine> stateMachine, ChangeFeed? changes, OutboxTarget outbox)
     {
         settings = settings.Validate() with
         {
@@ -120,6 +147,7 @@ public sealed class RaftExtension : IExtension
         {
             ListensBeforeBootstrap = true,
             Changes = changes,
+            Outbox = outbox,
             HeartbeatCoalescer = GetHeartbeatCoalescer(settings),
             Elections = Elections,
             LogCache = LogCache,

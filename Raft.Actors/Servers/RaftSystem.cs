@@ -6,7 +6,7 @@ namespace Raft;
 /// <summary>Starts a Raft server with plain Akka.NET. In a .NET host, use <c>AddRaft</c> of Raft.Hosting instead.</summary>
 /// <example>
 /// <code>
-/// var system = RaftSystem.Create("raft", hocon, typeof(Add));
+/// var system = RaftSystem.Create&lt;Counter&gt;("raft", hocon);
 /// IActorRef raft = system.StartRaft(() =&gt; new Counter());
 /// await system.WhenTerminated;
 /// </code>
@@ -23,7 +23,7 @@ public static class RaftSystem
     /// <exception cref="RaftConfigurationException">A setting is unknown or invalid, or the storage is unusable.</exception>
     /// <exception cref="JournalInUseException">The server is already running, in this or another process.</exception>
     /// <remarks>For an actor system that needs further Akka setups, use <see cref="RaftStorage"/> directly.</remarks>
-    public static ActorSystem Create(string name, Config config, params Type[] types)
+    public static ActorSystem Create(string name, Config config, params IEnumerable<Type> types)
     {
         ArgumentNullException.ThrowIfNull(config);
         ArgumentNullException.ThrowIfNull(types);
@@ -53,19 +53,37 @@ public static class RaftSystem
         }
     }
 
+    /// <summary>Creates an actor system that knows the commands, queries and results of a typed state machine.</summary>
+    /// <typeparam name="TStateMachine">The state machine.</typeparam>
+    /// <inheritdoc cref="Create(string, Config, IEnumerable{Type})"/>
+    public static ActorSystem Create<TStateMachine>(string name, Config config)
+        where TStateMachine : TypedStateMachine, new() => Create(name, config, new TStateMachine().MessageTypes);
+
+    /// <summary>Starts this actor system's server of a group with a <see cref="StateMachine{TState}"/>.</summary>
+    /// <param name="system">An actor system from <c>Create</c>.</param>
+    /// <param name="stateMachine">Creates an empty state machine. It is called now, and for each start of the node.</param>
+    /// <param name="group">One of <c>raft.groups</c>. The default is <c>raft.group</c>.</param>
+    /// <param name="outbox">The handlers of the messages that its commands send; none by default.</param>
+    /// <inheritdoc cref="StartRaft(ActorSystem, Func{IStateMachine}, string)"/>
+    public static IActorRef StartRaft(
+        this ActorSystem system, Func<TypedStateMachine> stateMachine, string? group = null, OutboxHandlers? outbox = null) =>
+        RaftExtension.Get(system).Start(SettingsOf(system, group), stateMachine, outbox);
+
     /// <summary>Starts this actor system's server of a group, with the settings in the system's configuration.</summary>
-    /// <param name="system">An actor system from <see cref="Create"/>.</param>
+    /// <param name="system">An actor system from <c>Create</c>.</param>
     /// <param name="stateMachine">Creates an empty state machine. It is called again after each restart of the node.</param>
     /// <param name="group">One of <c>raft.groups</c>. The default is <c>raft.group</c>.</param>
     /// <returns>
-    /// The actor that accepts <see cref="Apply"/> and the other requests; see <see cref="RaftExtension.Start"/>.
+    /// The actor that accepts <see cref="Apply"/> and the other requests; see <see cref="RaftExtension"/>.
     /// </returns>
     /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     /// <exception cref="InvalidActorNameException">The group has already been started in this actor system.</exception>
-    public static IActorRef StartRaft(this ActorSystem system, Func<IStateMachine> stateMachine, string? group = null)
+    public static IActorRef StartRaft(this ActorSystem system, Func<IStateMachine> stateMachine, string? group = null) =>
+        RaftExtension.Get(system).Start(SettingsOf(system, group), stateMachine);
+
+    private static RaftSettings SettingsOf(ActorSystem system, string? group)
     {
-        ArgumentNullException.ThrowIfNull(system);
         var config = system.Settings.Config;
-        return RaftExtension.Get(system).Start(RaftSettings.Create(config, group ?? GroupSections.Main(config)), stateMachine);
+        return RaftSettings.Create(config, group ?? GroupSections.Main(config));
     }
 }

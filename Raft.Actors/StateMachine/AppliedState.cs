@@ -14,7 +14,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     private bool _isCommitDue;
     private long _lastSkip;
 
-    public IStateMachine Machine { get; private set; } = replica.Factory();
+    public IStateMachine Machine { get; private set; } = NewMachine(replica);
 
     /// <summary>The state machine, if it keeps its state on disk.</summary>
     public IDurableStateMachine? Disk { get; private set; }
@@ -36,6 +36,17 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     /// index.
     /// </summary>
     public (long Index, long Term) Reported { get; private set; }
+
+    /// <summary>The term that this server leads; null if it is not the leader.</summary>
+    public long? LeaderTerm { get; set; }
+
+    /// <summary>Whether this server leads, and has applied everything that earlier leaders have committed.</summary>
+    public bool IsLeader => LeaderTerm == LastAppliedTerm;
+
+    public IOutboxQueue? Outbox => (Machine as ITypedSource)?.Outbox;
+
+    /// <summary>The reason why the application's commands must wait, if the outbox is full.</summary>
+    public string? OutboxRejection { get; private set; }
 
     public long Revision => LastApplied + Sessions.RevisionOffset;
 
@@ -88,7 +99,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         {
             throw new InvalidOperationException(
                 $"the state in {replica.Directory()} belongs to group {Group}, but the journal belongs to group {group}; "
-                + "restore the state's own journal, or move the state elsewhere (docs/guide/state-machines.md, Failures)");
+                + "restore the state's own journal, or move the state elsewhere (docs/guide/low-level-state-machines.md, Failures)");
         }
 
         Group = group;
@@ -102,7 +113,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         Disk = null;
     }
 
-    public void RecreateMachine() => Machine = replica.Factory();
+    public void RecreateMachine() => Machine = NewMachine(replica);
 
     /// <summary>
     /// Schedules a commit of the on-disk state. One delayed commit covers many commands, because most of its cost is
@@ -146,7 +157,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     {
         Reported = (index, term);
         var removalCheck = (Machine as IRemovalGuard)?.CreateRemovalCheck();
-        replica.Node.Tell(new AppliedUpTo(index, Replacement.Status) { RemovalCheck = removalCheck });
+        replica.Node.Tell(
+            new AppliedUpTo(index, Replacement.Status) { RemovalCheck = removalCheck, OutboxRejection = OutboxRejection });
     }
 
     public void CountAsReported(SnapshotDescriptor restored)
@@ -157,7 +169,32 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         }
     }
 
-    public void PublishQuota() => replica.Metrics.Quota = (Machine as IQuotaReporter)?.Quota;
+    /// <summary>Measures how much of its quota and of its outbox the state uses.</summary>
+    public void MeasureUsage()
+    {
+        replica.Metrics.Quota = (Machine as IQuotaReporter)?.Quota;
+        OutboxRejection = Outbox?.Level is { } level && level.Bytes >= replica.Settings.Outbox.MaxBytes
+            ? $"its outbox is full, with {level.Count} undelivered messages (raft.outbox.max-bytes); the health check 'outbox' "
+                + "says why"
+            : null;
+    }
+
+    /// <summary>Reports that the state was replaced. The change feed has then missed the commands up to its revision.</summary>
+    public void NotifyRestored()
+    {
+        (Machine as IRestoreObserver)?.OnRestored(Revision);
+        replica.Changes?.Restored(Revision);
+    }
+
+    public void StartEpoch(LogEntry entry, EpochCause cause)
+    {
+        var epoch = Sessions.StartEpoch(entry, cause);
+        epoch.StartIn(Machine);
+        replica.Changes?.Restored(epoch.Revision);
+    }
 
     public void PublishDispute() => replica.Node.Tell(new DisputeChanged(Sessions.Dispute?.Check, Sessions.ConfirmedBuild));
+
+    private static IStateMachine NewMachine(ReplicaContext replica) =>
+        TypedStateMachine.Attach(replica.Factory(), replica.Changes, replica.Settings.Admission.MaxCommandBytes);
 }

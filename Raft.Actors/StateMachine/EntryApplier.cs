@@ -44,7 +44,7 @@ internal sealed class EntryApplier(
             }
 
             // Before the responses, so that a health check that follows a write sees that write.
-            state.PublishQuota();
+            state.MeasureUsage();
             var commands = _batch.Results.Length;
             CompleteBatch(committed, lastIndex, ref nextReply);
             state.ScheduleCommit();
@@ -110,7 +110,8 @@ internal sealed class EntryApplier(
             var decoded = hasClient ? committed.Replies[nextReply++].Decoded : null;
             if (committed.IsSkipped(entry))
             {
-                if (!TrySkip(entry, out _responses[lastIndex - state.LastApplied]))
+                // A skip may drop a timer, so the earlier commands must have been applied.
+                if (lastIndex > state.LastApplied || !TrySkip(entry, out _responses[0]))
                 {
                     break;
                 }
@@ -199,6 +200,11 @@ internal sealed class EntryApplier(
             state.Replacement.Reset();
         }
 
+        if (entry is { Kind: EntryKind.Command, Data.IsObject: false })
+        {
+            ITimerQueue.Of(state.Machine)?.OnSkipped(entry.Data.Bytes, entry.Extensions);
+        }
+
         if (entry is not { Kind: EntryKind.Command, Session: not null })
         {
             return true;
@@ -231,7 +237,7 @@ internal sealed class EntryApplier(
             if (response is SnapshotRestored restored && restored.Index == entry.Index)
             {
                 state.Sessions.SkipTo(backupTime);
-                state.Sessions.StartEpoch(entry, EpochCause.Restore).StartIn(state.Machine);
+                state.StartEpoch(entry, EpochCause.Restore);
             }
 
             return true;
@@ -255,7 +261,7 @@ internal sealed class EntryApplier(
     {
         try
         {
-            state.Sessions.StartEpoch(entry, EpochCause.Recovery).StartIn(state.Machine);
+            state.StartEpoch(entry, EpochCause.Recovery);
             return true;
         }
         catch (Exception exception)

@@ -108,7 +108,10 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             var query = replica.Decoder.DecodeQuery(request.Query);
             if (state.Disk?.BeginQuery(query) is not { } work)
             {
-                return ResponseTo(request, group, replica.Decoder.CopyResult(state.Machine.Query(query)));
+                var response = ResponseTo(request, group, replica.Decoder.CopyResult(state.Machine.Query(query)));
+                return (state.Machine as IRevisionSource)?.GetRevision(query) is { } revision
+                    ? response with { RevisionOffset = revision - response.Index }
+                    : response;
             }
 
             _startedQueries.Add(CreateQueryWork(work, ResponseTo(request, group, null), request.Client));

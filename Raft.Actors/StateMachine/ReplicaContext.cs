@@ -3,6 +3,7 @@ using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Durable;
 using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;
 
@@ -24,10 +25,11 @@ namespace Raft.Actors.StateMachine;
 /// <param name="Space">Limits the disk space of repairs and state transfers.</param>
 /// <param name="Changes">The feed in which the state machine publishes its changes, or null.</param>
 /// <param name="Busy">Lets the node notice that the actor is blocked.</param>
+/// <param name="Outbox">Where the state machine's outbox is delivered.</param>
 internal record ReplicaEnvironment(
     Func<IStateMachine> Factory, PayloadCodec Codec, RaftSettings Settings, SnapshotSource Snapshots, Func<string> Directory,
     FailedEntries? Failed, ServerMetrics Metrics, IReplicaFiles Files, string? FixedBuild, RestoreResources Resources,
-    RepairSpace Space, ChangeFeed? Changes, BusyMarker Busy);
+    RepairSpace Space, ChangeFeed? Changes, BusyMarker Busy, OutboxTarget Outbox);
 
 /// <summary>The environment and the actor's services, which all components of a <see cref="StateMachineActor"/> use.</summary>
 internal sealed record ReplicaContext : ReplicaEnvironment

@@ -140,7 +140,7 @@ internal sealed class SnapshotRestorer(
         condition.EndWaiting();
         marks.Save(marks.Current with { Outvoted = null, IsQuarantined = false });
         state.CountAsReported(snapshot.Content);
-        state.PublishQuota();
+        state.MeasureUsage();
         state.PublishDispute();
         replica.Node.Tell(new StateRestored(snapshot));
         timedCommands.Schedule();
@@ -153,7 +153,11 @@ internal sealed class SnapshotRestorer(
         {
             if (!restoration.IsLibraryOnly)
             {
-                (state.Machine as IRestoreObserver)?.OnRestored(state.Revision);
+                state.NotifyRestored();
+            }
+            else
+            {
+                replica.Changes?.Restored(state.Revision);
             }
         }
         catch (Exception exception)

@@ -1,6 +1,7 @@
 using Akka.Persistence;
 using Raft.Actors.StateMachine.Durable;
 using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Sessions;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
@@ -18,6 +19,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private readonly AppliedState _state;
     private readonly StoredMarks _marks;
     private readonly TimedCommands _timedCommands;
+    private readonly OutboxRelay _relay;
     private readonly BackgroundReaders _readers;
     private readonly StateScrubs _scrubs;
     private readonly StateQuarantine _quarantine;
@@ -42,6 +44,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _state = new(_replica, _condition);
         _marks = new(_replica);
         _timedCommands = new(_replica, _condition, _state);
+        _relay = new(Context, Timers, environment.Settings, environment.Outbox, environment.Metrics, _replica.Random);
         _readers = new(_replica, _state);
         _scrubs = new(_replica, _condition, _state, _readers);
         _quarantine = new(_replica, _condition, _state, _marks, _readers);
@@ -137,7 +140,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             build = build with { Build = _replica.FixedBuild, Runtime = _replica.FixedBuild };
         }
 
-        Context.Parent.Tell(new StateMachineCreated(build, _state.Machine as IOperatorRule));
+        var filter = (_state.Machine as ITypedSource)?.Filter;
+        Context.Parent.Tell(new StateMachineCreated(build, _state.Machine as IOperatorRule, filter));
 
         _durable.OpenIfDurable();
         if (_state.SupportedVersion is > 0 and var version)
@@ -151,6 +155,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         // Their clients get the same responses as for the messages that are still in the mailbox.
         _held.TakeAll().ForEach(message =>
             Context.System.EventStream.Publish(new Akka.Event.DeadLetter(message, Context.Parent, Self)));
+        _relay.Stop();
         using (_state.Disk)
         {
             _restorer.Abort();
@@ -178,6 +183,12 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         else
         {
             HandleOrIsolate(message);
+        }
+
+        if (message is not RunQueries)
+        {
+            var isTrusted = _condition is { Fault: null, IsUnavailable: false };
+            _relay.Run(isTrusted ? _state.Outbox : null, _state.IsLeader);
         }
 
         _replica.Busy.Since = null;
@@ -266,6 +277,16 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 break;
             case ReplicaTick.CommandDue:
                 _timedCommands.OnCommandDue();
+                break;
+            case TimedCommandEnded ended:
+                _timedCommands.OnEnded(ended);
+                break;
+            case LeadershipChanged changed:
+                _state.LeaderTerm = changed.Term;
+                _timedCommands.Schedule();
+                break;
+            case RelayMessage relayed:
+                _relay.Handle(relayed);
                 break;
             case var _ when !OnIntegrityMessage(message):
                 OnDiskMessage(message);

@@ -70,7 +70,13 @@ internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore)
     /// the state machine implements <see cref="IRemovalGuard"/>.
     /// </summary>
     public Func<ServerId, string?>? RemovalCheck { get; init; }
+
+    /// <summary>The reason why the application's commands must wait, if the outbox is full at this index.</summary>
+    public string? OutboxRejection { get; init; }
 }
+
+/// <summary>To the state machine actor: this server leads a term, or no longer leads if the term is null.</summary>
+internal sealed record LeadershipChanged(long? Term);
 
 /// <summary>
 /// To the node: the version that the state machine supports. Sent at startup if it is above 0, and on request.
@@ -93,8 +99,8 @@ internal sealed record GetSupportedVersion
 }
 
 /// <summary>
-/// To the node: propose a timed command, or a barrier that records the log time until the command is due. Only a leader
-/// handles it, as a client request that needs no response.
+/// To the node: propose one of the state machine's own commands, or a barrier that records the log time until one is due. Only a
+/// leader handles it, like a client's request.
 /// </summary>
 internal sealed record CommandDue(IRaftRequest Command);
 

@@ -1,49 +1,150 @@
+using Akka.Event;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Common.Logging;
+
 namespace Raft.Actors.StateMachine;
 
-/// <summary>Timed commands, which the state machine schedules for itself instead of receiving them from a client.</summary>
+/// <summary>To the state machine actor: the node's response to the last of the timed commands that were proposed together.</summary>
+internal sealed record TimedCommandEnded(Apply Command, object Response) : IDeadLetterSuppression;
+
+/// <summary>Proposes the commands that the state machine has scheduled for itself, while this server leads.</summary>
 internal sealed class TimedCommands(ReplicaContext replica, StateCondition condition, AppliedState state)
 {
+    // Timers that are due together share journal writes, but must leave room for the clients' commands.
+    private const int MaxInFlight = 128;
+
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
+    private readonly LogRateLimiter _logLimiter = new();
+
+    // The last proposal, until it has taken effect or the retry interval has passed. Nothing else is proposed meanwhile.
+    private (Apply Command, long Due, bool WasOverdue)? _proposed;
+
+    private long ClockOffset => state.Sessions.Timestamp - state.Sessions.Time;
+
+    // A timer's command may send messages, so timers wait like the clients' commands while the outbox is full.
+    private ITimerQueue? Timers => state.IsLeader && condition is { Fault: null, IsFetching: false, Isolation: null }
+        && state.OutboxRejection is null
+            ? ITimerQueue.Of(state.Machine)
+            : null;
+
+    /// <summary>Proposes the timed commands that are overdue, or else waits for the next one.</summary>
     public void Schedule()
     {
-        if (state.Machine is not ITimedStateMachine timed || condition.Isolation is not null)
+        if (Timers is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
         {
-            return;
-        }
-
-        if (timed.Next is not { } next)
-        {
+            _proposed = null;
             replica.Timers.Cancel(ReplicaTick.CommandDue);
             return;
         }
 
-        // Log time advances only when an entry is applied, so the wait is measured from the log time of the last applied
-        // entry.
-        var wait = IsDueWithinInterval(next)
-            ? TimeSpan.FromMilliseconds(Math.Max(1, next.LogTime - state.Sessions.Time))
-            : replica.Settings.LogTimeInterval;
-        replica.Timers.StartSingleTimer(ReplicaTick.CommandDue, ReplicaTick.CommandDue, wait);
+        if (_proposed is not null)
+        {
+            return;
+        }
+
+        // Each batch restarts the wait, so in a busy group it never ends. There the entries advance the log time instead.
+        if (due <= state.Sessions.Time)
+        {
+            Propose(timers, due);
+            return;
+        }
+
+        // Log time advances only when an entry is applied, so the wait is measured from the last applied entry.
+        Wait(IsWithinInterval(due) ? TimeSpan.FromMilliseconds(due - state.Sessions.Time) : replica.Settings.LogTimeInterval);
     }
 
     /// <summary>
-    /// Proposes the timed command if it is due. If it is not due yet, proposes a barrier entry instead to record the elapsed
-    /// log time, because a new leader continues from the last entry's log time. The proposal is repeated until an entry is
-    /// applied, because the leader may be overloaded or absent.
+    /// Proposes the timed commands that are due. If none is, proposes a barrier instead to record the elapsed log time, because a
+    /// new leader continues from the last entry's log time.
     /// </summary>
     public void OnCommandDue()
     {
-        if (condition.Fault is null && !condition.IsFetching && condition.Isolation is null
-            && state.Machine is ITimedStateMachine { Next: { } next })
+        _proposed = null;
+        if (Timers is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
         {
-            IRaftRequest request = IsDueWithinInterval(next)
-                ? new Apply(next.Bytes) { EnqueueTimeout = TimeSpan.Zero }
-                : new ApplyBarrier { EnqueueTimeout = TimeSpan.Zero };
-            replica.Node.Tell(new CommandDue(request), ActorRefs.Nobody);
-            replica.Timers.StartSingleTimer(ReplicaTick.CommandDue, ReplicaTick.CommandDue, RetryInterval);
+            return;
+        }
+
+        if (IsWithinInterval(due))
+        {
+            Propose(timers, due);
+            return;
+        }
+
+        replica.Node.Tell(new CommandDue(new ApplyBarrier { EnqueueTimeout = TimeSpan.Zero }), ActorRefs.Nobody);
+        Wait(RetryInterval);
+    }
+
+    public void OnEnded(TimedCommandEnded ended)
+    {
+        if (_proposed is not var (command, due, wasOverdue) || !ReferenceEquals(command, ended.Command))
+        {
+            return;
+        }
+
+        switch (ended.Response)
+        {
+            case RaftFailure { IsPermanent: true } failure:
+                Warn(failure.Message);
+                break;
+            case Applied when wasOverdue && IsNext(command, due):
+                Warn("it was applied, but is still the next one; handle it in Apply, and then change Next");
+                break;
+            case Applied:
+                _proposed = null;
+                Schedule();
+                break;
         }
     }
 
-    private bool IsDueWithinInterval(TimedCommand next) =>
-        next.LogTime <= state.Sessions.Time + (long)replica.Settings.LogTimeInterval.TotalMilliseconds;
+    private bool IsNext(Apply command, long due)
+    {
+        if (Timers is not { } timers || timers.GetNextDue(ClockOffset) != due)
+        {
+            return false;
+        }
+
+        try
+        {
+            return timers.GetDue(due, ClockOffset).Take(MaxInFlight).Any(next => AreEqual(next, command));
+        }
+        catch (PayloadException)
+        {
+            // The applied command was serializable, so this is another one. Its proposal reports the problem.
+            return false;
+        }
+    }
+
+    private bool AreEqual(Apply one, Apply other) => one.Extensions.Span.SequenceEqual(other.Extensions.Span)
+        && replica.Codec.Encode(one.Command).Bytes.Span.SequenceEqual(replica.Codec.Encode(other.Command).Bytes.Span);
+
+    private bool IsWithinInterval(long due) =>
+        due <= state.Sessions.Time + (long)replica.Settings.LogTimeInterval.TotalMilliseconds;
+
+    private void Propose(ITimerQueue timers, long due)
+    {
+        var commands = timers.GetDue(Math.Max(due, state.Sessions.Time), ClockOffset).Take(MaxInFlight).ToList();
+        if (commands is [.., var last])
+        {
+            var replyTo = new WrappingRef(replica.Self, "timers", response => new TimedCommandEnded(last, response));
+            commands.ForEach(one => replica.Node.Tell(new CommandDue(one), ReferenceEquals(one, last) ? replyTo : ActorRefs.Nobody));
+            _proposed = (last, due, due <= state.Sessions.Time);
+        }
+
+        // The leader may be overloaded, or may be transferring its leadership.
+        Wait(RetryInterval);
+    }
+
+    private void Wait(TimeSpan time) => replica.Timers.StartSingleTimer(ReplicaTick.CommandDue, ReplicaTick.CommandDue, time);
+
+    private void Warn(string reason)
+    {
+        if (_logLimiter.ShouldLog(replica.Clock.HighResMonotonicClock, out _))
+        {
+            replica.Log.Warning(
+                "{Server} failed to fire a timed command, and repeats it every second: {Reason}",
+                replica.Settings.PersistenceId, reason);
+        }
+    }
 }

@@ -61,15 +61,15 @@ public sealed class AkkaBoundaryTests
             var nodes = Array.ConvertAll(systems, static system => system.StartRaft(static () => new Counter()));
             var settings = new RaftClientSettings { Group = "default", Contacts = [.. addresses] };
             var clients = Array.ConvertAll(systems, system => RaftClient.Start(system, settings));
-            var first = await clients[0].ApplyAsync(new Add(5), Timeout);
+            var first = await clients[0].ApplyAsync((object)new Add(5), Timeout);
             var statuses = await Task.WhenAll(nodes.Select(static node => node.Ask<RaftStatus>(new GetStatus(), Timeout)));
             var leader = Array.FindIndex(statuses, static status => status.Role == RaftRole.Leader);
 
             await systems[leader].Terminate();
             var survivor = (leader + 1) % systems.Length;
-            var second = await clients[survivor].ApplyAsync(new Add(2), Timeout);
+            var second = await clients[survivor].ApplyAsync((object)new Add(2), Timeout);
 
-            Assert.Equal(new Total(7), second.Result);
+            Assert.Equal(7L, second.Result);
             Assert.True(second.Term > first.Term);
             Assert.True(File.Exists(directory["default", $"{survivor}", "journal.db"]));
             Assert.Equal(PayloadFormat.Hyperion, RaftSerialization.CodecOf(systems[survivor]).Encode(new Add(1)).Format);
@@ -88,7 +88,7 @@ public sealed class AkkaBoundaryTests
                 akka { loglevel = OFF, coordinated-shutdown.run-by-actor-system-terminate = off }
                 akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
                 """);
-            return RaftSystem.Create("raft", config.WithFallback(plain), typeof(Add), typeof(Total));
+            return RaftSystem.Create<Counter>("raft", config.WithFallback(plain));
         }
     }
 

@@ -432,8 +432,8 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Result_of_the_wrong_type_throws_with_the_outcome_of_the_request()
     {
-        var group = new RaftGroup<byte[], long>(new RaftClient(Start(exactlyOnce: false)));
-        var apply = group.ApplyAsync([1]);
+        var group = new RaftClient(Start(exactlyOnce: false));
+        var apply = group.ApplyAsync(new Typed<long>());
         (await NextRequestAsync()).Respond(new Applied(1, 1, "a text"));
         var exception = await Assert.ThrowsAsync<RaftRequestException>(() => apply);
         Assert.Equal(Outcome.Done, exception.Outcome);
@@ -441,19 +441,19 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(
             "the result is a System.String, but the caller expects a System.Int64; the command was applied", exception.Message);
 
-        apply = group.ApplyAsync([1]);
+        apply = group.ApplyAsync(new Typed<long>());
         (await NextRequestAsync()).Respond(new Applied(2, 1, null));
         Assert.Contains(
             "the result is null",
             (await Assert.ThrowsAsync<RaftRequestException>(() => apply)).Message,
             StringComparison.Ordinal);
 
-        var read = group.ReadAsync<string>("q");
+        var read = group.ReadAsync(new Typed<string>());
         (await NextRequestAsync()).Respond(new ReadResult(2, 5L));
         Assert.Equal(Outcome.NotDone, (await Assert.ThrowsAsync<RaftRequestException>(() => read)).Outcome);
 
         // Null is a valid result for a nullable type.
-        var nullRead = group.ReadAsync<string?>("q");
+        var nullRead = group.ReadAsync(new Typed<string?>());
         (await NextRequestAsync()).Respond(new ReadResult(2, null));
         Assert.Null(await nullRead);
     }
@@ -511,6 +511,8 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
             }
         }
     }
+
+    private sealed record Typed<TResult> : ICommand<TResult>, IQuery<TResult>;
 }
 
 /// <summary>A request that a fake server received.</summary>

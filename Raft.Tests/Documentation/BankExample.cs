@@ -1,33 +1,38 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Raft.Hosting;
 using Raft.TestKit;
 
 namespace Raft.Tests.Documentation;
 
 // docs/guide/state-machines.md: state machine
-public sealed record Deposit(string Account, long Amount);
+public sealed record Deposit(string Account, long Amount) : ICommand<Receipt>;
 
-public sealed record Withdraw(string Account, long Amount);
+public sealed record Withdraw(string Account, long Amount) : ICommand<Receipt>;
 
-public sealed class Bank : IStateMachine
+public sealed record GetBalance(string Account) : IQuery<long>;
+
+public sealed record Receipt(long Balance, string? Refusal = null);
+
+public sealed class Accounts
 {
-    private Dictionary<string, long> _balances = [];
+    public Dictionary<string, long> Balances { get; } = [];
+}
 
-    public object? Apply(in Command command) => command.Value switch
+public sealed class Bank : StateMachine<Accounts>
+{
+    public Bank()
     {
-        Deposit deposit => _balances[deposit.Account] = BalanceOf(deposit.Account) + deposit.Amount,
-        Withdraw withdraw when BalanceOf(withdraw.Account) < withdraw.Amount => "refused: no cover",
-        Withdraw withdraw => _balances[withdraw.Account] = BalanceOf(withdraw.Account) - withdraw.Amount,
-        _ => "refused: unknown command",
-    };
+        Command<Deposit, Receipt>(deposit => Book(deposit.Account, deposit.Amount));
+        Command<Withdraw, Receipt>(withdraw => Book(withdraw.Account, -withdraw.Amount));
+        Query<GetBalance, long>(query => State.Balances.GetValueOrDefault(query.Account));
+    }
 
-    public object? Query(object query) => BalanceOf((string)query);
-
-    public IStateMachineSnapshot TakeSnapshot() =>
-        JsonSnapshot.Of(new SortedDictionary<string, long>(_balances, StringComparer.Ordinal));
-
-    public IStateMachineRestore BeginRestore() =>
-        JsonSnapshot.Restore<Dictionary<string, long>>(balances => _balances = balances);
-
-    private long BalanceOf(string account) => _balances.GetValueOrDefault(account);
+    private Receipt Book(string account, long change)
+    {
+        var balance = State.Balances.GetValueOrDefault(account);
+        return balance + change < 0 ? new(balance, "no cover") : new(State.Balances[account] = balance + change);
+    }
 }
 
 // docs/guide/state-machines.md: end
@@ -35,12 +40,36 @@ public sealed class Bank : IStateMachine
 /// <summary>The tests shown in docs/guide/state-machines.md.</summary>
 public sealed class BankExample
 {
+    [Fact]
+    public async Task The_bank_runs_in_a_host()
+    {
+        var builder = new HostApplicationBuilder();
+        builder.Services.AddRaft(static raft => raft.UseTemporaryServer());
+
+        // docs/guide/state-machines.md: add
+        builder.Services.AddRaft(raft => raft.AddGroup<Bank>("bank"));
+
+        // docs/guide/state-machines.md: end
+        using var host = builder.Build();
+        await host.StartAsync();
+        var bank = host.Services.GetRequiredService<IRaftGroup>();
+
+        // docs/guide/state-machines.md: call
+        Receipt receipt = await bank.ApplyAsync(new Deposit("ann", 5));
+        long balance = await bank.ReadAsync(new GetBalance("ann"));
+
+        // docs/guide/state-machines.md: end
+        Assert.Equal(new Receipt(5), receipt);
+        Assert.Equal(5, balance);
+        await host.StopAsync();
+    }
+
     // docs/guide/state-machines.md: check
     [Fact]
-    public void The_bank_is_deterministic_and_its_snapshots_are_whole() =>
-        new StateMachineCheck(() => new Bank()) { Queries = ["ann", "bob"] }.Run(AnyCommand);
+    public void The_bank_is_deterministic() =>
+        new StateMachineCheck(() => new Bank()) { Queries = [new GetBalance("ann")] }.Run(AnyCommand);
 
-    private static object AnyCommand(Random random)
+    private static ICommand AnyCommand(Random random)
     {
         var account = random.Next(2) == 0 ? "ann" : "bob";
         return random.Next(3) == 0 ? new Withdraw(account, random.Next(100)) : new Deposit(account, random.Next(100));
@@ -50,16 +79,16 @@ public sealed class BankExample
     [Fact]
     public void No_deposit_is_lost_with_a_leader()
     {
-        var group = new RaftTestGroup(3, () => new Bank(), typeof(Deposit), typeof(Withdraw));
+        var group = new RaftTestGroup(3, () => new Bank());
         group.Apply(new Deposit("bob", 5));
         var first = group.Leader;
         group.Isolate(first);
-        Assert.Equal(7L, group.Apply(new Deposit("bob", 2)));
-        Assert.Equal(5L, group.ReadFrom(first, "bob"));
+        Assert.Equal(7, group.Apply(new Deposit("bob", 2)).Balance);
+        Assert.Equal(5, group.ReadFrom(first, new GetBalance("bob")));
 
         group.Reconnect(first);
         group.WaitForAgreement();
-        Assert.Equal(7L, group.ReadFrom(first, "bob"));
+        Assert.Equal(7, group.ReadFrom(first, new GetBalance("bob")));
     }
 
     // docs/guide/state-machines.md: simulation
@@ -67,8 +96,7 @@ public sealed class BankExample
     [InlineData(1)]
     [InlineData(2)]
     public void The_bank_survives_a_seed(int seed) =>
-        new RaftSimulation(() => new Bank()) { Types = [typeof(Deposit), typeof(Withdraw)], Queries = ["ann", "bob"] }
-            .Run(seed, AnyCommand);
+        new RaftSimulation(() => new Bank()) { Queries = [new GetBalance("ann")] }.Run(seed, AnyCommand);
 
     // docs/guide/state-machines.md: end
 }

@@ -4,30 +4,23 @@ namespace Raft.Tests.Documentation;
 public static class CounterExample
 {
     // README.md: state machine
-    public sealed record Add(int Amount);
+    public sealed record Add(int Amount) : ICommand<long>;
+    public sealed record GetTotal : IQuery<long>;
 
-    public sealed record Total(long Value);
-
-    public sealed class Counter : IStateMachine
+    public sealed class Counter : StateMachine<long>
     {
-        private Total _total = new(0);
-
-        // Return an error result instead of throwing: an exception would stop every replica at this command.
-        public object? Apply(in Command command) =>
-            command.Value is Add add ? _total = new(_total.Value + add.Amount) : "unknown command";
-
-        public object? Query(object query) => _total;
-
-        public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(_total);
-
-        public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<Total>(total => _total = total);
+        public Counter()
+        {
+            Command<Add, long>(add => State += add.Amount);
+            Query<GetTotal, long>(_ => State);
+        }
     }
 
     // README.md: end
     public static async Task<long> RunAsync(string hocon)
     {
         // README.md: start and apply
-        var system = RaftSystem.Create("raft", hocon, typeof(Add), typeof(Total));
+        var system = RaftSystem.Create<Counter>("raft", hocon);
         IActorRef raft = system.StartRaft(() => new Counter());
 
         var add = new Apply(new Add(5));
@@ -42,10 +35,10 @@ public static class CounterExample
         Console.WriteLine(response is Applied applied ? applied.Result : response);
 
         // README.md: end
-        var read = await raft.Ask<object>(new Read(ReadOnlyMemory<byte>.Empty), TimeSpan.FromSeconds(5));
+        var read = await raft.Ask<object>(new Read(new GetTotal()), TimeSpan.FromSeconds(5));
         await CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ActorSystemTerminateReason.Instance);
-        return response is Applied && read is ReadResult { Result: Total total }
-            ? total.Value
+        return response is Applied && read is ReadResult { Result: long total }
+            ? total
             : throw new InvalidOperationException($"{response}, {read}");
     }
 }

@@ -12,13 +12,13 @@ public static class HostedCounterExample
         // README.md: hosted
         var builder = WebApplication.CreateBuilder(args);
         builder.Services.AddRaft(raft => raft
-            .AddGroup("counter", () => new Counter(), typeof(Add), typeof(Total))
+            .AddGroup<Counter>("counter")
             .AddDictionary<string, decimal>("prices")
             .AddLocks());
 
         var app = builder.Build();
         app.MapRaft();
-        app.MapPost("/add/{number:int}", (int number, IRaftGroup<Add, Total> counter) => counter.ApplyAsync(new Add(number)));
+        app.MapPost("/add/{number:int}", (int number, IRaftGroup counter) => counter.ApplyAsync(new Add(number)));
 
         // README.md: end
         return app;

@@ -6,13 +6,14 @@ using Raft.TestKit;
 namespace Raft.Tests.Documentation;
 
 // docs/guide/testing.md: service
-public sealed class Payments(IRaftGroup<object, object> bank)
+public sealed class Payments(IRaftGroup bank)
 {
     public async Task<string> PayAsync(string account, long amount)
     {
         try
         {
-            return await bank.ApplyAsync(new Withdraw(account, amount)) is long left ? $"paid, {left} left" : "refused";
+            var receipt = await bank.ApplyAsync(new Withdraw(account, amount));
+            return receipt.Refusal is null ? $"paid, {receipt.Balance} left" : "refused";
         }
         catch (RaftRequestException failure)
         {
@@ -30,8 +31,8 @@ public sealed class PaymentsExample
     [Fact]
     public async Task A_payment_is_called_paid_only_if_the_group_has_it()
     {
-        var group = new RaftTestGroup(3, () => new Bank(), typeof(Deposit), typeof(Withdraw));
-        var payments = new Payments(group.Client<object, object>());
+        var group = new RaftTestGroup(3, () => new Bank());
+        var payments = new Payments(group.Client());
         group.Apply(new Deposit("bob", 5));
         Assert.Equal("paid, 3 left", await payments.PayAsync("bob", 2));
         Assert.Equal("refused", await payments.PayAsync("bob", 9));
@@ -55,7 +56,7 @@ public sealed class PaymentsExample
     {
         // docs/guide/testing.md: process
         var builder = new HostApplicationBuilder();
-        builder.Services.AddRaft(raft => raft.AddGroup("bank", () => new Bank(), typeof(Deposit), typeof(Withdraw)));
+        builder.Services.AddRaft(raft => raft.AddGroup<Bank>("bank"));
         builder.Services.AddSingleton<Payments>();
 
         // The test adds this line to the application's services.

@@ -22,11 +22,18 @@ public sealed class ReadmeTests
     [InlineData("README.md", "CounterExample.cs", "start and apply")]
     [InlineData("README.md", "HostedCounterExample.cs", "hosted")]
     [InlineData("docs/guide/state-machines.md", "BankExample.cs", "state machine")]
+    [InlineData("docs/guide/state-machines.md", "BankExample.cs", "add")]
+    [InlineData("docs/guide/state-machines.md", "BankExample.cs", "call")]
+    [InlineData("docs/guide/state-machines.md", "LibraryExample.cs", "library")]
+    [InlineData("docs/guide/state-machines.md", "LibraryExample.cs", "watch")]
+    [InlineData("docs/guide/state-machines.md", "LibraryExample.cs", "handler")]
+    [InlineData("docs/guide/state-machines.md", "LibraryExample.cs", "add handler")]
+    [InlineData("docs/guide/state-machines.md", "LibraryExample.cs", "timer test")]
     [InlineData("docs/guide/state-machines.md", "BankExample.cs", "check")]
     [InlineData("docs/guide/state-machines.md", "BankExample.cs", "group")]
     [InlineData("docs/guide/state-machines.md", "BankExample.cs", "simulation")]
-    [InlineData("docs/guide/state-machines.md", "VisitsExample.cs", "state machine")]
-    [InlineData("docs/guide/state-machines.md", "VisitsExample.cs", "group")]
+    [InlineData("docs/guide/low-level-state-machines.md", "VisitsExample.cs", "state machine")]
+    [InlineData("docs/guide/low-level-state-machines.md", "VisitsExample.cs", "group")]
     [InlineData("docs/guide/testing.md", "PaymentsExample.cs", "service")]
     [InlineData("docs/guide/testing.md", "PaymentsExample.cs", "group")]
     [InlineData("docs/guide/testing.md", "PaymentsExample.cs", "process")]
@@ -116,7 +123,7 @@ public sealed class ReadmeTests
         await app.StartAsync();
         using var http = new HttpClient { BaseAddress = new Uri(app.Urls.First()) };
         using var added = await http.PostAsync(new Uri("add/7", UriKind.Relative), null);
-        Assert.Equal("""{"value":7}""", await added.Content.ReadAsStringAsync());
+        Assert.Equal("7", await added.Content.ReadAsStringAsync());
         var cluster = new Uri("raft/cluster", UriKind.Relative);
         Assert.Contains("verdict", await http.GetStringAsync(cluster), StringComparison.Ordinal);
         http.DefaultRequestHeaders.Host = "elsewhere.example";

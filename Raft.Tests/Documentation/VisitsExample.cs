@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Documentation;
 
-/// <summary>The example of an on-disk state machine, from docs/guide/state-machines.md.</summary>
+/// <summary>The example of an on-disk state machine, from docs/guide/low-level-state-machines.md.</summary>
 public sealed class VisitsExample
 {
     [Fact]
@@ -13,7 +13,7 @@ public sealed class VisitsExample
     {
         using var directory = new TemporaryDirectory();
 
-        // docs/guide/state-machines.md: group
+        // docs/guide/low-level-state-machines.md: group
         var group = new RaftTestGroup(3, () => new Visits()) { StateDirectory = directory.Path };
         group.Apply("/home");
         group.Kill("n3");
@@ -34,11 +34,11 @@ public sealed class VisitsExample
         group.WaitForAgreement();
         Assert.Equal(3L, group.ReadFrom("n1", "/home"));
 
-        // docs/guide/state-machines.md: end
+        // docs/guide/low-level-state-machines.md: end
         group.Servers.ToList().ForEach(group.Kill);
     }
 
-    // docs/guide/state-machines.md: state machine
+    // docs/guide/low-level-state-machines.md: state machine
     public sealed class Visits : IDurableStateMachine
     {
         private SqliteConnection _database = new();
@@ -142,5 +142,5 @@ public sealed class VisitsExample
         }
     }
 
-    // docs/guide/state-machines.md: end
+    // docs/guide/low-level-state-machines.md: end
 }

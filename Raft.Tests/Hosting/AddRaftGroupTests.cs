@@ -36,10 +36,10 @@ public sealed class AddRaftGroupTests
         await server.StartAsync();
         await client.StartAsync();
 
-        var north = client.Services.GetRequiredKeyedService<IRaftGroup<object, string>>("north");
-        var unnamed = client.Services.GetRequiredService<IRaftGroup<Greeting, string>>();
-        Assert.Equal("north: Hello { To = you }", await north.ApplyAsync(new Hello("you"), Timeout));
-        Assert.Equal("south: Hello { To = me }", await unnamed.ApplyAsync(new Hello("me"), Timeout));
+        var north = client.Services.GetRequiredKeyedService<RaftClient>("north");
+        var unnamed = client.Services.GetRequiredService<RaftClient>();
+        Assert.Equal("north: Hello { To = you }", (await north.ApplyAsync(new Hello("you"), Timeout)).Result);
+        Assert.Equal("south: Hello { To = me }", (await unnamed.ApplyAsync(new Hello("me"), Timeout)).Result);
         Assert.True((await Assert.ThrowsAsync<RaftRequestException>(() => north.ApplyAsync(new Unlisted(1)))).IsPermanent);
         Assert.Throws<InvalidOperationException>(server.Services.GetRequiredService<RaftClient>);
         foreach (var host in new[] { client, server })

@@ -40,9 +40,9 @@ public sealed class HostedClientTests
         Assert.IsType<LeaderInfo>(await actor.ActorRef.Ask<object>(new ClientRequest(new GetLeader()), TimeSpan.FromSeconds(20)));
         var applied = await actor.ActorRef.Ask<Applied>(new Apply(BitConverter.GetBytes(2)), TimeSpan.FromSeconds(20));
         Assert.Equal(2L, applied.Result);
-        var counter = worker.Services.GetRequiredService<IRaftGroup<byte[], long>>();
-        Assert.Equal(5, await counter.ApplyAsync(BitConverter.GetBytes(3), TimeSpan.FromSeconds(30)));
-        Assert.Equal(5, await counter.ReadAsync<long>(ReadOnlyMemory<byte>.Empty));
+        var counter = worker.Services.GetRequiredService<RaftClient>();
+        Assert.Equal(5L, (await counter.ApplyAsync(BitConverter.GetBytes(3), TimeSpan.FromSeconds(30))).Result);
+        Assert.Equal(5L, (await counter.ReadAsync(ReadOnlyMemory<byte>.Empty)).Result);
         await worker.StopAsync();
         await server.StopAsync();
     }

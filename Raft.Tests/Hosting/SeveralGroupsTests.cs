@@ -34,8 +34,8 @@ public sealed class SeveralGroupsTests
             """);
         await host.StartAsync();
         await host.Services.GetRequiredService<Worker>().Done.WaitAsync(Timeout);
-        Assert.Equal(4, await Group(host, "locks").ApplyAsync(BitConverter.GetBytes(4), Timeout));
-        Assert.Equal(3, await Group(host, "ledger").ReadAsync<long>(ReadOnlyMemory<byte>.Empty));
+        Assert.Equal(4L, (await Group(host, "locks").ApplyAsync(BitConverter.GetBytes(4), Timeout)).Result);
+        Assert.Equal(3L, (await Group(host, "ledger").ReadAsync(ReadOnlyMemory<byte>.Empty)).Result);
         Assert.True(File.Exists(directory["slow", "ledger", "n1", "journal.db"]));
         Assert.True(Directory.Exists(directory["fast", "locks", "n1"]));
         Assert.False(File.Exists(directory["fast", "locks", "n1", "journal.db"]));
@@ -47,14 +47,14 @@ public sealed class SeveralGroupsTests
         using var clientHost = Build($$"""raft { client-only = on, servers = [{ id = n1, address = "{{address}}" }] }""");
         await clientHost.StartAsync();
         await clientHost.Services.GetRequiredService<Worker>().Done.WaitAsync(Timeout);
-        Assert.Equal(6, await Group(clientHost, "ledger").ReadAsync<long>(ReadOnlyMemory<byte>.Empty));
-        Assert.Equal(4, await Group(clientHost, "locks").ReadAsync<long>(ReadOnlyMemory<byte>.Empty));
+        Assert.Equal(6L, (await Group(clientHost, "ledger").ReadAsync(ReadOnlyMemory<byte>.Empty)).Result);
+        Assert.Equal(4L, (await Group(clientHost, "locks").ReadAsync(ReadOnlyMemory<byte>.Empty)).Result);
         await clientHost.StopAsync();
         await host.StopAsync();
     }
 
-    private static IRaftGroup<byte[], long> Group(IHost host, string group) =>
-        host.Services.GetRequiredKeyedService<IRaftGroup<byte[], long>>(group);
+    private static RaftClient Group(IHost host, string group) =>
+        host.Services.GetRequiredKeyedService<RaftClient>(group);
 
     private static IHost Build(Config hocon)
     {
@@ -70,7 +70,7 @@ public sealed class SeveralGroupsTests
     }
 
     /// <summary>A hosted service that is constructed before the actor system has started any actors.</summary>
-    private sealed class Worker([FromKeyedServices("ledger")] IRaftGroup<byte[], long> ledger) : BackgroundService
+    private sealed class Worker([FromKeyedServices("ledger")] RaftClient ledger) : BackgroundService
     {
         private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

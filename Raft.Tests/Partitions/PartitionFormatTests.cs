@@ -63,8 +63,7 @@ public sealed class PartitionFormatTests
         """{"$type":"close"}""",
         """{"$type":"freeze","Move":1,"Slots":[2]}""",
         """{"$type":"take","Chunk":{"Copy":{"Move":1,"Length":2,"Hash":"AB","Version":3},"Offset":1,"Bytes":"AQ=="}}""",
-        """{"$type":"conclude","Move":1,"IsCommitted":true}""",
-        """{"$type":"timed","Slot":1,"Bytes":"AQ=="}""");
+        """{"$type":"conclude","Move":1,"IsCommitted":true}""");
 
     [Fact]
     public void Queries_and_results_keep_their_serialized_format()

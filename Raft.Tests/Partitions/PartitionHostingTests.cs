@@ -151,7 +151,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     {
         await StartAllAsync(1, AddPartitions);
 
-        var refusal = Assert.Throws<InvalidOperationException>(_hosts[0].Services.GetService<IRaftGroup<Count, int>>);
+        var refusal = Assert.Throws<InvalidOperationException>(_hosts[0].Services.GetService<IRaftGroup>);
 
         Assert.Contains("inject PartitionClient", refusal.Message);
         Assert.Throws<InvalidOperationException>(() => _hosts[0].Services.GetKeyedService<RaftClient>("counts"));

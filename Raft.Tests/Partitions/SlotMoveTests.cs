@@ -31,7 +31,7 @@ public sealed class SlotMoveTests
     {
         _source.Write(1, "moves");
         Assert.True(_source.Step(new FreezeSlots(7, [1])).IsDone);
-        Assert.Null(_source.Machine.Next);
+        Assert.Null(_source.Machine.Timers!.GetNextDue(0));
         Assert.True(SlotEnvelope.IsRefusal(_source.Write(1, "too late")));
         Assert.Equal(string.Empty, _source.Write(2, "stays"));
         Assert.False(_target.Step(new ConcludeMove(7, true)).IsDone);
@@ -41,8 +41,9 @@ public sealed class SlotMoveTests
         Assert.True(_target.Step(new ConcludeMove(7, true)).IsDone);
 
         // The timer was set for 100 ms, and 1 ms of log time elapsed before the key slot was frozen.
-        Assert.Equal(_target.Index + 99, _target.Machine.Next!.LogTime);
-        _target.Apply(_target.Machine.Next.Bytes);
+        Assert.Equal(_target.Index + 99, _target.Machine.Timers!.GetNextDue(0));
+        var timed = Assert.Single(_target.Machine.Timers.GetDue(_target.Index + 99, 0));
+        _target.Apply((byte[])timed.Command, extensions: timed.Extensions.ToArray());
         Assert.Equal("moves, expired", _target.Write(1, "goes on"));
     }
 
@@ -56,7 +57,7 @@ public sealed class SlotMoveTests
         CanonicalHash.Restore(backup, _target.Machine.BeginRestore());
         new Epoch(EpochCause.Restore, 3, Timestamp: 0, LogTime: 3) { Index = 3 }.StartIn(_target.Machine);
 
-        Assert.Equal(3 + 100, _target.Machine.Next!.LogTime);
+        Assert.Equal(3 + 100, _target.Machine.Timers!.GetNextDue(0));
     }
 
     [Fact]
@@ -106,7 +107,6 @@ public sealed class SlotMoveTests
     [InlineData("""{"$type":"freeze","Move":1,"Slots":null}""")]
     [InlineData("""{"$type":"freeze","Move":1,"Slots":[1,4096]}""")]
     [InlineData("""{"$type":"take","Chunk":null}""")]
-    [InlineData("""{"$type":"timed","Slot":-1,"Bytes":""}""")]
     [InlineData("""{"$type":"split","Id":0}""")]
     [InlineData("""{"$type":"use","Server":null,"Use":1}""")]
     public void Malformed_command_leaves_the_partition_and_the_map_unchanged(string text)

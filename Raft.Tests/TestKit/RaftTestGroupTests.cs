@@ -91,13 +91,11 @@ public sealed class RaftTestGroupTests
     [Fact]
     public async Task Client_can_be_called_from_several_threads()
     {
-        var bank = NewGroup().Client<Deposit, long>();
+        var bank = new RaftTestGroup(3, static () => new Documentation.Bank()).Client();
 
-        await Task.WhenAll(Enumerable.Range(0, 32).Select(_ => Task.Run(() => bank.ApplyAsync(new Deposit("bob", 1)))));
+        await Task.WhenAll(Enumerable.Range(0, 32).Select(_ => Task.Run(() => bank.ApplyAsync(new Documentation.Deposit("bob", 1)))));
 
-        Assert.Equal(32L, await bank.ReadAsync<long>("bob"));
-        var error = await Assert.ThrowsAsync<RaftRequestException>(() => bank.ReadAsync<string>("bob"));
-        Assert.Contains("String", error.Message, StringComparison.Ordinal);
+        Assert.Equal(32, await bank.ReadAsync(new Documentation.GetBalance("bob")));
     }
 
     private static RaftTestGroup NewGroup() => new(3, () => new Ledger(), typeof(Deposit), typeof(Transfer));

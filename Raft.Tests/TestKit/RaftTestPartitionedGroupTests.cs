@@ -37,17 +37,19 @@ public sealed class RaftTestPartitionedGroupTests
     [Fact]
     public async Task Client_fails_without_a_majority_and_works_after_the_network_heals()
     {
-        var group = new RaftTestPartitionedGroup(3, 2, static () => new Counts(losesStateOnRestore: false));
-        var client = group.Client<string, long>("a");
+        var group = new RaftTestPartitionedGroup(3, 2, static () => new Market.Tally());
+        var client = group.Client("a");
+        var increment = new Market.Increment("a");
         group.Isolate("n1");
         group.Isolate("n2");
         group.Advance(TimeSpan.FromSeconds(5));
 
-        Assert.Equal(Outcome.NotDone, (await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync("a"))).Outcome);
+        var failure = await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync(increment));
+        Assert.Equal(Outcome.NotDone, failure.Outcome);
 
         group.Reconnect("n1");
         group.Reconnect("n2");
-        Assert.Equal(1, await client.ApplyAsync("a"));
+        Assert.Equal(1, await client.ApplyAsync(increment));
         Assert.Throws<RaftRequestException>(() => group.Merge(1, 99));
     }
 

@@ -44,6 +44,9 @@ tests:
       - { series: 'raft_proposals_refused_total{group="kv", server="n1", reason="disk_full"}', values: '0+1x60' }
       - { series: 'raft_quota_utilization{group="kv", server="n1"}', values: '0.8x60' }
       - { series: 'raft_quota_utilization{group="locks", server="n1"}', values: '0.7x60' }
+      - { series: 'raft_outbox_age_seconds{group="seats", server="n1"}', values: '0+60x60' }
+      - { series: 'raft_outbox_age_seconds{group="seats", server="n2"}', values: '0+60x60' }
+      - { series: 'raft_outbox_age_seconds{group="stock", server="n1"}', values: '20x60' }
       - { series: 'raft_integrity_repairs_total{group="kv", server="n2"}', values: '0 1x59' }
       - { series: 'remoting_certificate_remaining_days{instance="n1:8080"}', values: '13x60' }
       - { series: 'remoting_certificate_remaining_days{instance="n2:8080"}', values: '80x60' }
@@ -63,6 +66,7 @@ tests:
           - { labels: '{alertname="RaftDiskLow"}', value: 1 }
           - { labels: '{alertname="RaftDiskFull"}', value: 1 }
           - { labels: '{alertname="RaftQuotaNearlyUsed"}', value: 1 }
+          - { labels: '{alertname="RaftOutboxStuck"}', value: 1 }
           - { labels: '{alertname="RaftIntegrityProblem"}', value: 1 }
           - { labels: '{alertname="RaftReplicaRepaired"}', value: 1 }
           - { labels: '{alertname="RaftCertificateEnds"}', value: 1 }

@@ -122,6 +122,13 @@ groups:
           summary: Group {{ $labels.group }} uses 75% or more of a quota, and will reject writes at 100%.
           description: Remove data, or raise the quota (docs/guide/collections.md, Quota).
 
+      - alert: RaftOutboxStuck
+        expr: max without (server, instance) (raft_outbox_age_seconds) > 300
+        labels: { severity: warning }
+        annotations:
+          summary: An outbox message of group {{ $labels.group }} has waited for more than five minutes.
+          description: Fix its handler, or drop it (docs/operations/troubleshooting.md, Stuck outbox).
+
       - alert: RaftIntegrityProblem
         expr: raft_integrity_problem > 0
         for: 5m

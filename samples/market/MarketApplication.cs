@@ -21,8 +21,8 @@ public static class MarketApplication
     {
         var builder = WebApplication.CreateBuilder(args);
         builder.Services.AddRaft(raft => raft
-            .AddGroup("stock", () => new Tally())
-            .AddPartitionedGroup("orders", 4, () => new Tally())
+            .AddGroup<Tally>("stock")
+            .AddPartitionedGroup<Tally>("orders", partitions: 4)
             .AddDictionary<string, decimal>("prices")
             .AddLocks()
             .AddPersistence());
@@ -44,9 +44,9 @@ public static class MarketApplication
 
     private static void MapEndpoints(WebApplication app)
     {
-        app.MapPost("/stock/{item}", (string item, IRaftGroup<string, long> stock) => stock.ApplyAsync(item));
-        app.MapPost("/orders/{customer}", async (string customer, PartitionClient orders) =>
-            (await orders.For(customer).ApplyAsync(customer)).Result);
+        app.MapPost("/stock/{item}", (string item, IRaftGroup stock) => stock.ApplyAsync(new Increment(item)));
+        app.MapPost("/orders/{customer}", (string customer, PartitionClient orders) =>
+            orders.For(customer).ApplyAsync(new Increment(customer)));
         app.MapPost("/prices/{item}", (string item, IReplicatedDictionary<string, decimal> prices) =>
             prices.AddOrUpdateAsync(item, 1, price => price + 1));
 

@@ -2,17 +2,16 @@ using Raft;
 
 namespace Market;
 
+public sealed record Increment(string Name) : ICommand<long>;
+
+public sealed record GetCount(string Name) : IQuery<long>;
+
 /// <summary>A state machine that counts how often each name was sent.</summary>
-public sealed class Tally : IStateMachine
+public sealed class Tally : StateMachine<Dictionary<string, long>>
 {
-    private Dictionary<string, long> _counts = [];
-
-    public object? Apply(in Command command) =>
-        command.Value is string name ? _counts[name] = _counts.GetValueOrDefault(name) + 1 : "refused: not a name";
-
-    public object? Query(object query) => query is string name ? _counts.GetValueOrDefault(name) : null;
-
-    public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(_counts);
-
-    public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<Dictionary<string, long>>(counts => _counts = counts);
+    public Tally()
+    {
+        Command<Increment, long>(increment => State[increment.Name] = State.GetValueOrDefault(increment.Name) + 1);
+        Query<GetCount, long>(query => State.GetValueOrDefault(query.Name));
+    }
 }

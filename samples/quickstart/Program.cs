@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Akka.Actor;
 using Akka.Configuration;
 using Raft;
-using Raft.Actors.Protocol;
 using Raft.Messages;
 
 // A group of three processes keeps a running sum. This process starts them, writes a value, kills the leader, and reads the
@@ -19,13 +18,14 @@ var servers = Server.Addresses.Keys.ToDictionary(server => server, server => Pro
 try
 {
     using var system = ActorSystem.Create("client", ConfigurationFactory.ParseString("""
+        raft.types = ["Add, quickstart", "GetSum, quickstart"]
         akka { loglevel = ERROR, actor.provider = remote }
         akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
         """).WithFallback(RaftRemoting.Defaults));
     var client = RaftClient.Start(system, new RaftClientSettings { Group = "sum", Contacts = [.. Server.Addresses.Values] });
     var timeout = TimeSpan.FromSeconds(60);
 
-    var written = await client.ApplyAsync(5L, timeout);
+    var written = await client.ApplyAsync(new Add(5), timeout);
     var leader = string.Empty;
     while (leader.Length == 0)
     {
@@ -34,10 +34,10 @@ try
     }
 
     servers[leader].Kill(); // kill -9
-    var read = await client.ReadAsync("sum", timeout: timeout);
+    var read = await client.ReadAsync(new GetSum(), timeout: timeout);
 
-    Console.WriteLine($"Wrote {written.Result}, killed the leader {leader}, and read {read.Result}.");
-    return written.Result is 5L && read.Result is 5L ? 0 : 1;
+    Console.WriteLine($"Wrote {written}, killed the leader {leader}, and read {read}.");
+    return written == 5 && read == 5 ? 0 : 1;
 }
 finally
 {
@@ -50,22 +50,21 @@ finally
     Directory.Delete(data, recursive: true);
 }
 
+internal sealed record Add(long Amount) : ICommand<long>;
+
+internal sealed record GetSum : IQuery<long>;
+
 /// <summary>
 /// A state machine that keeps a running sum. Every server has an instance, and all instances apply the same commands in the
 /// same order.
 /// </summary>
-internal sealed class Sum : IStateMachine
+internal sealed class Sum : StateMachine<long>
 {
-    private long _value;
-
-    public object? Apply(in Command command) => command.Value is long number ? _value += number : "refused: not a number";
-
-    public object? Query(object query) => _value;
-
-    public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(stream => new BinaryWriter(stream).Write(_value));
-
-    public IStateMachineRestore BeginRestore() =>
-        StreamRestore.Of(stream => new BinaryReader(stream).ReadInt64(), value => _value = value);
+    public Sum()
+    {
+        Command<Add, long>(add => State += add.Amount);
+        Query<GetSum, long>(_ => State);
+    }
 }
 
 internal static class Server
@@ -85,7 +84,7 @@ internal static class Server
         var servers = Addresses.Select(server => $$"""{ id = {{server.Key}}, address = "{{server.Value}}" }""");
 
         // HOCON has no escapes between triple quotes, so a Windows path keeps its backslashes.
-        var system = RaftSystem.Create("raft", $$""""
+        var system = RaftSystem.Create<Sum>("raft", $$""""
             raft {
               group = sum
               server-id = {{id}}

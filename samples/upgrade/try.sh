@@ -26,5 +26,5 @@ for server in 1 2 3; do
 done
 
 apples=$(post 1 apples/10)
-echo "apples, after adding ten with the new command: $apples"
+echo "apples, after adding ten with the new property: $apples"
 [ "$apples" = 14 ]

@@ -3,7 +3,7 @@ using Raft;
 namespace Samples.Worker;
 
 /// <summary>A background service that claims and runs one job at a time.</summary>
-public sealed class Worker(string name, IRaftGroup<string, long> jobs) : BackgroundService
+public sealed class Worker(string name, IRaftGroup jobs) : BackgroundService
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -11,7 +11,7 @@ public sealed class Worker(string name, IRaftGroup<string, long> jobs) : Backgro
         {
             try
             {
-                var job = await jobs.ApplyAsync(name, cancellationToken: stoppingToken);
+                var job = await jobs.ApplyAsync(new TakeJob(), cancellationToken: stoppingToken);
                 Console.WriteLine($"job {job} is done by worker {name}");
                 await Task.Delay(TimeSpan.FromMilliseconds(100), stoppingToken);
             }

@@ -79,7 +79,7 @@ internal sealed class ApplicationGroups
         ?? (services.GetService<ActorSystem>() is { } application ? RaftRuntime.Locate(application)?.Invoke() : null);
 
     /// <summary>
-    /// Returns the servers of the builder, those started with <see cref="RaftExtension.Start"/> in the application's actor
+    /// Returns the servers of the builder, those started with <c>RaftExtension.Start</c> in the application's actor
     /// system,
     /// and those registered as services. The default group is first.
     /// </summary>
@@ -129,6 +129,12 @@ internal sealed class ApplicationGroups
         var other => throw NotFound(
             $"group '{other.Gateway.Group}' is not partitioned; select another group with groups/NAME"),
     };
+
+    public OutboxEndpoints OutboxOf(HttpContext context)
+    {
+        var named = context.Request.RouteValues.ContainsKey(Parameter) ? GroupOf(context).Gateway.Group : null;
+        return _started.IsCancellationRequested ? new(RuntimeOf(_services), named, _settings) : throw Starting();
+    }
 
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;
 

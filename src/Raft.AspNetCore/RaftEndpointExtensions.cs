@@ -65,6 +65,7 @@ public static class RaftEndpointExtensions
             LockEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Write), groups.LocksOf);
             PartitionEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Operate), groups.PartitionsOf);
             QuotaEndpoints.Map(groupRoutes, groups.QuotaOf);
+            OutboxEndpoints.Map(groupRoutes, groups.OutboxOf);
             SettingsEndpoint.Map(groupRoutes, groups.SystemOf, groups.ShownSections);
         }
 

@@ -34,6 +34,7 @@ internal sealed class CommandSet
             ReplicaCommands.Create(_options),
             PartitionCommands.Create(_options),
             BackupCommands.Create(_options),
+            OutboxCommands.Create(_options),
             Parent("kv", "Read and write the keys of Raft.Host", KeyCommands.Create(_options)),
             LockCommand.Create(_options),
             Parent("debug", "Collect diagnostics", SupportCommands.Create(_options)),

@@ -117,7 +117,7 @@ internal static class VerifyCommand
     private static string? Describe(string? outcome) => outcome switch
     {
         "noHash" => "reported no hash: it is down, behind, out of service, or runs a release without consistency checks",
-        "notHashable" => "has no canonical snapshot (docs/guide/state-machines.md), or failed to read it",
+        "notHashable" => "has no canonical snapshot (docs/guide/low-level-state-machines.md), or failed to read it",
         "notCompared" => "was not compared: too few replicas reported a hash in its format",
         "damaged" => "has damaged data, and is repaired once an intact replica leads",
         "outvoted" => "differs, and is being repaired",

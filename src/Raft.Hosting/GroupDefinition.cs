@@ -18,10 +18,13 @@ internal delegate void ServerStarter(ActorSystem system, ImmutableArray<string> 
 /// Validates the group's settings before the storage is opened and the port is bound, and returns the function that starts
 /// its server.
 /// </param>
-internal sealed record GroupDefinition(string Name, string AddedBy, Func<Config, ServerStarter> Prepare)
+internal sealed record GroupDefinition(string Name, string AddedBy, Func<RuntimeSettings, ServerStarter> Prepare)
 {
     /// <summary>The initial number of partitions; null if the group is not partitioned.</summary>
     public int? Partitions { get; init; }
+
+    /// <summary>Creates an instance of the group's state machine; null unless it is a typed one.</summary>
+    public Func<IServiceProvider, TypedStateMachine>? NewTypedMachine { get; private init; }
 
     public bool IsPartitioned => Partitions is not null;
 
@@ -41,23 +44,42 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Config,
     /// <param name="name">The group's name.</param>
     /// <param name="stateMachine">Creates a state machine. It gets a change feed only if the group is watched.</param>
     /// <param name="isWatched">Whether the state machine publishes its changes.</param>
-    public static GroupDefinition Single(string name, Func<ChangeFeed?, IStateMachine> stateMachine, bool isWatched) =>
-        new(name, nameof(RaftBuilder.AddGroup), config =>
+    public static GroupDefinition Single(
+        string name, Func<IServiceProvider, ChangeFeed?, IStateMachine> stateMachine, bool isWatched) =>
+        new(name, nameof(RaftBuilder.AddGroup), runtime =>
         {
-            var settings = RaftSettings.Create(config, name);
+            var settings = RaftSettings.Create(runtime.Config, name);
             var feed = isWatched ? new ChangeFeed(settings.Watch.MaxBytes) : null;
-            return (system, _) => RaftExtension.Get(system).Start(settings, () => stateMachine(feed), feed);
+            var outbox = runtime.Outbox.ForGroup(name);
+            return (system, _) =>
+                RaftExtension.Get(system).Start(settings, () => stateMachine(runtime.Services, feed), feed, outbox);
         });
 
     public static GroupDefinition Partitioned(
-        string name, int partitions, Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched) =>
-        new(
-            name,
-            nameof(RaftBuilder.AddPartitionedGroup),
-            config => new PartitionedServer(config, name, partitions, stateMachine, isWatched).Start)
-        {
-            Partitions = partitions,
-        };
+        string name, int partitions, Func<IServiceProvider, ChangeFeed, IStateMachine> stateMachine, bool isWatched)
+    {
+        return new(name, nameof(RaftBuilder.AddPartitionedGroup), Prepare) { Partitions = partitions };
+
+        ServerStarter Prepare(RuntimeSettings runtime) =>
+            new PartitionedServer(runtime.Config, name, partitions, feed => stateMachine(runtime.Services, feed), isWatched)
+            {
+                Outbox = runtime.Outbox,
+            }.Start;
+    }
+
+    /// <summary>Defines a group with the application's state machine. It is partitioned unless the number is null.</summary>
+    public static GroupDefinition Custom<TStateMachine>(
+        string name, int? partitions, Func<IServiceProvider, ChangeFeed?, TStateMachine> stateMachine, bool takesFeed)
+        where TStateMachine : class, IStateMachine
+    {
+        var isTyped = typeof(TStateMachine).IsAssignableTo(typeof(TypedStateMachine));
+        var group = partitions is { } count
+            ? Partitioned(name, count, stateMachine, isTyped || takesFeed)
+            : Single(name, stateMachine, isTyped || takesFeed).KeyedBy<TStateMachine>();
+        return isTyped
+            ? group with { NewTypedMachine = services => (TypedStateMachine)(object)stateMachine(services, new ChangeFeed(0)) }
+            : group;
+    }
 
     /// <summary>
     /// Defines a group with one of the library's state machines. The group is partitioned unless
@@ -67,13 +89,13 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Config,
         string addedBy, string name, int partitions, Func<ChangeFeed?, IStateMachine> stateMachine, bool isWatched)
     {
         var group = partitions == 0
-            ? Single(name, stateMachine, isWatched)
-            : Partitioned(name, partitions, stateMachine, isWatched);
+            ? Single(name, (_, feed) => stateMachine(feed), isWatched)
+            : Partitioned(name, partitions, (_, feed) => stateMachine(feed), isWatched);
         return group with { AddedBy = addedBy };
     }
 
     public GroupDefinition AsKeyValueStore() => this with { Defaults = KeyValueLogLimits.Current };
 
-    public GroupDefinition KeyedBy<TKey>() =>
+    private GroupDefinition KeyedBy<TKey>() =>
         this with { Registration = (typeof(TKey), static (registry, actor) => registry.TryRegister<TKey>(actor)) };
 }

@@ -36,7 +36,8 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
             builder,
             provider.GetService<IConfiguration>(),
             provider.GetService<IHostEnvironment>()?.IsDevelopment() == true,
-            builder.UsesApplicationActorSystem ? _akka!.Configuration.GetOrElse(Akka.Configuration.Config.Empty) : null));
+            builder.UsesApplicationActorSystem ? _akka!.Configuration.GetOrElse(Akka.Configuration.Config.Empty) : null,
+            provider));
         _runtime = new(() =>
         {
             var runtime = StartRuntime();

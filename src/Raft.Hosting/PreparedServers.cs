@@ -25,7 +25,7 @@ internal sealed class PreparedServers : IDisposable
         _settings = settings;
         _servers = settings.IsClientOnly
             ? []
-            : [.. settings.Builder.Groups.Select(group => (group.Name, group.Prepare(settings.Config)))];
+            : [.. settings.Builder.Groups.Select(group => (group.Name, group.Prepare(settings)))];
         _storage = settings.IsClientOnly ? null : RaftStorage.Open(settings.Config);
     }
 

@@ -1,6 +1,8 @@
 using Akka.Configuration;
+using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Raft.Actors.Api.Json;
 using Raft.Collections;
 using Raft.Collections.Client;
@@ -16,7 +18,7 @@ namespace Raft.Hosting;
 /// </summary>
 /// <example><code>
 /// builder.Services.AddRaft(raft => raft
-///     .AddGroup("stock", () => new Warehouse(), typeof(StockCommand), typeof(Receipt))
+///     .AddGroup&lt;Warehouse&gt;("stock")
 ///     .AddDictionary&lt;string, decimal&gt;("prices")
 ///     .AddLocks());
 /// </code></example>
@@ -41,6 +43,9 @@ public sealed class RaftBuilder
 
     internal List<Type> Types { get; } = [];
 
+    /// <summary>Each function adds one outbox handler, once the services exist.</summary>
+    internal List<Func<OutboxHandlers, IServiceProvider, OutboxHandlers>> OutboxHandlers { get; } = [];
+
     internal List<RaftFeature> Features { get; } = [];
 
     internal Config Hocon { get; private set; } = Config.Empty;
@@ -61,33 +66,40 @@ public sealed class RaftBuilder
     internal (string Group, CoordinationSettings? Settings)? Locks => _locks;
 
     /// <summary>
-    /// Adds a group that replicates your state machine. Inject <see cref="IRaftGroup{TCommand, TResult}"/> or
-    /// <see cref="RaftClient"/> with the name as the service key. No key is needed if there is only one group, or for the
-    /// group named by <c>Raft:Group</c>. With Akka.Hosting, <c>IRequiredActor&lt;TStateMachine&gt;</c> is the actor to send
-    /// <see cref="Apply"/> to.
+    /// Adds a group that replicates your state machine. Inject <see cref="IRaftGroup"/> or <see cref="RaftClient"/> with the
+    /// name as the service key. No key is needed if there is only one group, or for the group named by <c>Raft:Group</c>. With
+    /// Akka.Hosting, <c>IRequiredActor&lt;TStateMachine&gt;</c> is the actor to send <see cref="Apply"/> to.
     /// </summary>
     /// <typeparam name="TStateMachine">
-    /// The state machine's type. It is also the key of the group's actor in Akka.Hosting's registry, unless another group
-    /// uses the same type.
+    /// A <see cref="StateMachine{TState}"/>, or a low-level <see cref="IStateMachine"/>. Its constructor gets the host's
+    /// singleton services, also in a process that is only a client. A low-level one may also take a <see cref="ChangeFeed"/>, to
+    /// publish its changes. The type is the key of the group's actor in Akka.Hosting's registry, unless another group uses it too.
     /// </typeparam>
     /// <param name="name">The group's name: 1 to 64 characters from A-Z a-z 0-9 . _ -</param>
-    /// <param name="stateMachine">Creates an empty state machine. It is called again after each restart of the node.</param>
     /// <param name="types">
-    /// The types of commands, queries and results; all others are rejected. An abstract class or an interface includes the
-    /// types that it lists with <c>[JsonDerivedType]</c>, or else all types in its assembly that derive from it.
+    /// For a low-level state machine, the types of commands, queries and results; all others are rejected. An abstract class or
+    /// an interface includes the types that it lists with <c>[JsonDerivedType]</c>, or else all types in its assembly that derive
+    /// from it.
     /// </param>
-    /// <exception cref="ArgumentException">
-    /// The name is invalid or already in use, or an abstract type has no subtypes.
-    /// </exception>
+    /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
+    public RaftBuilder AddGroup<TStateMachine>(string name, params Type[] types)
+        where TStateMachine : class, IStateMachine =>
+        AddCustom(name, partitions: null, CreateInjected<TStateMachine>, TakesFeed<TStateMachine>(), types);
+
+    /// <summary>Adds a group whose state machine a factory creates.</summary>
+    /// <param name="name">The group's name: 1 to 64 characters from A-Z a-z 0-9 . _ -</param>
+    /// <param name="stateMachine">Creates an empty state machine. It is called again after each restart of the node.</param>
+    /// <param name="types">For a low-level state machine, the types of commands, queries and results.</param>
+    /// <inheritdoc cref="AddGroup{TStateMachine}(string, Type[])"/>
     public RaftBuilder AddGroup<TStateMachine>(string name, Func<TStateMachine> stateMachine, params Type[] types)
         where TStateMachine : class, IStateMachine
     {
         ArgumentNullException.ThrowIfNull(stateMachine);
-        return Add(GroupDefinition.Single(name, _ => stateMachine(), isWatched: false).KeyedBy<TStateMachine>(), types);
+        return AddCustom(name, partitions: null, (_, _) => stateMachine(), takesFeed: false, types);
     }
 
     /// <summary>
-    /// Adds a group whose state machine publishes its changes to watchers, through a feed that retains
+    /// Adds a group whose low-level state machine publishes its changes to watchers, through a feed that retains
     /// <c>Raft:Watch:MaxBytes</c>.
     /// </summary>
     /// <inheritdoc cref="AddGroup{TStateMachine}(string, Func{TStateMachine}, Type[])"/>
@@ -95,8 +107,7 @@ public sealed class RaftBuilder
         where TStateMachine : class, IStateMachine
     {
         ArgumentNullException.ThrowIfNull(stateMachine);
-        var group = GroupDefinition.Single(name, feed => stateMachine(feed!), isWatched: true).KeyedBy<TStateMachine>();
-        return Add(typeof(TStateMachine) == typeof(KeyValueStateMachine) ? group.AsKeyValueStore() : group, types);
+        return AddCustom(name, partitions: null, (_, feed) => stateMachine(feed!), takesFeed: true, types);
     }
 
     /// <summary>
@@ -104,31 +115,86 @@ public sealed class RaftBuilder
     /// <see cref="PartitionClient"/> with the name as the service key. No key is needed if there is only one partitioned
     /// group.
     /// </summary>
+    /// <typeparam name="TStateMachine">
+    /// An in-memory state machine, as for <c>AddGroup</c>. Keys are hashed to 1,024 slots, and each slot gets its own instance.
+    /// A slot's change feed retains a sixteenth of <c>Raft:Watch:MaxBytes</c>, and no changes from before a move of the slot.
+    /// </typeparam>
     /// <param name="name">The group's name: 1 to 52 characters from A-Z a-z 0-9 . _ -</param>
     /// <param name="partitions">The initial number of partitions, 1 to 256. Partitions can be split or merged later.</param>
-    /// <param name="stateMachine">
-    /// Creates an empty in-memory state machine. Keys are hashed to 1,024 slots, and each slot gets its own instance.
-    /// </param>
-    /// <param name="types">The types of commands, queries and results, as for <c>AddGroup</c>.</param>
-    /// <exception cref="ArgumentException">
-    /// The name is invalid or already in use, or an abstract type has no subtypes.
-    /// </exception>
-    public RaftBuilder AddPartitionedGroup(string name, int partitions, Func<IStateMachine> stateMachine, params Type[] types)
+    /// <param name="types">For a low-level state machine, the types of commands, queries and results.</param>
+    /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
+    public RaftBuilder AddPartitionedGroup<TStateMachine>(string name, int partitions, params Type[] types)
+        where TStateMachine : class, IStateMachine =>
+        AddCustom(name, partitions, CreateInjected<TStateMachine>, TakesFeed<TStateMachine>(), types);
+
+    /// <summary>Adds a partitioned group whose state machines a factory creates, one for each slot.</summary>
+    /// <inheritdoc cref="AddPartitionedGroup{TStateMachine}(string, int, Type[])"/>
+    public RaftBuilder AddPartitionedGroup<TStateMachine>(
+        string name, int partitions, Func<TStateMachine> stateMachine, params Type[] types)
+        where TStateMachine : class, IStateMachine
     {
         ArgumentNullException.ThrowIfNull(stateMachine);
-        return Add(GroupDefinition.Partitioned(name, partitions, _ => stateMachine(), isWatched: false), types);
+        return AddCustom(name, partitions, (_, _) => stateMachine(), takesFeed: false, types);
+    }
+
+    /// <summary>Adds a partitioned group whose low-level state machines publish their changes to watchers.</summary>
+    /// <inheritdoc cref="AddPartitionedGroup{TStateMachine}(string, int, Type[])"/>
+    public RaftBuilder AddPartitionedGroup<TStateMachine>(
+        string name, int partitions, Func<ChangeFeed, TStateMachine> stateMachine, params Type[] types)
+        where TStateMachine : class, IStateMachine
+    {
+        ArgumentNullException.ThrowIfNull(stateMachine);
+        return AddCustom(name, partitions, (_, feed) => stateMachine(feed!), takesFeed: true, types);
     }
 
     /// <summary>
-    /// Adds a partitioned group whose state machines publish their changes to watchers. Each key slot has its own change
-    /// feed, which retains a sixteenth of <c>Raft:Watch:MaxBytes</c>, and no changes from before a split or merge moved the
-    /// slot. <inheritdoc cref="AddPartitionedGroup(string, int, Func{IStateMachine}, Type[])"/>
+    /// Adds the service that carries out the outbox messages of one type, from any group (<see cref="CommandContext.Send"/>).
     /// </summary>
-    public RaftBuilder AddPartitionedGroup(
-        string name, int partitions, Func<ChangeFeed, IStateMachine> stateMachine, params Type[] types)
+    /// <typeparam name="TMessage">The type of the messages. An abstract type covers the types that derive from it.</typeparam>
+    /// <typeparam name="THandler">
+    /// The service. Each attempt resolves it in a new scope. It is registered as scoped, unless you have registered it.
+    /// </typeparam>
+    /// <exception cref="InvalidOperationException">The builder was not created by <c>AddRaft</c>.</exception>
+    public RaftBuilder AddOutboxHandler<TMessage, THandler>()
+        where TMessage : notnull
+        where THandler : class, IOutboxHandler<TMessage>
     {
-        ArgumentNullException.ThrowIfNull(stateMachine);
-        return Add(GroupDefinition.Partitioned(name, partitions, stateMachine, isWatched: true), types);
+        RequireServices("AddOutboxHandler with a service").TryAddScoped<THandler>();
+        OutboxHandlers.Add(static (all, services) => all.Add<TMessage>(async (message, cancellationToken) =>
+        {
+            await using var scope = services.CreateAsyncScope();
+            await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(message, cancellationToken);
+        }));
+        return this;
+    }
+
+    /// <summary>Adds a delegate that carries out the outbox messages of one type, from any group.</summary>
+    /// <typeparam name="TMessage">The type of the messages. An abstract type covers the types that derive from it.</typeparam>
+    /// <param name="handler">The delegate, which has the contract of <see cref="IOutboxHandler{T}"/>.</param>
+    public RaftBuilder AddOutboxHandler<TMessage>(Func<OutboxMessage<TMessage>, CancellationToken, Task> handler)
+        where TMessage : notnull
+    {
+        ArgumentNullException.ThrowIfNull(handler);
+        OutboxHandlers.Add((all, _) => all.Add(handler));
+        return this;
+    }
+
+    /// <summary>
+    /// Adds the actor that carries out the outbox messages of one type, from any group. It receives each
+    /// <see cref="OutboxMessage{T}"/>, and confirms it by responding with <see cref="Status.Success"/>. After any other response,
+    /// or after a timeout, the message is retried with backoff.
+    /// </summary>
+    /// <typeparam name="TMessage">The type of the messages. An abstract type covers the types that derive from it.</typeparam>
+    /// <typeparam name="TActorKey">The actor's key in the registry of Akka.Hosting.</typeparam>
+    public RaftBuilder AddOutboxActor<TMessage, TActorKey>()
+        where TMessage : notnull
+    {
+        OutboxHandlers.Add(static (all, services) => all.Add<TMessage>(async (message, cancellationToken) =>
+        {
+            var actor = await services.GetRequiredService<IReadOnlyActorRegistry>().GetAsync<TActorKey>(cancellationToken);
+            await Raft.OutboxHandlers.AskAsync(actor, message, cancellationToken);
+        }));
+        return this;
     }
 
     /// <summary>
@@ -178,8 +244,7 @@ public sealed class RaftBuilder
         string group = DefaultDictionaryGroup)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        var services = Services ?? throw new InvalidOperationException(
-            "AddSharedSettings needs a hosted service, which only services.AddRaft(…) can register; use that call.");
+        var services = RequireServices(nameof(AddSharedSettings));
         AddKeyedDictionary<string, string>(name, group);
         var source = new ReplicatedConfigurationProvider();
         configuration.Add(source);
@@ -337,6 +402,24 @@ public sealed class RaftBuilder
         Services?.AddKeyedSingleton<IReplicatedDictionary<TKey, TValue>>(
             name, (provider, _) => provider.GetRequiredService<RaftRuntime>().GetDictionary<TKey, TValue>(name));
     }
+
+    private static bool TakesFeed<TStateMachine>() => typeof(TStateMachine).GetConstructors()
+        .Any(static constructor => constructor.GetParameters().Any(static one => one.ParameterType == typeof(ChangeFeed)));
+
+    private static TStateMachine CreateInjected<TStateMachine>(IServiceProvider services, ChangeFeed? feed) =>
+        ActivatorUtilities.CreateInstance<TStateMachine>(services, TakesFeed<TStateMachine>() ? [feed!] : []);
+
+    private RaftBuilder AddCustom<TStateMachine>(
+        string name, int? partitions, Func<IServiceProvider, ChangeFeed?, TStateMachine> create, bool takesFeed, Type[] types)
+        where TStateMachine : class, IStateMachine
+    {
+        var group = GroupDefinition.Custom(name, partitions, create, takesFeed);
+        var isKeyValueStore = partitions is null && takesFeed && typeof(TStateMachine) == typeof(KeyValueStateMachine);
+        return Add(isKeyValueStore ? group.AsKeyValueStore() : group, types);
+    }
+
+    private IServiceCollection RequireServices(string feature) => Services ?? throw new InvalidOperationException(
+        $"{feature} needs a service, which only services.AddRaft(…) can register; use that call.");
 
     internal string? GroupOfDictionary(string name) => _dictionaryGroups.GetValueOrDefault(name);
 

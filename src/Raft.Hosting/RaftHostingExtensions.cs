@@ -21,7 +21,7 @@ public static class RaftHostingExtensions
     /// </remarks>
     /// <example>
     /// <code>
-    /// builder.Services.AddRaft(raft => raft.AddGroup("stock", () => new Warehouse(), typeof(StockCommand)).AddLocks());
+    /// builder.Services.AddRaft(raft => raft.AddGroup&lt;Warehouse&gt;("stock").AddLocks());
     /// </code>
     /// </example>
     public static IServiceCollection AddRaft(this IServiceCollection services, Action<RaftBuilder> configure)

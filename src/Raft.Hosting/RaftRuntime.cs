@@ -109,7 +109,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         configure(builder);
         HostedRuntime.ThrowIfAkkaHostingRequired(builder);
         return PreparedServers.StartOwnSystem(
-            new RuntimeSettings(builder, configuration, isDevelopment: false, application: null),
+            new RuntimeSettings(builder, configuration, isDevelopment: false, application: null, new StandaloneServices(loggers)),
             loggers is null ? null : new LoggerFactorySetup(loggers));
     }
 
@@ -140,7 +140,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         where TValue : notnull => new ReplicatedDictionary<TKey, TValue>(ClientOfDictionary(name), name);
 
     /// <summary>
-    /// Returns the actor of this process's server in a group, as <see cref="RaftExtension.Start"/> does. Use it for requests
+    /// Returns the actor of this process's server in a group, as <c>RaftExtension.Start</c> does. Use it for requests
     /// about this particular server, such as <see cref="Observe"/> and <see cref="GetStatus"/>. Send commands through a
     /// client instead, because a follower refuses them.
     /// </summary>

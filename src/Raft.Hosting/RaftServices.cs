@@ -30,7 +30,7 @@ internal static class RaftServices
         services.TryAddSingleton(static provider => DefaultClient(provider.GetRequiredService<RaftRuntime>()));
         services.TryAddSingleton(static provider => DefaultPartitionClient(provider.GetRequiredService<RaftRuntime>()));
         services.TryAddSingleton(static provider => provider.GetRequiredService<RaftRuntime>().Backups);
-        services.TryAddSingleton(typeof(IRaftGroup<,>), typeof(RaftGroup<,>));
+        services.TryAddSingleton<IRaftGroup>(static provider => provider.GetRequiredService<RaftClient>());
 
         // Register Raft as the first hosted service, so that it is created and started first, and stopped last.
         services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(GetConfiguredRuntime));
@@ -49,7 +49,7 @@ internal static class RaftServices
         services.TryAddKeyedSingleton(group, (provider, _) => provider.GetRequiredService<RaftRuntime>().GetClient(group));
         services.TryAddKeyedSingleton(
             group, (provider, _) => provider.GetRequiredService<RaftRuntime>().GetPartitionClient(group));
-        services.TryAddKeyedSingleton(typeof(IRaftGroup<,>), group, typeof(NamedRaftGroup<,>));
+        services.TryAddKeyedSingleton<IRaftGroup>(group, (provider, _) => provider.GetRequiredKeyedService<RaftClient>(group));
     }
 
     public static void AddUnkeyedDictionary<TKey, TValue>(this IServiceCollection services, string name)

@@ -31,10 +31,14 @@ internal sealed class RuntimeSettings
     /// <param name="configuration">The configuration with the section <c>Raft</c>, if there is one.</param>
     /// <param name="isDevelopment">Whether to run a single local server if no server is configured.</param>
     /// <param name="application">The application's HOCON, if the servers run in its actor system.</param>
+    /// <param name="services">The services for state machines and outbox handlers.</param>
     /// <exception cref="RaftConfigurationException">A setting is invalid, or features conflict.</exception>
-    public RuntimeSettings(RaftBuilder builder, IConfiguration? configuration, bool isDevelopment, Config? application)
+    public RuntimeSettings(
+        RaftBuilder builder, IConfiguration? configuration, bool isDevelopment, Config? application, IServiceProvider services)
     {
         Builder = builder;
+        Services = services;
+        Outbox = builder.OutboxHandlers.Aggregate(new OutboxHandlers(), (all, add) => add(all, services));
         var section = configuration?.GetSection(SectionName);
         var reference = builder.Features.Aggregate(HostingDefaults.Config, static (all, feature) =>
             all.WithFallback(feature.Defaults));
@@ -73,6 +77,10 @@ internal sealed class RuntimeSettings
     public static Config NoShutdownHook { get; } = "akka.coordinated-shutdown.run-by-clr-shutdown-hook = off";
 
     public RaftBuilder Builder { get; }
+
+    public IServiceProvider Services { get; }
+
+    public OutboxHandlers Outbox { get; }
 
     /// <summary>The configuration of the servers' actor system.</summary>
     public Config Config { get; private set; }
@@ -143,8 +151,9 @@ internal sealed class RuntimeSettings
 
     private Config Complete(Config userConfig, Config reference)
     {
+        var declared = Builder.Groups.SelectMany(group => group.NewTypedMachine?.Invoke(Services).Validate().MessageTypes ?? []);
         var types = userConfig.GetStringList("raft.types", [])
-            .Concat(Builder.Types.Select(static one => one.AssemblyQualifiedName!));
+            .Concat(Builder.Types.Concat(declared).Select(static one => one.AssemblyQualifiedName!));
 
         // Put all group sections in one HOCON document, because each section lookup merges every fallback again.
         var sections = string.Join('\n', Builder.Groups.Select(group => SectionOf(group, userConfig)));

@@ -118,12 +118,13 @@ internal sealed class PersistenceFeature(
 
     private EntitySettings SettingsOf(Config settings) => new(settings, name, partitions);
 
-    private ServerStarter Prepare(Config config)
+    private ServerStarter Prepare(RuntimeSettings runtime)
     {
+        var config = runtime.Config;
         ThrowIfPartitionCountChanged(config);
         return partitions > 0
             ? PartitionedServer.Fixed(config, _group, partitions, static feed => new EntityLog(feed)).Start
-            : GroupDefinition.Single(_group, static feed => new EntityLog(feed!), isWatched: true).Prepare(config);
+            : GroupDefinition.Single(_group, static (_, feed) => new EntityLog(feed!), isWatched: true).Prepare(runtime);
     }
 
     /// <summary>

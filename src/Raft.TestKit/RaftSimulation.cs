@@ -15,8 +15,7 @@ namespace Raft.TestKit;
 /// <example>
 /// Running one seed:
 /// <code>
-/// new RaftSimulation(() => new Ledger()) { Types = [typeof(Deposit)] }
-///     .Run(seed, random => new Deposit("bob", random.Next(100)));
+/// new RaftSimulation(() => new Ledger()).Run(seed, random => new Deposit("bob", random.Next(100)));
 /// </code>
 /// </example>
 public sealed class RaftSimulation(Func<IStateMachine> factory)
@@ -24,7 +23,7 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
     private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>
-    /// The types of the commands, queries and results that are not raw bytes, as in <c>raft.types</c>. Empty by default.
+    /// For a low-level state machine, the types of the commands, queries and results that are not raw bytes. Empty by default.
     /// </summary>
     public IReadOnlyList<Type> Types { get; init; } = [];
 
@@ -56,8 +55,8 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
     /// </exception>
     public RaftSimulationResult Run(int seed, Func<Random, object> next)
     {
-        MachineUnderTest.RequireInMemory(factory());
-        var world = new SimulatedWorld((ulong)seed, new Trace(false), Types);
+        var declared = (MachineUnderTest.RequireInMemory(factory()) as TypedStateMachine)?.Validate().MessageTypes ?? [];
+        var world = new SimulatedWorld((ulong)seed, new Trace(false), Types.Concat(declared));
         var log = new AppliedLog(Describe ?? ValueFormatter.Format);
         var group = new SimulatedGroup(
             world, GroupFaults.Plan((ulong)seed), server => new RecordedMachine(server.Id.Value, factory(), log));

@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Client;
 using Raft.Settings;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Servers;
@@ -19,9 +20,9 @@ namespace Raft.TestKit;
 /// Checking that a command survives the loss of the leader:
 /// <code>
 /// var group = new RaftTestGroup(servers: 3, () => new Counters());
-/// group.Apply("visits");
+/// group.Apply(new Increment("visits"));
 /// group.Kill(group.Leader);
-/// Assert.Equal(1L, group.Read("visits"));
+/// Assert.Equal(1L, group.Read(new GetCount("visits")));
 /// </code>
 /// </example>
 public sealed class RaftTestGroup
@@ -32,9 +33,19 @@ public sealed class RaftTestGroup
     private readonly Lock _gate = new();
     private readonly SimulatedWorld _world;
     private readonly SimulatedGroup _group;
+    private readonly RecordedOutbox _outbox = new();
     private readonly List<string> _warnings = [];
 
-    /// <summary>Creates a group and starts its servers.</summary>
+    /// <summary>Creates a group with a <see cref="StateMachine{TState}"/>, and starts its servers.</summary>
+    /// <param name="servers">The number of servers, 1 to 9.</param>
+    /// <param name="factory">Creates the empty state machine of a server.</param>
+    /// <exception cref="RaftConfigurationException">A type cannot be serialized. The message gives the reason.</exception>
+    public RaftTestGroup(int servers, Func<TypedStateMachine> factory)
+        : this(servers, factory, factory().Validate().MessageTypes, isWatched: true)
+    {
+    }
+
+    /// <summary>Creates a group with a low-level state machine, and starts its servers.</summary>
     /// <param name="servers">The number of servers, 1 to 9.</param>
     /// <param name="factory">Creates the empty state machine of a server.</param>
     /// <param name="types">
@@ -42,6 +53,11 @@ public sealed class RaftTestGroup
     /// </param>
     /// <exception cref="RaftConfigurationException">A type cannot be serialized. The message gives the reason.</exception>
     public RaftTestGroup(int servers, Func<IStateMachine> factory, params IEnumerable<Type> types)
+        : this(servers, factory, types, isWatched: false)
+    {
+    }
+
+    private RaftTestGroup(int servers, Func<IStateMachine> factory, IEnumerable<Type> types, bool isWatched)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(servers, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(servers, 9);
@@ -50,7 +66,14 @@ public sealed class RaftTestGroup
         // Retain no log entries behind a snapshot, so that a lagging server always has to install a snapshot if one was taken
         // in the meantime.
         var snapshots = new SnapshotSettings { TrailingEntries = 0 };
-        var plan = new GroupPlan { Servers = servers, Snapshots = snapshots, StateDirectory = () => StateDirectory };
+        var plan = new GroupPlan
+        {
+            Servers = servers,
+            Snapshots = snapshots,
+            StateDirectory = () => StateDirectory,
+            NewFeed = _ => isWatched ? new ChangeFeed(new WatchSettings().MaxBytes) : null,
+            Outbox = _outbox.Target,
+        };
         _group = new SimulatedGroup(_world, plan, _ => factory());
     }
 
@@ -90,31 +113,49 @@ public sealed class RaftTestGroup
     /// </exception>
     public object? Apply(object command) => ((Applied)AskLeader(new Apply(command))).Result;
 
+    /// <inheritdoc cref="Apply(object)" path="/summary|/exception"/>
+    public TResult Apply<TResult>(ICommand<TResult> command) => TypedResults.Cast<TResult>(Apply((object)command), Outcome.Done);
+
+    /// <inheritdoc cref="Read(object)" path="/summary|/exception"/>
+    public TResult Read<TResult>(IQuery<TResult> query) => TypedResults.Cast<TResult>(Read((object)query), Outcome.NotDone);
+
+    /// <inheritdoc cref="ReadFrom(string, object)" path="/summary|/exception"/>
+    public TResult ReadFrom<TResult>(string server, IQuery<TResult> query) =>
+        TypedResults.Cast<TResult>(ReadFrom(server, (object)query), Outcome.NotDone);
+
+    /// <summary>
+    /// Runs the group until its outbox is empty, and returns the messages of one type that it has delivered so far. No real
+    /// handler runs. The list is in the order of delivery, and may have repeats if a leader was lost.
+    /// </summary>
+    /// <typeparam name="TMessage">The type of the messages, or one of their base types.</typeparam>
+    /// <exception cref="TimeoutException">The outbox did not empty within 60 seconds of virtual time.</exception>
+    public IReadOnlyList<OutboxMessage<TMessage>> GetDelivered<TMessage>()
+    {
+        RunUntil(() => _group.Leader is { } leader && RecordedOutbox.IsEmptyOn(leader), "the outbox was not delivered");
+        return _outbox.OfType<TMessage>();
+    }
+
     /// <summary>
     /// Runs a linearizable query on the leader. The result reflects every command that has been applied.<inheritdoc
-    /// cref="Apply" />
+    /// cref="Apply(object)" />
     /// </summary>
     public object? Read(object query) => ((ReadResult)AskLeader(new Read(query))).Result;
 
     /// <summary>Runs a query on one server's local state, which may be stale.</summary>
     /// <param name="server">The server's name.</param>
-    /// <param name="query">Raw bytes, or an object of a type passed to the constructor. <inheritdoc cref="Apply" /></param>
+    /// <param name="query">Raw bytes, or an object of a type passed to the constructor. <inheritdoc cref="Apply(object)" /></param>
     public object? ReadFrom(string server, object query) =>
         ((ReadResult)Ask(() => Find(server), new Read(query, ReadConsistency.Stale))).Result;
 
     /// <summary>
-    /// Creates a typed client, for testing code that depends on <see cref="IRaftGroup{TCommand, TResult}"/>. Each call runs
+    /// Creates a typed client, for testing code that depends on <see cref="IRaftGroup"/>. Each call runs
     /// the group and returns a completed task.
     /// </summary>
-    /// <typeparam name="TCommand">The type of the commands.</typeparam>
-    /// <typeparam name="TResult">The type of the commands' results.</typeparam>
     /// <remarks>
     /// Like a real client, it fails with a <see cref="RaftRequestException"/>, and gives up after the call's timeout (10 s by
-    /// default), measured in virtual time.
+    /// default), measured in virtual time. A watch runs the group until the next change, and fails if none comes in 60 s.
     /// </remarks>
-    public IRaftGroup<TCommand, TResult> Client<TCommand, TResult>()
-        where TCommand : notnull => new TestClient<TCommand, TResult>(
-            (request, timeout) => TryAsk(() => _group.Leader, request, timeout));
+    public IRaftGroup Client() => new TestClient((request, timeout) => TryAsk(() => _group.Leader, request, timeout), () => Time);
 
     /// <summary>Takes a snapshot on a server and compacts its log.</summary>
     /// <param name="server">The server's name.</param>

@@ -1,12 +1,16 @@
 using Akka.Event;
+using Raft.Actors.Client;
+using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Partitions;
 using Raft.Partitions.Client;
+using Raft.Partitions.Hosting;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 using Raft.Partitions.StateMachine;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Partitioned;
+using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 
 namespace Raft.TestKit;
@@ -22,10 +26,10 @@ namespace Raft.TestKit;
 /// <example>
 /// Checking that state survives a split:
 /// <code>
-/// var orders = new RaftTestPartitionedGroup(servers: 3, partitions: 1, () => new Orders(), typeof(Place));
+/// var orders = new RaftTestPartitionedGroup(servers: 3, partitions: 1, () => new Orders());
 /// orders.Apply("ann", new Place("ann", "tea"));
 /// orders.Split(1);
-/// Assert.Equal(1L, orders.Read("ann", "ann"));
+/// Assert.Equal(1L, orders.Read("ann", new CountOrders("ann")));
 /// </code>
 /// </example>
 public sealed class RaftTestPartitionedGroup
@@ -38,6 +42,7 @@ public sealed class RaftTestPartitionedGroup
     private readonly PartitionedState _state;
     private readonly Action<object, Action<object>> _send;
     private readonly HashSet<ServerId> _isolated = [];
+    private readonly RecordedOutbox _outbox = new();
     private string _lastWarning = "none";
 
     /// <summary>Starts the servers, and runs them until every partition has a leader.</summary>
@@ -46,7 +51,7 @@ public sealed class RaftTestPartitionedGroup
     /// <param name="factory">
     /// Creates the empty in-memory state machine of one key slot (the keys that hash to the same slot number).
     /// </param>
-    /// <param name="types">The types of commands, queries and results, as in <c>raft.types</c>.</param>
+    /// <param name="types">For a low-level state machine, the types of commands, queries and results.</param>
     /// <exception cref="RaftConfigurationException">A type or the state machine is not supported.</exception>
     public RaftTestPartitionedGroup(int servers, int partitions, Func<IStateMachine> factory, params IEnumerable<Type> types)
     {
@@ -55,12 +60,26 @@ public sealed class RaftTestPartitionedGroup
         ArgumentOutOfRangeException.ThrowIfLessThan(partitions, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(partitions, PartitionMap.MaxPartitions);
         ArgumentNullException.ThrowIfNull(factory);
-        _world = new SimulatedWorld(1, new Trace(false), types) { Logged = OnLogged };
+        var declared = (factory() as TypedStateMachine)?.Validate().MessageTypes;
+        _world = new SimulatedWorld(1, new Trace(false), types.Concat(declared ?? [])) { Logged = OnLogged };
         _ = new PartitionMachine(factory, RaftSerialization.CodecOf(_world.System));
         var settings = new PartitionSettings { SlotsPerMove = 256, RetireAfter = TimeSpan.FromSeconds(1) };
-        _state = new PartitionedState(_world, new PartitionPlan(servers, partitions) { Settings = settings }, _ => factory());
+        var plan = new PartitionPlan(servers, partitions) { Settings = settings, Configure = Configure };
+        _state = new PartitionedState(_world, plan, _ => factory());
         _send = _state.StartClient();
         Settle();
+
+        RaftEnvironment Configure(int partition, SimulatedServer server, RaftEnvironment environment)
+        {
+            if (partition == Partition.MapId || declared is null)
+            {
+                return environment;
+            }
+
+            var (machine, signals) = PartitionedServer.CreateSlottedReplica(
+                _ => factory(), isWatched: true, environment.Settings, environment.Codec, directory: null);
+            return environment with { StateMachine = machine, Changes = signals, Outbox = _outbox.Target };
+        }
     }
 
     /// <summary>The names of the servers.</summary>
@@ -84,19 +103,36 @@ public sealed class RaftTestPartitionedGroup
     /// <summary>Runs a linearizable query on the state machine of the slot that a key hashes to.</summary>
     /// <param name="key">The key that selects the slot.</param>
     /// <param name="query">
-    /// Raw bytes, or an object of a type passed to the constructor. <inheritdoc cref="Apply" path="/returns|/exception"/>
+    /// Raw bytes, or an object of a type passed to the constructor. <inheritdoc cref="Apply(string, object)" path="/returns|/exception"/>
     /// </param>
     public object? Read(string key, object query) => Require<ReadResult>(Send(key, new Read(query), RequestTimeout)).Result;
+
+    /// <inheritdoc cref="Apply(string, object)" path="/summary|/exception"/>
+    public TResult Apply<TResult>(string key, ICommand<TResult> command) =>
+        TypedResults.Cast<TResult>(Apply(key, (object)command), Outcome.Done);
+
+    /// <inheritdoc cref="Read(string, object)" path="/summary|/exception"/>
+    public TResult Read<TResult>(string key, IQuery<TResult> query) =>
+        TypedResults.Cast<TResult>(Read(key, (object)query), Outcome.NotDone);
+
+    /// <inheritdoc cref="RaftTestGroup.GetDelivered"/>
+    public IReadOnlyList<OutboxMessage<TMessage>> GetDelivered<TMessage>()
+    {
+        Run(() => _world.RunUntil(_world.Elapsed + RequestTimeout, AreOutboxesEmpty));
+        return AreOutboxesEmpty()
+            ? _outbox.OfType<TMessage>()
+            : throw new TimeoutException($"The outboxes were not delivered. The last warning was: {_lastWarning}");
+
+        bool AreOutboxesEmpty() =>
+            Map.Owners.Distinct().All(partition => _state.LeaderOf(partition) is { } leader && RecordedOutbox.IsEmptyOn(leader));
+    }
 
     /// <summary>
     /// Creates a typed client for the state machine of the slot that a key hashes to. Each call runs the group and returns a
     /// completed task.
     /// </summary>
-    /// <typeparam name="TCommand">The type of the commands.</typeparam>
-    /// <typeparam name="TResult">The type of the commands' results.</typeparam>
     /// <param name="key">The key that selects the slot.</param>
-    public IRaftGroup<TCommand, TResult> Client<TCommand, TResult>(string key)
-        where TCommand : notnull => new TestClient<TCommand, TResult>((request, timeout) => Send(key, request, timeout));
+    public IRaftGroup Client(string key) => new TestClient((request, timeout) => Send(key, request, timeout), () => _world.Elapsed);
 
     /// <summary>
     /// Moves half of a partition's key slots to a new partition, by transferring snapshots of their state machines.

@@ -170,7 +170,8 @@ public sealed record ReadResult(long Index, object? Result) : IRaftReply
     public override string ToString() => $"{nameof(ReadResult)} at {Index}: {PayloadName.Of(Result)}";
 
     /// <summary>
-    /// The state's <see cref="Command.Revision"/>. To watch the changes after this read, start at the next one.
+    /// The state's <see cref="Command.Revision"/>. To watch the changes after this read, start at the next one. In a
+    /// partitioned group, it is the revision of the key's hash slot.
     /// </summary>
     public long Revision => Index + RevisionOffset;
 

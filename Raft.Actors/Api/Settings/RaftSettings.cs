@@ -64,6 +64,7 @@ public sealed record RaftSettings
         Sessions = new SessionSettings(raft);
         Snapshots = new SnapshotSettings(raft);
         Watch = new WatchSettings(raft);
+        Outbox = new OutboxSettings(raft);
         Integrity = new IntegritySettings(raft);
         Dispatcher = ReadString(raft, "dispatcher");
         StateMachineDispatcher = ReadString(raft, "state-machine.dispatcher");
@@ -206,6 +207,9 @@ public sealed record RaftSettings
 
     /// <summary>The settings for watching key changes (<c>raft.watch</c>).</summary>
     public WatchSettings Watch { get; init; }
+
+    /// <summary>The settings for the delivery of outbox messages (<c>raft.outbox</c>).</summary>
+    public OutboxSettings Outbox { get; init; }
 
     /// <summary>The settings for consistency checks, scrubbing and repair (<c>raft.integrity</c>).</summary>
     public IntegritySettings Integrity { get; init; }
@@ -373,6 +377,7 @@ public sealed record RaftSettings
         Sessions.Validate();
         Snapshots.Validate();
         Watch.Validate();
+        Outbox.Validate();
         Integrity.Validate();
         Check(
             LogTimeInterval >= TimeSpan.FromMilliseconds(10) && LogTimeInterval <= TimeSpan.FromDays(1),

@@ -2,7 +2,7 @@ namespace Raft;
 
 /// <summary>
 /// An optional interface for a state machine that needs to know when its state was replaced or rewound, for example because it
-/// publishes its changes to watchers, or issues numbers that must never repeat.
+/// keeps a cache, or issues numbers that must never repeat.
 /// </summary>
 public interface IRestoreObserver
 {
@@ -13,7 +13,9 @@ public interface IRestoreObserver
     /// <param name="revision">
     /// The state's <see cref="Command.Revision"/>. The state machine may not have seen the commands up to this revision.
     /// </param>
-    void OnRestored(long revision);
+    void OnRestored(long revision)
+    {
+    }
 
     /// <summary>
     /// Called when history was rewound by a restore or a forced recovery. Like a command, it is called at the same log index on

@@ -17,9 +17,10 @@ public interface ITimedStateMachine
 /// A command that the leader appends on the state machine's behalf once it is due. Like any command, it is applied at the
 /// same log index on every server.
 /// </summary>
-/// <param name="LogTime">The <see cref="Command.LogTime"/> at which the command is due, in milliseconds.</param>
-/// <param name="Bytes">The command's payload.</param>
+/// <param name="LogTime">The <see cref="Raft.Command.LogTime"/> at which the command is due, in milliseconds.</param>
+/// <param name="Command">The command: bytes, or an object of a type listed in <c>raft.types</c>.</param>
 /// <remarks>
-/// The command may be applied more than once. It may also be late, for example while the group has no leader.
+/// The command may be applied more than once. It may also be late, for example while the group has no leader. If applying
+/// it leaves <see cref="ITimedStateMachine.Next"/> unchanged, the leader logs a warning, and repeats it once per second.
 /// </remarks>
-public sealed record TimedCommand(long LogTime, ReadOnlyMemory<byte> Bytes);
+public sealed record TimedCommand(long LogTime, object Command);

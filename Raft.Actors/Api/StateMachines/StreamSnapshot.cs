@@ -26,7 +26,7 @@ public sealed class StreamSnapshot : IStateMachineSnapshot
 
     /// <summary>
     /// Serializes the state into an in-memory buffer, as a snapshot that enables consistency checks
-    /// (docs/guide/state-machines.md).
+    /// (docs/guide/low-level-state-machines.md).
     /// </summary>
     /// <param name="write">
     /// A callback that writes the state. Equal states must produce equal bytes, so sort dictionaries and sets, and compare

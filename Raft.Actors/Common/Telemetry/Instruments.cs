@@ -167,6 +167,17 @@ internal static class Instruments
         "raft.quota.utilization", null, "The used fraction of the quota; in a partition, that of its fullest hash slot.",
         static server => server.Quota is { IsKnown: true } level ? level.Utilization : null);
 
+    public static Counter<long> OutboxFailures { get; } = Meter.CreateCounter<long>(
+        "raft.outbox.failures", "{attempt}", "The number of failed attempts to deliver an outbox message. They are retried.");
+
+    public static ObservableGauge<int> OutboxMessages { get; } = Gauge<int>(
+        "raft.outbox.messages", "{message}", "The number of messages whose delivery is not confirmed yet.",
+        static server => server.Outbox?.Count);
+
+    public static ObservableGauge<double> OutboxAge { get; } = Gauge<double>(
+        "raft.outbox.age", "s", "How long the oldest undelivered message has waited, or 0 if there is none.",
+        static server => server.OutboxAge?.TotalSeconds);
+
     public static ObservableGauge<long> FollowerLag { get; } = Meter.CreateObservableGauge(
         "raft.follower.lag",
         static () => MeasuredServers.All.SelectMany(static server => server.Followers.Select(
@@ -182,7 +193,7 @@ internal static class Instruments
 
     /// <summary>The counters whose only tags are the group and the server.</summary>
     public static ImmutableArray<Counter<long>> Counters { get; } =
-        [LeaderChanges, NodeRestarts, ProposalsCommitted, ProposalsLost, SnapshotFailures, Repairs];
+        [LeaderChanges, NodeRestarts, ProposalsCommitted, ProposalsLost, SnapshotFailures, Repairs, OutboxFailures];
 
     /// <summary>Creates a gauge with one measurement per running server. Servers whose value is null are omitted.</summary>
     private static ObservableGauge<T> Gauge<T>(string name, string? unit, string description, Func<ServerMetrics, T?> read)

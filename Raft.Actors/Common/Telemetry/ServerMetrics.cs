@@ -63,6 +63,12 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>How much of its quota the state uses, or null if it has no quota.</summary>
     public QuotaLevel? Quota { get; set; }
 
+    /// <summary>The replica's undelivered messages, or null if it has no outbox or no trusted state.</summary>
+    public OutboxStatus? Outbox { get; set; }
+
+    /// <summary>How long the oldest undelivered message has waited.</summary>
+    public TimeSpan? OutboxAge => Outbox?.AgeAt(Now);
+
     /// <summary>The result of the last replica consistency check, and any unrepaired damage or divergence.</summary>
     public IntegrityStatus Integrity { get; private set; } = new();
 
@@ -144,6 +150,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
 
     /// <summary>Counts a repair of a damaged or diverged state, snapshot or journal segment.</summary>
     public void RecordRepair() => Instruments.Repairs.Add(1, _tags);
+
+    /// <summary>Counts a failed attempt to deliver an outbox message.</summary>
+    public void RecordOutboxFailure() => Instruments.OutboxFailures.Add(1, _tags);
 
     /// <summary>Sets the integrity status that the gauges report.</summary>
     public void SetIntegrity(IntegrityStatus integrity) => Integrity = integrity;

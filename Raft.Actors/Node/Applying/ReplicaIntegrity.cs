@@ -125,7 +125,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 
         if (IsHashable is false)
         {
-            return "the state machine has no canonical snapshot (docs/guide/state-machines.md)";
+            return "the state machine has no canonical snapshot (docs/guide/low-level-state-machines.md)";
         }
 
         return null;

@@ -67,6 +67,12 @@ internal sealed class StateMachineProxy(
     /// <summary>Decides which commands only an operator may send; null if there are none.</summary>
     public IOperatorRule? OperatorRule { get; set; }
 
+    /// <summary>Refuses the commands that the state machine has no handler for; null if it takes any.</summary>
+    public ICommandFilter? CommandFilter { get; set; }
+
+    /// <summary>The reason why the application's commands must wait, if the outbox is full at <see cref="LastApplied"/>.</summary>
+    public string? OutboxRejection { get; private set; }
+
     /// <summary>The index of the last entry sent to the state machine, which may not have applied it yet.</summary>
     public long LastDispatched { get; private set; }
 
@@ -245,6 +251,7 @@ internal sealed class StateMachineProxy(
         LastApplied = applied.Index;
         ManualRestore = applied.Restore;
         RemovalCheck = applied.RemovalCheck;
+        OutboxRejection = applied.OutboxRejection;
         state.Metrics.LastApplied = applied.Index;
         state.Configurations.CompactTo(applied.Index);
     }

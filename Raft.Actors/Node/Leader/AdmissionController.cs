@@ -27,9 +27,12 @@ internal sealed class AdmissionController(
     {
         EncodedPayload data;
         object? decoded;
+        string? unhandled;
         try
         {
             (data, decoded) = machine.Codec.EncodeReadable(apply.Command);
+            decoded ??= apply.Decoded?.Take(data);
+            unhandled = FindUnhandled(data, decoded, apply.Extensions.Span);
         }
         catch (PayloadException exception)
         {
@@ -51,7 +54,7 @@ internal sealed class AdmissionController(
             const string Reason = "this command requires the role operate; see raft.tls.roles on the servers";
             Refuse(outbox.Sender, new InvalidRequest(Reason));
         }
-        else if (apply.Session?.ValidationError is { } error)
+        else if ((apply.Session?.ValidationError ?? unhandled) is { } error)
         {
             Refuse(outbox.Sender, new InvalidRequest(error));
         }
@@ -59,7 +62,7 @@ internal sealed class AdmissionController(
         {
             var proposal = new Proposal(EntryKind.Command, data, apply.Extensions, outbox.Sender)
             {
-                Decoded = size <= DecodedCommand.MaxBytes ? decoded ?? apply.Decoded?.Take(data) : null,
+                Decoded = size <= DecodedCommand.MaxBytes ? decoded : null,
                 Session = apply.Session,
                 IsTimed = isTimed,
                 MinimumVersion = apply.MinimumVersion,
@@ -136,7 +139,8 @@ internal sealed class AdmissionController(
     /// </summary>
     public void Accept(Proposal proposal)
     {
-        if ((version.GetRejection(proposal.MinimumVersion) ?? types.GetRejection(proposal)) is { } reason)
+        if ((version.GetRejection(proposal.MinimumVersion) ?? types.GetRejection(proposal) ?? GetOutboxRejection(proposal))
+            is { } reason)
         {
             Refuse(proposal.Client, new Unavailable(reason));
             return;
@@ -199,6 +203,15 @@ internal sealed class AdmissionController(
 
     private void ProposeSession(EntryKind kind, CommandSession session) =>
         Propose(new Proposal(kind, EncodedPayload.None, default, outbox.Sender) { Session = session }, enqueueTimeout: null);
+
+    private string? FindUnhandled(EncodedPayload data, object? decoded, ReadOnlySpan<byte> extensions) =>
+        machine.CommandFilter is { } filter && (decoded ?? machine.Codec.Decode(data)) is { } command
+            ? filter.GetRejection(command, extensions)
+            : null;
+
+    // Only a typed state machine has an outbox, and its application's commands are objects. The library's own are bytes, and
+    // must pass, because they empty the outbox or move it to another partition.
+    private string? GetOutboxRejection(Proposal proposal) => proposal.Data.IsObject ? machine.OutboxRejection : null;
 
     private bool CanValidateTypes(Proposal proposal) => !proposal.Data.IsObject || leadership.HasQuorumResponded;
 

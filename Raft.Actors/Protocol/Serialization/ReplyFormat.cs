@@ -43,7 +43,7 @@ internal static class ReplyFormat
         writer.Index(message.Index);
         WriteResult(ref writer, message.Result, codec);
         writer.Duration(message.Staleness);
-        writer.Index(message.RevisionOffset);
+        writer.Signed(message.RevisionOffset);
         writer.Group(message.Source.Group);
     }
 
@@ -55,7 +55,7 @@ internal static class ReplyFormat
             : new ReadResult(index, result)
             {
                 Staleness = reader.Duration(),
-                RevisionOffset = reader.Index(),
+                RevisionOffset = reader.Signed(),
                 Source = new ChangeSource(reader.Group()),
             };
     }

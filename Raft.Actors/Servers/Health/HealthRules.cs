@@ -1,3 +1,5 @@
+using Raft.Settings;
+
 namespace Raft.Actors.Servers.Health;
 
 /// <summary>
@@ -33,6 +35,23 @@ internal static class HealthRules
         }
 
         return behind.Count == 0 ? null : string.Join("; ", behind);
+    }
+
+    /// <summary>Reports a message that is stuck, or an outbox that is nearly full.</summary>
+    /// <param name="outbox">A replica's outbox; null if it has none.</param>
+    /// <param name="age">How long its oldest message has waited.</param>
+    /// <param name="settings">The limits.</param>
+    public static string? FindOutboxProblem(OutboxStatus? outbox, TimeSpan? age, OutboxSettings settings)
+    {
+        if (outbox is null || !(age >= settings.StuckAfter || outbox.Bytes >= settings.MaxBytes / 4 * 3))
+        {
+            return null;
+        }
+
+        var cause = outbox.LastFailure is null ? "see the leader's log" : $"the last attempt failed with {outbox.LastFailure}";
+        return $"{outbox.Count} messages are undelivered, and use {100 * outbox.Bytes / settings.MaxBytes}% of "
+            + $"raft.outbox.max-bytes. The oldest has waited for {age?.TotalSeconds:0} s; {cause}. Fix its handler, or drop it "
+            + $"with 'raftctl outbox drop {outbox.OldestId}'";
     }
 
     /// <summary>Reports an overdue snapshot.</summary>

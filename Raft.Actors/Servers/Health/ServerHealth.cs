@@ -36,6 +36,13 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
             return cluster.State == ClusterHealth.Healthy ? null : cluster.Verdict;
         }
 
+        if (kind == HealthCheckKind.Outbox)
+        {
+            return Extension?.MetricsOf(group)
+                .Select(replica => HealthRules.FindOutboxProblem(replica.Outbox, replica.OutboxAge, _settings.Value.Outbox))
+                .FirstOrDefault(static problem => problem is not null);
+        }
+
         if (kind == HealthCheckKind.Quota)
         {
             // The replicas publish their usage, so a node that is too busy to respond cannot hide it.

@@ -1,7 +1,8 @@
 namespace Raft.Actors.StateMachine.Integrity;
 
 /// <summary>From the state machine's actor to the node: the state machine was created.</summary>
-internal sealed record StateMachineCreated(ServerBuild Build, IOperatorRule? OperatorRule = null);
+internal sealed record StateMachineCreated(
+    ServerBuild Build, IOperatorRule? OperatorRule = null, ICommandFilter? CommandFilter = null);
 
 /// <summary>From the node to the state machine's actor: report whether the state has a canonical snapshot.</summary>
 internal sealed record ProbeHashing

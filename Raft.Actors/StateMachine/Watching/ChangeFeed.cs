@@ -17,11 +17,10 @@ internal enum FeedState
 /// <remarks>
 /// All watchers share the history. A watcher holds only its position, so a slow watcher uses no extra memory. If it falls
 /// behind the history, it is notified that its changes were compacted.
-/// <para>The state machine reports each command by calling <see cref="Applied(in Command, ReadOnlySpan{KeyChange})"/>
-/// and, as an <see cref="IRestoreObserver"/>, each restore by calling <see cref="Restored"/>.
-/// The class is thread-safe for one writer, the state machine, and any number of readers.</para>
+/// <para>A low-level state machine reports its changes by calling <see cref="Applied(in Command, ReadOnlySpan{KeyChange})"/>. The
+/// library reports restores itself. The class is thread-safe for one writer, the state machine, and any number of readers.</para>
 /// <para>Create one feed per server, outside the state machine factory. The feed outlives node restarts and ignores replayed
-/// commands. Pass it to <see cref="RaftExtension.Start"/>, which uses it to serve <see cref="ReadChanges"/>.</para>
+/// commands. Pass it to <c>RaftExtension.Start</c>, which uses it to serve <see cref="ReadChanges"/>.</para>
 /// </remarks>
 public sealed class ChangeFeed(long maxBytes)
 {
@@ -128,7 +127,7 @@ public sealed class ChangeFeed(long maxBytes)
     /// changes and discards its history.
     /// </summary>
     /// <param name="index">The revision of the restored state.</param>
-    public void Restored(long index)
+    internal void Restored(long index)
     {
         lock (_lock)
         {

@@ -8,7 +8,7 @@ namespace Samples.Stock;
 /// stores the last closed day, so no day is closed twice, and a run missed while all servers were down happens after they
 /// restart.
 /// </summary>
-public sealed class NightlyJob(CoordinationClient locks, IRaftGroup<StockCommand, Receipt> stock, ILogger<NightlyJob> log)
+public sealed class NightlyJob(CoordinationClient locks, IRaftGroup stock, ILogger<NightlyJob> log)
     : BackgroundService
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)

@@ -5,7 +5,7 @@ using Samples.Stock;
 
 var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddRaft(raft => raft
-    .AddGroup("stock", () => new Warehouse(), typeof(StockCommand), typeof(Receipt))
+    .AddGroup<Warehouse>("stock")
     .AddLocks());
 builder.Services.AddHostedService<NightlyJob>();
 
@@ -24,10 +24,10 @@ var app = builder.Build();
 app.MapRaft(read: "staff", operate: "operators");
 app.MapHealthChecks("/health");
 
-app.MapGet("/items/{item}", (string item, IRaftGroup<StockCommand, Receipt> stock) => stock.ReadAsync<long>(item));
-app.MapPost("/items/{item}/deliveries", (string item, int count, IRaftGroup<StockCommand, Receipt> stock) =>
+app.MapGet("/items/{item}", (string item, IRaftGroup stock) => stock.ReadAsync(new GetStock(item)));
+app.MapPost("/items/{item}/deliveries", (string item, int count, IRaftGroup stock) =>
     RespondAsync(stock.ApplyAsync(new Deliver(item, count))));
-app.MapPost("/items/{item}/sales", (string item, int count, IRaftGroup<StockCommand, Receipt> stock) =>
+app.MapPost("/items/{item}/sales", (string item, int count, IRaftGroup stock) =>
     RespondAsync(stock.ApplyAsync(new Sell(item, count))));
 app.Run();
 

@@ -7,7 +7,7 @@ public sealed class WarehouseTests
 {
     [Fact]
     public void All_servers_come_to_the_same_stock_also_through_snapshots() =>
-        new StateMachineCheck(() => new Warehouse()) { Queries = ["item0", "item1"] }.Run(random => random.Next(3) switch
+        new StateMachineCheck(() => new Warehouse()) { Queries = [new GetStock("item0")] }.Run(random => random.Next(3) switch
         {
             0 => new Deliver($"item{random.Next(2)}", random.Next(-1, 9)),
             1 => new Sell($"item{random.Next(2)}", random.Next(-1, 9)),
@@ -17,7 +17,7 @@ public sealed class WarehouseTests
     [Fact]
     public void A_new_leader_does_not_sell_the_same_pieces_again()
     {
-        var group = new RaftTestGroup(3, () => new Warehouse(), typeof(Deliver), typeof(Sell), typeof(Receipt));
+        var group = new RaftTestGroup(3, () => new Warehouse());
         group.Apply(new Deliver("bolt", 3));
         Assert.Equal(new Receipt(1), group.Apply(new Sell("bolt", 2)));
 

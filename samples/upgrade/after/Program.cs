@@ -14,16 +14,11 @@ builder.Logging.SetMinimumLevel(LogLevel.Warning);
 builder.Configuration["Raft:ServerId"] = server;
 builder.Configuration["Raft:Servers"] = "1@127.0.0.1:4091,2@127.0.0.1:4092,3@127.0.0.1:4093";
 builder.Configuration["Raft:Storage:Directory"] = $"data/{server}";
-builder.Services.AddRaft(raft => raft.AddGroup("shelf", () => new Shelf()));
+builder.Services.AddRaft(raft => raft.AddGroup<Shelf>("shelf"));
 
 var app = builder.Build();
-app.MapPost("/{item}", (string item, IRaftGroup<string, long> shelf) => shelf.ApplyAsync(item));
-app.MapPost("/{item}/{count:long}", async (string item, long count, RaftClient shelf) =>
-{
-    // While any server supports only version 0, the leader rejects this command and the client retries.
-    var command = new Apply($"{item} {count}") { MinimumVersion = 1 };
-    return (await shelf.RequestAsync<Applied>(command, TimeSpan.FromSeconds(30))).Result;
-});
-app.MapGet("/{item}", (string item, IRaftGroup<string, long> shelf) => shelf.ReadAsync<long>(item));
+app.MapPost("/{item}", (string item, IRaftGroup shelf) => shelf.ApplyAsync(new Put(item)));
+app.MapPost("/{item}/{count:long}", (string item, long count, IRaftGroup shelf) => shelf.ApplyAsync(new Put(item, count)));
+app.MapGet("/{item}", (string item, IRaftGroup shelf) => shelf.ReadAsync(new GetCount(item)));
 await app.RunAsync();
 return 0;

@@ -1,74 +1,36 @@
-using System.Text.Json;
 using Raft;
 
 namespace Samples.Upgrade;
 
-/// <summary>
-/// A state machine that counts the items on a shelf. A command is an item name, and adds one of that item. New in version 1:
-/// a quantity may follow the name, and the shelf records the time of the last change.
-/// </summary>
-public sealed class Shelf : IStateMachine, IVersionedStateMachine
+// While any server lacks the new property, the leader refuses a command that uses it, and the client retries.
+public sealed record Put(string Item, long Count = 1) : ICommand<long>;
+
+public sealed record GetCount(string Item) : IQuery<long>;
+
+public sealed class Contents
 {
-    private SortedDictionary<string, long> _items = new(StringComparer.Ordinal);
-    private long _changedAt;
-    private int _version;
+    public Dictionary<string, long> Items { get; } = [];
 
-    public int SupportedVersion => 1;
+    public DateTimeOffset? ChangedAt { get; set; }
+}
 
-    public object? Apply(in Command command)
+/// <summary>A state machine that counts the items on a shelf.</summary>
+public sealed class Shelf : StateMachine<Contents>
+{
+    public Shelf()
     {
-        _version = Math.Max(_version, command.Version);
-        if (command.Value is not string text)
+        Command<Put, long>((put, context) =>
         {
-            return "refused: not a name";
-        }
+            // An old server would not record the time, so this begins once all servers support version 1.
+            if (context.Version >= 1)
+            {
+                State.ChangedAt = context.Timestamp;
+            }
 
-        if (command.Version == 0)
-        {
-            return Put(text, 1);
-        }
-
-        _changedAt = command.Timestamp;
-        var words = text.Split(' ');
-        return Put(words[0], words.Length > 1 && long.TryParse(words[1], out var count) ? count : 1);
+            return State.Items[put.Item] = State.Items.GetValueOrDefault(put.Item) + put.Count;
+        });
+        Query<GetCount, long>(query => State.Items.GetValueOrDefault(query.Item));
     }
 
-    public object? Query(object query) => _items.GetValueOrDefault((string)query);
-
-    /// <summary>
-    /// Writes the old format while the group is at version 0, because servers with the old software may have to read the
-    /// snapshot.
-    /// </summary>
-    public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(stream =>
-    {
-        if (_version == 0)
-        {
-            JsonSerializer.Serialize(stream, _items);
-        }
-        else
-        {
-            JsonSerializer.Serialize(stream, new[] { new Saved(_items, _changedAt) });
-        }
-    });
-
-    /// <summary>Reads both formats: the old one is a JSON object, and the new one is an array with one element.</summary>
-    public IStateMachineRestore BeginRestore() => new StreamRestore(stream =>
-    {
-        var json = JsonSerializer.Deserialize<JsonElement>(stream);
-        var version = json.ValueKind == JsonValueKind.Array ? 1 : 0;
-        var saved = version == 1
-            ? json[0].Deserialize<Saved>()!
-            : new Saved(json.Deserialize<Dictionary<string, long>>()!, 0);
-        var items = saved.Items.ToDictionary();
-        return () =>
-        {
-            _version = version;
-            _items = new(items, StringComparer.Ordinal);
-            _changedAt = saved.ChangedAt;
-        };
-    });
-
-    private long Put(string item, long count) => _items[item] = _items.GetValueOrDefault(item) + count;
-
-    private sealed record Saved(IReadOnlyDictionary<string, long> Items, long ChangedAt);
+    public override int SupportedVersion => 1;
 }

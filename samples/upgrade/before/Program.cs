@@ -14,10 +14,10 @@ builder.Logging.SetMinimumLevel(LogLevel.Warning);
 builder.Configuration["Raft:ServerId"] = server;
 builder.Configuration["Raft:Servers"] = "1@127.0.0.1:4091,2@127.0.0.1:4092,3@127.0.0.1:4093";
 builder.Configuration["Raft:Storage:Directory"] = $"data/{server}";
-builder.Services.AddRaft(raft => raft.AddGroup("shelf", () => new Shelf()));
+builder.Services.AddRaft(raft => raft.AddGroup<Shelf>("shelf"));
 
 var app = builder.Build();
-app.MapPost("/{item}", (string item, IRaftGroup<string, long> shelf) => shelf.ApplyAsync(item));
-app.MapGet("/{item}", (string item, IRaftGroup<string, long> shelf) => shelf.ReadAsync<long>(item));
+app.MapPost("/{item}", (string item, IRaftGroup shelf) => shelf.ApplyAsync(new Put(item)));
+app.MapGet("/{item}", (string item, IRaftGroup shelf) => shelf.ReadAsync(new GetCount(item)));
 await app.RunAsync();
 return 0;

@@ -156,12 +156,6 @@ public sealed partial class PartitionClient
         return new(system, new RaftClient(system.ActorOf(props, actorName), settings), groups);
     }
 
-    /// <summary>
-    /// Whether a client is bound to one hash slot, as those from <see cref="For"/> and <see cref="ForSlot"/> are. Only such
-    /// clients have an actor reference that wraps each request.
-    /// </summary>
-    internal static bool IsSlotClient(RaftClient client) => client.Actor is WrappingRef;
-
     internal static GroupAccess GroupsOf(ActorSystem system, RaftClientSettings settings)
     {
         _ = RaftExtension.Get(system);
@@ -181,6 +175,21 @@ public sealed partial class PartitionClient
     internal IActorRef ReplicaOf(int slot, int position) =>
         new WrappingRef(
             MapGroup.Actor, $"slot-{slot}-replica-{position}", request => new ReplicaRequest(slot, position, request));
+
+    /// <summary>Lists the outboxes of all partitions; see <see cref="RaftClient.ListOutboxAsync"/>.</summary>
+    internal async Task<(int Count, List<OutboxListEntry> First)> ListOutboxAsync(CancellationToken cancellationToken)
+    {
+        var map = await GetMapAsync(cancellationToken).ConfigureAwait(false);
+        var lists = await Task.WhenAll(map.Owners.Distinct().Select(ListAsync)).ConfigureAwait(false);
+        var first = lists.SelectMany(static list => list.First).OrderBy(static entry => entry.Id.Timestamp);
+        return (lists.Sum(static list => list.Count), [.. first.Take(EffectFormat.MaxListed)]);
+
+        async Task<(int Count, List<OutboxListEntry> First)> ListAsync(int partition)
+        {
+            using var group = Connect(map, partition);
+            return await group.Client.ListOutboxAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Starts a client of one partition's own group, for requests that are not about a slot.</summary>
     /// <exception cref="RaftRequestException">The map has no such partition, or has not placed it yet.</exception>

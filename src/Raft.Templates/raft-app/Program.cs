@@ -6,7 +6,7 @@ using RaftApp;
 // dotnet run starts one local server. appsettings.Production.json lists three; select this process's server with:
 // --Raft:ServerId 1 --urls http://127.0.0.1:5001
 var builder = WebApplication.CreateBuilder(args);
-builder.Services.AddRaft(raft => raft.AddGroup("counters", () => new Counters()));
+builder.Services.AddRaft(raft => raft.AddGroup<Counters>("counters"));
 
 var app = builder.Build();
 
@@ -15,10 +15,10 @@ app.MapRaft();
 
 // Replicates a command. The client finds the leader and retries until the command completes. The command is applied only
 // once.
-app.MapPost("/counters/{name}", (string name, IRaftGroup<string, long> counters) => counters.ApplyAsync(name));
+app.MapPost("/counters/{name}", (string name, IRaftGroup counters) => counters.ApplyAsync(new Increment(name)));
 
 // A linearizable query: the result reflects every command that completed before the query started.
-app.MapGet("/counters/{name}", (string name, IRaftGroup<string, long> counters) => counters.ReadAsync<long>(name));
+app.MapGet("/counters/{name}", (string name, IRaftGroup counters) => counters.ReadAsync(new GetCount(name)));
 
 // Returns the ID of the current leader.
 app.MapGet("/leader", async (RaftClient client) => (await client.RequestAsync<LeaderInfo>(new GetLeader())).LeaderId.Value);

@@ -5,6 +5,9 @@ namespace Raft.TestKit.Checking;
 /// <summary>Wraps one instance of the state machine under test, and calls it as a Raft server would.</summary>
 internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine machine)
 {
+    // Leaves room for the revisions of the timers that fire between two commands.
+    private const long RevisionsPerCommand = 1000;
+
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     private readonly int _version = subject.Version ?? (machine as IVersionedStateMachine)?.SupportedVersion ?? 0;
@@ -21,6 +24,7 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
         var entry = ToCommand(index, command);
         try
         {
+            FireTimersBefore(entry);
             return ValueFormatter.Format(machine.Apply(in entry));
         }
         catch (Exception exception)
@@ -32,6 +36,12 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     /// <summary>Applies a batch of commands starting at a log index, and returns the formatted results.</summary>
     public string[] ApplyBatch(int index, IEnumerable<object> commands)
     {
+        if (machine is TypedStateMachine)
+        {
+            // It has no batches of its own, and its timers fire between the commands.
+            return [.. commands.Select((command, offset) => Apply(index + offset, command))];
+        }
+
         Command[] entries = [.. commands.Select((command, offset) => ToCommand(index + offset, command))];
         var results = new object?[entries.Length];
         try
@@ -51,8 +61,7 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     public StateObservation Observe(int index)
     {
         var queryResults = subject.Queries.Select(query => ($"result of {ValueFormatter.Format(query)}", Query(query)));
-        var fields = ValueFormatter.FormatFields(machine, subject.IgnoredFields)
-            .Select(static field => ($"field {field.Name}", field.Text));
+        var fields = FormatState().Select(static field => ($"field {field.Name}", field.Text));
         return new StateObservation([.. queryResults, .. fields], TakeSnapshot(index, static () => { }));
     }
 
@@ -166,6 +175,25 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
         }
     }
 
+    // The other fields of a typed state machine are services, and its timers and outbox are compared in its snapshot.
+    private IEnumerable<(string Name, string Text)> FormatState() => machine is TypedStateMachine typed
+        ? ValueFormatter.FormatState(typed.BoxedState, subject.IgnoredFields)
+        : ValueFormatter.FormatFields(machine, subject.IgnoredFields);
+
+    /// <summary>Fires a typed state machine's timers that are due by the time of a command, each with its own revision.</summary>
+    private void FireTimersBefore(Command next)
+    {
+        for (var remaining = RevisionsPerCommand - 1; remaining > 0 && machine is TypedStateMachine typed; remaining--)
+        {
+            if (typed.Timers.GetDue(next.LogTime, next.Timestamp - next.LogTime).FirstOrDefault() is not { } due)
+            {
+                return;
+            }
+
+            machine.Apply(next with { Value = null, Bytes = (byte[])due.Command, RevisionOffset = next.RevisionOffset - remaining });
+        }
+    }
+
     private Command ToCommand(int index, object command) => new(
         index,
         1,
@@ -181,6 +209,7 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     {
         Version = _version,
         LogTime = index * 1000L,
+        RevisionOffset = machine is TypedStateMachine ? index * (RevisionsPerCommand - 1) : 0,
     };
 }
 

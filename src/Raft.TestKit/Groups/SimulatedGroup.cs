@@ -1,6 +1,7 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Settings;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;
@@ -21,6 +22,8 @@ internal sealed record GroupPlan
 
     /// <summary>Creates the change feed of a server that is starting, or returns null if the server has no feed.</summary>
     public Func<SimulatedServer, ChangeFeed?> NewFeed { get; init; } = static _ => null;
+
+    public OutboxTarget Outbox { get; init; } = new RecordedOutbox().Target;
 
     public SnapshotSettings Snapshots { get; init; } = new();
 
@@ -107,6 +110,7 @@ internal sealed class SimulatedGroup
             SeededRandom.Stream(_world.Seed, incarnation.Name).Next(int.MaxValue))
         {
             Changes = _plan.NewFeed(server),
+            Outbox = _plan.Outbox,
             StateDirectory = () => CreateStateDirectory(server),
             Files = _files[server],
         };

@@ -1,31 +1,36 @@
+using System.Text;
+using Raft.Actors.Client;
+
 namespace Raft.TestKit.Groups;
 
 /// <summary>A typed client that runs each request synchronously and returns a completed task.</summary>
 /// <param name="ask">Sends a request to the group with a timeout, and returns the response or a failure.</param>
-internal sealed class TestClient<TCommand, TResult>(Func<IRaftRequest, TimeSpan, object> ask) : IRaftGroup<TCommand, TResult>
-    where TCommand : notnull
+/// <param name="now">Returns the virtual time.</param>
+internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<TimeSpan> now) : IRaftGroup
 {
-    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
+    private static readonly RaftClientSettings Defaults = new() { Group = string.Empty };
 
-    public Task<TResult> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        Run(() => RaftGroup<TCommand, TResult>.CastResult<TResult>(
-            ((Applied)Ask(new Apply(command), timeout, cancellationToken)).Result, Outcome.Done));
+    public Task<TResult> ApplyAsync<TResult>(
+        ICommand<TResult> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        Run(() => TypedResults.Cast<TResult>(Ask<Applied>(new Apply(command), timeout, cancellationToken).Result, Outcome.Done));
 
-    public Task<TQueryResult> ReadAsync<TQueryResult>(
-        object query,
+    public Task ApplyAsync(ICommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        Run(() => Ask<Applied>(new Apply(command), timeout, cancellationToken));
+
+    public Task<TResult> ReadAsync<TResult>(
+        IQuery<TResult> query,
         ReadConsistency consistency = ReadConsistency.Linearizable,
         TimeSpan? timeout = null,
         CancellationToken cancellationToken = default) =>
-        Run(() => RaftGroup<TCommand, TResult>.CastResult<TQueryResult>(
-            ((ReadResult)Ask(new Read(query, consistency), timeout, cancellationToken)).Result, Outcome.NotDone));
+        Run(() => Read(query, consistency, timeout, cancellationToken).Result);
 
-    private object Ask(IRaftRequest request, TimeSpan? timeout, CancellationToken cancellationToken)
-    {
-        cancellationToken.ThrowIfCancellationRequested();
-        return ask(request, timeout ?? DefaultTimeout) is var response && response is RaftFailure failure
-            ? throw new RaftRequestException(failure)
-            : response;
-    }
+    public Task<(TResult Result, long Revision)> ReadWithRevisionAsync<TResult>(
+        IQuery<TResult> query, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        Run(() => Read(query, ReadConsistency.Linearizable, timeout, cancellationToken));
+
+    public IAsyncEnumerable<Change<TValue>> WatchAsync<TValue>(
+        string prefix, long? after = null, CancellationToken cancellationToken = default) =>
+        Watch<TValue>(prefix, after, cancellationToken).ToAsyncEnumerable();
 
     private static Task<T> Run<T>(Func<T> run)
     {
@@ -37,5 +42,39 @@ internal sealed class TestClient<TCommand, TResult>(Func<IRaftRequest, TimeSpan,
         {
             return Task.FromException<T>(failure);
         }
+    }
+
+    private (TResult Result, long Revision) Read<TResult>(
+        IQuery<TResult> query, ReadConsistency consistency, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        var read = Ask<ReadResult>(new Read(query, consistency), timeout, cancellationToken);
+        return (TypedResults.Cast<TResult>(read.Result, Outcome.NotDone), read.Revision);
+    }
+
+    private IEnumerable<Change<TValue>> Watch<TValue>(string prefix, long? after, CancellationToken cancellationToken)
+    {
+        // No other caller runs the group meanwhile, so a stream without a timeout would hang the test.
+        var deadline = now() + Defaults.WatchTimeout;
+        for (var next = after + 1 ?? 0; now() < deadline;)
+        {
+            var poll = new ReadChanges(next, Encoding.UTF8.GetBytes(prefix)) { Wait = Defaults.WatchWait };
+            var read = Ask<ChangesRead>(poll, Defaults.WatchTimeout, cancellationToken);
+            next = read.Next;
+            foreach (var change in TypedResults.ChangesOf<TValue>(read.Changes))
+            {
+                yield return change;
+                deadline = now() + Defaults.WatchTimeout;
+            }
+        }
+
+        var reason = $"nothing was published under '{prefix}' for {Defaults.WatchTimeout.TotalSeconds} s of virtual time";
+        throw new RaftRequestException(new DeadlineExceeded(Outcome.NotDone, 1, reason));
+    }
+
+    private T Ask<T>(IRaftRequest request, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var response = ask(request, timeout ?? Defaults.Timeout);
+        return response is RaftFailure failure ? throw new RaftRequestException(failure) : (T)response;
     }
 }

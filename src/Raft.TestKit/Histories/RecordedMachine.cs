@@ -4,7 +4,7 @@ namespace Raft.TestKit.Histories;
 /// Wraps the state machine under test on one server, and records each applied command in the <see cref="AppliedLog"/>.
 /// </summary>
 internal sealed class RecordedMachine(string server, IStateMachine machine, AppliedLog log)
-    : IStateMachine, IVersionedStateMachine, ITimedStateMachine, IConfigurationObserver, IRestoreObserver
+    : IStateMachine, IVersionedStateMachine, ITypedSource, IConfigurationObserver, IRestoreObserver
 {
     /// <summary>The wrapped state machine.</summary>
     public IStateMachine Machine => machine;
@@ -21,7 +21,11 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
     public void ApplyBatch(ReadOnlySpan<Command> commands, Span<object?> results) =>
         log.Apply(server, machine, commands, results);
 
-    public TimedCommand? Next => (machine as ITimedStateMachine)?.Next;
+    public ITimerQueue? Timers => ITimerQueue.Of(machine);
+
+    public IOutboxQueue? Outbox => (machine as ITypedSource)?.Outbox;
+
+    public ICommandFilter? Filter => (machine as ITypedSource)?.Filter;
 
     public object? Query(object query) => machine.Query(query);
 

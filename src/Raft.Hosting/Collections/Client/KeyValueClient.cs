@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Raft.Collections.StateMachine;
-using Raft.Partitions;
 
 namespace Raft.Collections.Client;
 
@@ -169,9 +168,7 @@ internal sealed class KeyValueClient(RaftClient client)
         var read = new Read(KeyValueQuery.Page(prefix, after).Encode());
         var (page, response) = await ReadAsync<KeyValueQueryResult.Page>(read, cancellationToken).ConfigureAwait(false);
 
-        // In a partitioned group, each key slot numbers its commands separately, whereas the response carries the partition's
-        // revision. Watches use the slot's numbers.
-        copy.Index = PartitionClient.IsSlotClient(client) ? page.LastCommand : response.Revision;
+        copy.Index = response.Revision;
         copy.Source = response.Source;
         foreach (var entry in page.Entries)
         {

@@ -102,9 +102,6 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDis
     bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
         KeyValueQuota.IsCommand(command);
 
-    /// <inheritdoc />
-    public void OnRestored(long revision) => _feed?.Restored(revision);
-
     /// <summary>
     /// Gives every key the epoch's revision as its version. A version that a client read earlier may stand for another value,
     /// as in a backup of another group, so no conditional write with such a version may succeed.

@@ -57,6 +57,9 @@ internal sealed class PartitionedServer
     private delegate (Func<IStateMachine> StateMachine, ChangeFeed? Changes) ReplicaFactory(
         RaftSettings settings, PayloadCodec codec, string? directory);
 
+    /// <summary>The handlers of the messages that the slots' commands send.</summary>
+    public OutboxHandlers Outbox { get; init; } = new();
+
     /// <summary>
     /// Creates a server with fixed partitions, which cannot be split or merged. Each partition has one durable state machine
     /// and one change feed.
@@ -85,7 +88,10 @@ internal sealed class PartitionedServer
         checks[(name, HealthCheckKind.Integrity)] = health.FindIntegrityProblemAsync;
         var client = new RaftClientSettings { Group = name, Contacts = contacts };
         var replicas = new LocalReplicas(
-            system, _settings, _placement, _directories, directory => _newReplica(_settings, codec, directory));
+            system, _settings, _placement, _directories, directory => _newReplica(_settings, codec, directory))
+        {
+            Outbox = Outbox.ForGroup(name),
+        };
         var environment = new ServerEnvironment(
             _settings.ServerId.Value,
             client.Contacts[0],
@@ -109,7 +115,7 @@ internal sealed class PartitionedServer
         Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched, RaftSettings settings, PayloadCodec codec,
         string? directory)
     {
-        var feeds = new SlotFeeds(stateMachine, settings.Watch.MaxBytes);
+        var feeds = new SlotFeeds(stateMachine, settings.Watch.MaxBytes, settings.Admission.MaxCommandBytes);
         var watched = isWatched ? feeds : null;
         return (
             () => new PartitionMachine(feeds.CreateMachine, codec) { Feeds = watched, SpoolDirectory = directory },

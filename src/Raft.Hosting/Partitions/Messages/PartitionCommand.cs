@@ -12,7 +12,6 @@ namespace Raft.Partitions.Messages;
 [JsonDerivedType(typeof(FreezeSlots), "freeze")]
 [JsonDerivedType(typeof(InstallSlotChunk), "take")]
 [JsonDerivedType(typeof(ConcludeMove), "conclude")]
-[JsonDerivedType(typeof(RunTimedCommand), "timed")]
 internal abstract record PartitionCommand;
 
 /// <summary>Assigns a new partition its initial hash slots, which have no state yet.</summary>

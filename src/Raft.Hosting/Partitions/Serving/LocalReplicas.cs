@@ -1,6 +1,7 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers;
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Actors.Transport.Peers;
@@ -53,6 +54,8 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
         RaftStorage.ReleaseOnTermination(system, Release);
     }
 
+    public required OutboxTarget Outbox { get; init; }
+
     public ImmutableArray<int> Started
     {
         get
@@ -93,6 +96,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
                 RaftExtension.NewSeed())
             {
                 Changes = changes,
+                Outbox = Outbox,
                 StateDirectory = () => _directories.CreateStateDirectory(partition),
                 HeartbeatCoalescer = RaftExtension.Get(_system).GetHeartbeatCoalescer(_settings),
                 Elections = RaftExtension.Get(_system).Elections,

@@ -8,8 +8,8 @@ namespace Raft.Partitions.StateMachine;
 /// command is applied. The leader cannot check it on append, because an unapplied freeze may precede the command in the log.
 /// </summary>
 internal sealed partial class PartitionMachine
-    : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ITimedStateMachine, IRestoreObserver, IStateMachineWrapper,
-        IDiskReserveRule, IQuotaReporter, IOperatorRule
+    : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ITypedSource, IRestoreObserver, IStateMachineWrapper,
+        IDiskReserveRule, IQuotaReporter, IOperatorRule, ICommandFilter, IRevisionSource
 {
     private readonly Func<IStateMachine> _factory;
     private readonly PayloadCodec _codec;
@@ -35,6 +35,10 @@ internal sealed partial class PartitionMachine
         {
             throw new RaftConfigurationException($"{_blank.GetType()} cannot be partitioned: {reason}");
         }
+
+        var rotation = new SlotRotation(() => _slots, Serves);
+        Timers = ITimerQueue.Of(_blank) is null ? null : new SlotTimers(rotation);
+        Outbox = (_blank as ITypedSource)?.Outbox is null ? null : new SlotOutboxes(rotation);
     }
 
     /// <summary>
@@ -46,7 +50,11 @@ internal sealed partial class PartitionMachine
 
     public int SupportedVersion => (_blank as IVersionedStateMachine)?.SupportedVersion ?? 0;
 
-    public TimedCommand? Next => _blank is ITimedStateMachine ? FindNext() : null;
+    public ITimerQueue? Timers { get; }
+
+    public IOutboxQueue? Outbox { get; }
+
+    public ICommandFilter? Filter => _blank is ICommandFilter ? this : null;
 
     public QuotaLevel? Quota
     {
@@ -78,7 +86,6 @@ internal sealed partial class PartitionMachine
         ? ApplyTo(slot, command with { Extensions = command.Extensions[SlotEnvelope.Length..] })
         : PartitionJson.TryRead<PartitionCommand>(command.Bytes) switch
         {
-            RunTimedCommand timed => ApplyTo(timed.Slot, command with { Bytes = timed.Bytes }),
             OpenPartition { Fence: > 0 } open => PartitionJson.Write(new StepResult(Reopen(open, command))),
             OpenPartition open => PartitionJson.Write(new StepResult(Open(open))),
             ClosePartition => PartitionJson.Write(Close()),
@@ -97,6 +104,11 @@ internal sealed partial class PartitionMachine
                 : SlotEnvelope.Refusal;
         }
 
+        if (Outbox is not null && EffectFormat.IsListQuery(query))
+        {
+            return EffectFormat.WriteList(Outbox);
+        }
+
         return PartitionJson.Read<PartitionQuery>(query) switch
         {
             ReadSlotChunk read => PartitionJson.Write(ReadChunk(read)),
@@ -104,7 +116,7 @@ internal sealed partial class PartitionMachine
             CheckSlotCopy check => PartitionJson.Write(CheckCopy(check.Copy)),
             ReadSlotChanges read when !Serves(read.Slot) => SlotEnvelope.Refusal,
             ReadSlotChanges read => SlotEnvelope.WrapResult(SlotChanges.Write(
-                Feeds?.Read(_slots[read.Slot]!.Machine ?? _blank, read)
+                Feeds?.Read(_slots[read.Slot]!.Machine ?? _blank, _slots[read.Slot]!.LastIndex, read)
                     ?? new InvalidRequest("the state machine of this group does not publish changes (ChangeFeed)"),
                 _codec)),
             _ => PartitionJson.Write(_members),
@@ -119,6 +131,15 @@ internal sealed partial class PartitionMachine
 
     bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
         SlotEnvelope.RequiresOperator(Inner, command, extensions);
+
+    string? ICommandFilter.GetRejection(object command, ReadOnlySpan<byte> extensions) => SlotEnvelope.SlotOf(extensions) is null
+        ? null
+        : ((ICommandFilter)_blank).GetRejection(command, extensions[SlotEnvelope.Length..]);
+
+    long? IRevisionSource.GetRevision(object query) =>
+        SlotEnvelope.BytesOf(query) is { } bytes && SlotEnvelope.SlotOf(bytes.Span) is { } slot && Serves(slot)
+            ? _slots[slot]!.LastIndex
+            : null;
 
     public void OnConfiguration(long index, Configuration configuration) => _members = Members.Of(index, configuration);
 
@@ -136,11 +157,16 @@ internal sealed partial class PartitionMachine
 
         var slot = _slots[number] is { Machine: not null } filled ? filled : _slots[number] = new Slot(_factory(), 0, 0);
         Feeds?.Signal(number, command.Revision);
+        var feed = Feeds?.CatchUp(slot.Machine!, slot.LastIndex);
 
         // A move continues from the index of its freeze, which is below that of an epoch that started in between.
         slot.LastIndex = Math.Max(slot.LastIndex + 1, command.Index + slot.IndexOffset);
-        return SlotEnvelope.WrapResult(slot.Machine!.Apply(
-            command with { Index = slot.LastIndex, RevisionOffset = 0, LogTime = command.LogTime + slot.TimeOffset }));
+        var result = slot.Machine!.Apply(
+            command with { Index = slot.LastIndex, RevisionOffset = 0, LogTime = command.LogTime + slot.TimeOffset });
+
+        // The state machine need not report a command that changes nothing.
+        feed?.Applied(slot.LastIndex, change: null);
+        return SlotEnvelope.WrapResult(result);
     }
 
     private bool Open(OpenPartition open)
@@ -161,22 +187,5 @@ internal sealed partial class PartitionMachine
     {
         _isOpen = false;
         return new StepResult(IsDone: true);
-    }
-
-    private TimedCommand? FindNext()
-    {
-        var time = long.MaxValue;
-        var first = default(RunTimedCommand);
-        foreach (var (number, slot) in Numbered(_slots))
-        {
-            if (slot.Machine is ITimedStateMachine { Next: { } next } && Serves(number)
-                && (Int128)next.LogTime - slot.TimeOffset < time)
-            {
-                time = next.LogTime - slot.TimeOffset;
-                first = new RunTimedCommand(number, next.Bytes);
-            }
-        }
-
-        return first is null ? null : new TimedCommand(time, PartitionJson.Write<PartitionCommand>(first));
     }
 }

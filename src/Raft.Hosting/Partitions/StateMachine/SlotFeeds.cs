@@ -12,7 +12,8 @@ namespace Raft.Partitions.StateMachine;
 /// <param name="maxBytes">
 /// The value of <c>raft.watch.max-bytes</c>. Each feed gets a sixteenth of it, because there may be a thousand feeds.
 /// </param>
-internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long maxBytes)
+/// <param name="maxCommandBytes">The value of <c>raft.admission.max-command-bytes</c>.</param>
+internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long maxBytes, long maxCommandBytes)
 {
     private const int FeedSizeDivisor = 16;
     private const int MaxResponseBytes = 64 * 1024;
@@ -28,7 +29,7 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long ma
     public IStateMachine CreateMachine()
     {
         var feed = new ChangeFeed(maxBytes / FeedSizeDivisor);
-        var machine = factory(feed);
+        var machine = TypedStateMachine.Attach(factory(feed), feed, maxCommandBytes);
         _feeds.AddOrUpdate(machine, feed);
         return machine;
     }
@@ -36,13 +37,24 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long ma
     public void Signal(int slot, long index) => Signals.Applied(index, new KeyChange(index, SlotEnvelope.Wrap(slot, []), null));
 
     /// <summary>
-    /// Reads the changes of a slot's state machine. Returns <see cref="ChangesRead"/> or <see cref="ChangesCompacted"/>.
+    /// Returns the feed of a slot's state machine. The feed sees every command, so if it is behind the slot's revision, a restore,
+    /// a move or an epoch has intervened, and it discards its history.
     /// </summary>
-    public IRaftReply Read(IStateMachine machine, ReadSlotChanges read)
+    public ChangeFeed CatchUp(IStateMachine machine, long revision)
     {
         var feed = _feeds.TryGetValue(machine, out var found)
             ? found
             : throw new InvalidOperationException("the slot's state machine has no change feed");
+        feed.Restored(revision);
+        return feed;
+    }
+
+    /// <summary>
+    /// Reads the changes of a slot's state machine. Returns <see cref="ChangesRead"/> or <see cref="ChangesCompacted"/>.
+    /// </summary>
+    public IRaftReply Read(IStateMachine machine, long revision, ReadSlotChanges read)
+    {
+        var feed = CatchUp(machine, revision);
         var changes = new List<KeyChange>();
 
         // The read is linearizable, so a watcher that is ahead of the feed has seen a state that no longer exists, and would

@@ -1,0 +1,39 @@
+namespace Raft;
+
+/// <summary>The pending timers of a state machine.</summary>
+/// <remarks>
+/// All times are in milliseconds. The <c>clockOffset</c> is the last entry's timestamp minus its log time. It converts wall-clock
+/// times to log time, and grows while the group has no leader.
+/// </remarks>
+internal interface ITimerQueue
+{
+    /// <summary>Returns the log time at which the next timer is due; null if none is pending.</summary>
+    long? GetNextDue(long clockOffset);
+
+    /// <summary>Returns the commands that fire the timers that are due at a log time, in the order to propose them.</summary>
+    IEnumerable<Apply> GetDue(long logTime, long clockOffset);
+
+    /// <summary>Drops the timer of a command that an operator has skipped, because it would otherwise fire again.</summary>
+    void OnSkipped(ReadOnlyMemory<byte> command, ReadOnlyMemory<byte> extensions);
+
+    /// <summary>Returns the timers of any state machine; null if it never has any.</summary>
+    static ITimerQueue? Of(IStateMachine? machine) => machine switch
+    {
+        ITypedSource source => source.Timers,
+        ITimedStateMachine timed => new SingleTimer(timed),
+        _ => null,
+    };
+
+    private sealed class SingleTimer(ITimedStateMachine machine) : ITimerQueue
+    {
+        public long? GetNextDue(long clockOffset) => machine.Next?.LogTime;
+
+        public IEnumerable<Apply> GetDue(long logTime, long clockOffset) =>
+            machine.Next is { } next && next.LogTime <= logTime ? [new Apply(next.Command)] : [];
+
+        public void OnSkipped(ReadOnlyMemory<byte> command, ReadOnlyMemory<byte> extensions)
+        {
+            // The timer is part of the application's own state, which only its commands may change.
+        }
+    }
+}

@@ -1,0 +1,86 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using Raft.Actors.Client;
+using Raft.Actors.Protocol.Serialization;
+
+namespace Raft;
+
+/// <summary>The requests to a <see cref="StateMachine{TState}"/>.</summary>
+public sealed partial class RaftClient : IRaftGroup
+{
+    /// <inheritdoc />
+    public async Task<TResult> ApplyAsync<TResult>(
+        ICommand<TResult> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+    {
+        var applied = await ApplyAsync((object)command, timeout, cancellationToken).ConfigureAwait(false);
+        return TypedResults.Cast<TResult>(applied.Result, Outcome.Done);
+    }
+
+    Task IRaftGroup.ApplyAsync(ICommand command, TimeSpan? timeout, CancellationToken cancellationToken) =>
+        ApplyAsync(command, timeout, cancellationToken);
+
+    /// <inheritdoc />
+    public async Task<TResult> ReadAsync<TResult>(
+        IQuery<TResult> query,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
+        TimeSpan? timeout = null,
+        CancellationToken cancellationToken = default)
+    {
+        var read = await ReadAsync((object)query, consistency, timeout, cancellationToken).ConfigureAwait(false);
+        return TypedResults.Cast<TResult>(read.Result, Outcome.NotDone);
+    }
+
+    /// <inheritdoc />
+    public async Task<(TResult Result, long Revision)> ReadWithRevisionAsync<TResult>(
+        IQuery<TResult> query, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+    {
+        var read = await RequestAsync<ReadResult>(new Read(query), timeout, cancellationToken).ConfigureAwait(false);
+        return (TypedResults.Cast<TResult>(read.Result, Outcome.NotDone), read.Revision);
+    }
+
+    /// <inheritdoc />
+    public async IAsyncEnumerable<Change<TValue>> WatchAsync<TValue>(
+        string prefix, long? after = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(after ?? 0, nameof(after));
+        var reads = ReadChangesAsync(after + 1 ?? 0, default, Encoding.UTF8.GetBytes(prefix), Settings.WatchWait, cancellationToken);
+        await foreach (var read in reads.ConfigureAwait(false))
+        {
+            foreach (var change in TypedResults.ChangesOf<TValue>(read.Changes))
+            {
+                yield return change;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Removes a message from the outbox without delivering it, so that the messages behind it can go on. With TLS, it requires
+    /// <see cref="Role.Operate"/>. In a partitioned group, use the client of the key whose command sent the message.
+    /// </summary>
+    /// <param name="id">The <see cref="OutboxMessage{T}.Id"/>, as the log and the health check <c>outbox</c> report it.</param>
+    /// <param name="cancellationToken">Stops waiting. The message may still be dropped.</param>
+    /// <returns>False if the outbox has no such message, because it was delivered or dropped before.</returns>
+    /// <exception cref="RaftRequestException">The ID is malformed, the group has no outbox, or the request failed.</exception>
+    public async Task<bool> DropOutboxMessageAsync(string id, CancellationToken cancellationToken = default)
+    {
+        var message = ParseOutboxId(id);
+
+        // A low-level state machine would take the removal for one of its application's commands.
+        _ = await ListOutboxAsync(cancellationToken).ConfigureAwait(false);
+        var applied = await ApplyAsync(EffectFormat.WriteRemoval([message]), timeout: null, cancellationToken).ConfigureAwait(false);
+        return applied.Result is > 0;
+    }
+
+    /// <exception cref="RaftRequestException">The ID is malformed.</exception>
+    internal static OutboxId ParseOutboxId(string id) => OutboxId.Parse(id) ?? throw new RaftRequestException(
+        new InvalidRequest($"'{id}' is not the ID of an outbox message; copy one from 'raftctl outbox list'"));
+
+    /// <summary>Returns the number of undelivered messages, and the oldest of those that are next for their ordering key.</summary>
+    /// <exception cref="RaftRequestException">The group has no outbox, or the request failed.</exception>
+    internal async Task<(int Count, List<OutboxListEntry> First)> ListOutboxAsync(CancellationToken cancellationToken)
+    {
+        var read = await ReadAsync(EffectFormat.ListQuery, cancellationToken: cancellationToken).ConfigureAwait(false);
+        return EffectFormat.ReadList(read.Result) ?? throw new RaftRequestException(
+            new InvalidRequest($"group '{Settings.Group}' has no outbox, because its state machine is not a StateMachine<TState>"));
+    }
+}

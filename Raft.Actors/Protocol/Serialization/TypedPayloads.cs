@@ -1,0 +1,42 @@
+using System.Collections.Concurrent;
+
+namespace Raft.Actors.Protocol.Serialization;
+
+/// <summary>
+/// The JSON codecs for timers, published changes and outbox messages. The application names their types in its code, as type
+/// arguments, so they are not listed in <c>raft.types</c>.
+/// </summary>
+internal static class TypedPayloads
+{
+    private static readonly ConcurrentDictionary<string, PayloadCodec> Codecs = new(StringComparer.Ordinal);
+
+    /// <summary>Returns the shared codec of some types.</summary>
+    /// <exception cref="RaftConfigurationException">A type cannot be serialized.</exception>
+    public static PayloadCodec CodecOf(IEnumerable<Type> types)
+    {
+        Type[] listed = [.. types.Where(IsObjectType)];
+        var key = string.Join('\n', listed.Select(static type => type.AssemblyQualifiedName));
+        return Codecs.GetOrAdd(key, static (_, all) => new PayloadCodec(all), listed);
+    }
+
+    /// <summary>Returns whether a type must be listed. Bytes pass through a codec unchanged.</summary>
+    public static bool IsObjectType(Type type) => type != typeof(byte[]) && type != typeof(ReadOnlyMemory<byte>);
+
+    /// <summary>Serializes a copy of a value.</summary>
+    /// <exception cref="PayloadException">The value would not read back equal.</exception>
+    public static EncodedPayload Encode<T>(T value) => Cache<T>.Codec.EncodeReadable(OwnedBytes.TryCopy(value) ?? value).Payload;
+
+    /// <summary>Deserializes a value, and ignores the properties that this release lacks.</summary>
+    /// <exception cref="PayloadException">The value is not a <typeparamref name="T"/>.</exception>
+    public static object? Decode<T>(EncodedPayload payload) => Cache<T>.Codec.DecodeResult(payload);
+
+    /// <summary>Converts decoded bytes to an array if the application has declared one.</summary>
+    public static object? AsDeclared(object? decoded, Type declared) =>
+        decoded is ReadOnlyMemory<byte> bytes && declared == typeof(byte[]) ? bytes.ToArray() : decoded;
+
+    private static class Cache<T>
+    {
+        // Not a field initializer, which would hide the reason for a refusal in a TypeInitializationException.
+        public static PayloadCodec Codec => field ??= CodecOf([typeof(T)]);
+    }
+}

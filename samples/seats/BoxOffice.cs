@@ -1,0 +1,78 @@
+using Raft;
+
+namespace Samples.Seats;
+
+public sealed record Hold(int Seat, string Customer) : ICommand<HoldResult>;
+
+public sealed record Buy(int Seat, long Token) : ICommand<bool>;
+
+public sealed record Expire(int Seat) : ICommand;
+
+public sealed record GetBookings : IQuery<IReadOnlyDictionary<int, Booking>>;
+
+public abstract record HoldResult;
+
+public sealed record Held(long Token) : HoldResult;
+
+public sealed record Refused(string Reason) : HoldResult;
+
+public sealed record Booking(string Customer, long Token, bool IsSold);
+
+public sealed record Ticket(int Seat, string Customer);
+
+public sealed class Hall
+{
+    public Dictionary<int, Booking> Bookings { get; } = [];
+}
+
+/// <summary>Sells each seat once. A customer holds a seat, and has five minutes to buy it; the ticket then comes by mail.</summary>
+public sealed class BoxOffice : StateMachine<Hall>
+{
+    private const int SeatCount = 10_000;
+
+    public BoxOffice()
+    {
+        Command<Hold, HoldResult>((hold, context) =>
+        {
+            if (hold.Seat is < 1 or > SeatCount || State.Bookings.ContainsKey(hold.Seat))
+            {
+                return new Refused("that seat is not free");
+            }
+
+            Book(hold.Seat, new Booking(hold.Customer, context.Revision, IsSold: false), context);
+            context.Schedule($"hold/{hold.Seat}", TimeSpan.FromMinutes(5), new Expire(hold.Seat));
+            return new Held(context.Revision);
+        });
+
+        // Buying again with the same token changes nothing, so a customer who got no response can safely retry.
+        Command<Buy, bool>((buy, context) =>
+        {
+            if (!State.Bookings.TryGetValue(buy.Seat, out var booking) || booking.Token != buy.Token)
+            {
+                return false;
+            }
+
+            if (context.Cancel($"hold/{buy.Seat}"))
+            {
+                Book(buy.Seat, booking with { IsSold = true }, context);
+                context.Send(new Ticket(buy.Seat, booking.Customer), orderingKey: booking.Customer);
+            }
+
+            return true;
+        });
+
+        Command<Expire>((expire, context) =>
+        {
+            State.Bookings.Remove(expire.Seat);
+            context.PublishRemoval($"seat/{expire.Seat}");
+        });
+
+        Query<GetBookings, IReadOnlyDictionary<int, Booking>>(_ => State.Bookings);
+    }
+
+    private void Book(int seat, Booking booking, CommandContext context)
+    {
+        State.Bookings[seat] = booking;
+        context.Publish($"seat/{seat}", booking);
+    }
+}
