@@ -43,7 +43,8 @@ public sealed partial class RaftClient : IRaftGroup
         string prefix, long? after = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(after ?? 0, nameof(after));
-        var reads = ReadChangesAsync(after + 1 ?? 0, default, Encoding.UTF8.GetBytes(prefix), Settings.WatchWait, cancellationToken);
+        var from = after + 1 ?? 0;
+        var reads = ReadChangesAsync(from, default, Encoding.UTF8.GetBytes(prefix), Settings.WatchWait, cancellationToken);
         await foreach (var read in reads.ConfigureAwait(false))
         {
             foreach (var change in TypedResults.ChangesOf<TValue>(read.Changes))
@@ -67,7 +68,8 @@ public sealed partial class RaftClient : IRaftGroup
 
         // A low-level state machine would take the removal for one of its application's commands.
         _ = await ListOutboxAsync(cancellationToken).ConfigureAwait(false);
-        var applied = await ApplyAsync(EffectFormat.WriteRemoval([message]), timeout: null, cancellationToken).ConfigureAwait(false);
+        var removal = EffectFormat.WriteRemoval([message]);
+        var applied = await ApplyAsync(removal, timeout: null, cancellationToken).ConfigureAwait(false);
         return applied.Result is > 0;
     }
 
@@ -75,12 +77,14 @@ public sealed partial class RaftClient : IRaftGroup
     internal static OutboxId ParseOutboxId(string id) => OutboxId.Parse(id) ?? throw new RaftRequestException(
         new InvalidRequest($"'{id}' is not the ID of an outbox message; copy one from 'raftctl outbox list'"));
 
-    /// <summary>Returns the number of undelivered messages, and the oldest of those that are next for their ordering key.</summary>
+    /// <summary>
+    /// Returns the number of undelivered messages, and the oldest of those that are next for their ordering key.
+    /// </summary>
     /// <exception cref="RaftRequestException">The group has no outbox, or the request failed.</exception>
     internal async Task<(int Count, List<OutboxListEntry> First)> ListOutboxAsync(CancellationToken cancellationToken)
     {
         var read = await ReadAsync(EffectFormat.ListQuery, cancellationToken: cancellationToken).ConfigureAwait(false);
         return EffectFormat.ReadList(read.Result) ?? throw new RaftRequestException(
-            new InvalidRequest($"group '{Settings.Group}' has no outbox, because its state machine is not a StateMachine<TState>"));
+            new InvalidRequest($"group '{Settings.Group}' has no outbox, because it has no StateMachine<TState>"));
     }
 }

@@ -146,7 +146,8 @@ internal sealed partial class RaftNode
     private void OnStateInvalidated(StateInvalidated invalidated)
     {
         _logger.Error(
-            "{Server} discarded its on-disk state and waits for the leader's: {Reason} (docs/guide/low-level-state-machines.md, Failures)",
+            "{Server} discarded its on-disk state and waits for the leader's: {Reason} "
+                + "(docs/guide/low-level-state-machines.md, Failures)",
             PersistenceId, invalidated.Reason);
         _machine.MarkStateMissing();
         if (_state.Role != RaftRole.Follower)

@@ -99,7 +99,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         {
             throw new InvalidOperationException(
                 $"the state in {replica.Directory()} belongs to group {Group}, but the journal belongs to group {group}; "
-                + "restore the state's own journal, or move the state elsewhere (docs/guide/low-level-state-machines.md, Failures)");
+                + "restore the state's own journal, or move the state elsewhere "
+                + "(docs/guide/low-level-state-machines.md, Failures)");
         }
 
         Group = group;

@@ -5,7 +5,8 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.StateMachine;
 
 /// <summary>
-/// Manages on-disk state (docs/guide/low-level-state-machines.md): opens it, verifies it against the log, and syncs it.
+/// Manages on-disk state "
+                + "(docs/guide/low-level-state-machines.md): opens it, verifies it against the log, and syncs it.
 /// Invariant: a checkpoint takes effect only after the state has been synced up to it.
 /// </summary>
 internal sealed class DurableState(

@@ -98,12 +98,6 @@ internal sealed record GetSupportedVersion
     public static readonly GetSupportedVersion Instance = new();
 }
 
-/// <summary>
-/// To the node: propose one of the state machine's own commands, or a barrier that records the log time until one is due. Only a
-/// leader handles it, like a client's request.
-/// </summary>
-internal sealed record CommandDue(IRaftRequest Command);
-
 /// <summary>To the node: the state machine threw an exception, and its state can no longer be trusted.</summary>
 internal sealed record StateMachineFault(long Index, long Term, long LastIndex, Exception Cause)
 {

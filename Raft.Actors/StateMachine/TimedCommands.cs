@@ -4,7 +4,9 @@ using Raft.Actors.Common.Logging;
 
 namespace Raft.Actors.StateMachine;
 
-/// <summary>To the state machine actor: the node's response to the last of the timed commands that were proposed together.</summary>
+/// <summary>
+/// To the state machine actor: the node's response to the last of the timed commands that were proposed together.
+/// </summary>
 internal sealed record TimedCommandEnded(Apply Command, object Response) : IDeadLetterSuppression;
 
 /// <summary>Proposes the commands that the state machine has scheduled for itself, while this server leads.</summary>
@@ -128,7 +130,7 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
         if (commands is [.., var last])
         {
             var replyTo = new WrappingRef(replica.Self, "timers", response => new TimedCommandEnded(last, response));
-            commands.ForEach(one => replica.Node.Tell(new CommandDue(one), ReferenceEquals(one, last) ? replyTo : ActorRefs.Nobody));
+            CommandDue.SendAll(replica.Node, commands, replyTo);
             _proposed = (last, due, due <= state.Sessions.Time);
         }
 

@@ -93,7 +93,8 @@ public sealed class RaftTestGroupTests
     {
         var bank = new RaftTestGroup(3, static () => new Documentation.Bank()).Client();
 
-        await Task.WhenAll(Enumerable.Range(0, 32).Select(_ => Task.Run(() => bank.ApplyAsync(new Documentation.Deposit("bob", 1)))));
+        var deposit = new Documentation.Deposit("bob", 1);
+        await Task.WhenAll(Enumerable.Range(0, 32).Select(_ => Task.Run(() => bank.ApplyAsync(deposit))));
 
         Assert.Equal(32, await bank.ReadAsync(new Documentation.GetBalance("bob")));
     }

@@ -25,7 +25,9 @@ public sealed class Hall
     public Dictionary<int, Booking> Bookings { get; } = [];
 }
 
-/// <summary>Sells each seat once. A customer holds a seat, and has five minutes to buy it; the ticket then comes by mail.</summary>
+/// <summary>
+/// Sells each seat once. A customer holds a seat, and has five minutes to buy it; the ticket then comes by mail.
+/// </summary>
 public sealed class BoxOffice : StateMachine<Hall>
 {
     private const int SeatCount = 10_000;

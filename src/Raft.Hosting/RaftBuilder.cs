@@ -73,7 +73,8 @@ public sealed class RaftBuilder
     /// <typeparam name="TStateMachine">
     /// A <see cref="StateMachine{TState}"/>, or a low-level <see cref="IStateMachine"/>. Its constructor gets the host's
     /// singleton services, also in a process that is only a client. A low-level one may also take a <see cref="ChangeFeed"/>, to
-    /// publish its changes. The type is the key of the group's actor in Akka.Hosting's registry, unless another group uses it too.
+    /// publish its changes. The type is the key of the group's actor in Akka.Hosting's registry, unless another group uses it
+    /// too.
     /// </typeparam>
     /// <param name="name">The group's name: 1 to 64 characters from A-Z a-z 0-9 . _ -</param>
     /// <param name="types">

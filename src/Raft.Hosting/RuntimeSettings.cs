@@ -152,13 +152,13 @@ internal sealed class RuntimeSettings
     private Config Complete(Config userConfig, Config reference)
     {
         var declared = Builder.Groups.SelectMany(group => group.NewTypedMachine?.Invoke(Services).Validate().MessageTypes ?? []);
-        var types = userConfig.GetStringList("raft.types", [])
-            .Concat(Builder.Types.Concat(declared).Select(static one => one.AssemblyQualifiedName!));
+        var added = Builder.Types.Concat(declared).Select(static one => one.AssemblyQualifiedName!).ToList();
+        var types = userConfig.GetStringList("raft.types", []).Concat(added);
 
         // Put all group sections in one HOCON document, because each section lookup merges every fallback again.
         var sections = string.Join('\n', Builder.Groups.Select(group => SectionOf(group, userConfig)));
         var config = NoShutdownHook
-            .WithFallback(Builder.Types.Count == 0 ? Config.Empty : $"raft.types = [{string.Join(", ", types.Select(Quote))}]")
+            .WithFallback(added.Count == 0 ? Config.Empty : $"raft.types = [{string.Join(", ", types.Select(Quote))}]")
             .WithFallback(userConfig)
             .WithFallback($"{GroupSections.Path} {{\n{sections}\n}}")
             .WithFallback(reference)

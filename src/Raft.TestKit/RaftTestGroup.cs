@@ -143,7 +143,9 @@ public sealed class RaftTestGroup
 
     /// <summary>Runs a query on one server's local state, which may be stale.</summary>
     /// <param name="server">The server's name.</param>
-    /// <param name="query">Raw bytes, or an object of a type passed to the constructor. <inheritdoc cref="Apply(object)" /></param>
+    /// <param name="query">
+    /// Raw bytes, or an object of a type passed to the constructor. <inheritdoc cref="Apply(object)" />
+    /// </param>
     public object? ReadFrom(string server, object query) =>
         ((ReadResult)Ask(() => Find(server), new Read(query, ReadConsistency.Stale))).Result;
 

@@ -103,7 +103,8 @@ public sealed class RaftTestPartitionedGroup
     /// <summary>Runs a linearizable query on the state machine of the slot that a key hashes to.</summary>
     /// <param name="key">The key that selects the slot.</param>
     /// <param name="query">
-    /// Raw bytes, or an object of a type passed to the constructor. <inheritdoc cref="Apply(string, object)" path="/returns|/exception"/>
+    /// Raw bytes, or an object of a type passed to the constructor.
+    /// <inheritdoc cref="Apply(string, object)" path="/returns|/exception"/>
     /// </param>
     public object? Read(string key, object query) => Require<ReadResult>(Send(key, new Read(query), RequestTimeout)).Result;
 
@@ -132,7 +133,8 @@ public sealed class RaftTestPartitionedGroup
     /// completed task.
     /// </summary>
     /// <param name="key">The key that selects the slot.</param>
-    public IRaftGroup Client(string key) => new TestClient((request, timeout) => Send(key, request, timeout), () => _world.Elapsed);
+    public IRaftGroup Client(string key) =>
+        new TestClient((request, timeout) => Send(key, request, timeout), () => _world.Elapsed);
 
     /// <summary>
     /// Moves half of a partition's key slots to a new partition, by transferring snapshots of their state machines.

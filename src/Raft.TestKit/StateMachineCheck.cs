@@ -14,7 +14,8 @@ namespace Raft.TestKit;
 /// The same commands are applied to several instances: one at a time; in batches, slightly later and on another thread with
 /// another culture, as on a different server; and with snapshots taken and restored in between. Command results, query
 /// results, fields and snapshots must be identical, as must the bytes of an <see cref="ICanonicalSnapshot"/>.
-/// <para>Each command advances the time by a second, and the timers of a <see cref="StateMachine{TState}"/> fire in between.</para>
+/// <para>Each command advances the time by a second, and the timers of a <see cref="StateMachine{TState}"/> fire in
+/// between.</para>
 /// </remarks>
 /// <example>
 /// Checking a state machine with 200 random commands:

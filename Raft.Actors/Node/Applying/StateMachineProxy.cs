@@ -70,7 +70,9 @@ internal sealed class StateMachineProxy(
     /// <summary>Refuses the commands that the state machine has no handler for; null if it takes any.</summary>
     public ICommandFilter? CommandFilter { get; set; }
 
-    /// <summary>The reason why the application's commands must wait, if the outbox is full at <see cref="LastApplied"/>.</summary>
+    /// <summary>
+    /// The reason why the application's commands must wait, if the outbox is full at <see cref="LastApplied"/>.
+    /// </summary>
     public string? OutboxRejection { get; private set; }
 
     /// <summary>The index of the last entry sent to the state machine, which may not have applied it yet.</summary>
@@ -85,7 +87,7 @@ internal sealed class StateMachineProxy(
     public string? FaultDescription => StoppedAt is { } fault
         ? fault.Description + (fault.IsUnreadable
             ? ". Start this server with the previous release, or with one that can read the entry "
-                + "(docs/guide/state-machines.md, Evolving commands and state)"
+                + "(docs/guide/serialization.md, Evolving commands and state)"
             : ". Fix the state machine, or skip the entry (docs/operations/troubleshooting.md, Poison command)")
         : null;
 

@@ -10,7 +10,9 @@ namespace Raft;
 /// and after a restore, and no other message has it. It consists of at most 128 characters from A-Z a-z 0-9 . _ -
 /// </param>
 /// <param name="Body">The message.</param>
-/// <param name="Attempt">The number of this attempt, from 1. Each new leader counts anew, so even the first may be a repeat.</param>
+/// <param name="Attempt">
+/// The number of this attempt, from 1. Each new leader counts anew, so even the first may be a repeat.
+/// </param>
 public sealed record OutboxMessage<T>(string Id, T Body, int Attempt);
 
 /// <summary>A service that carries out the messages of one type, for example by sending mail.</summary>

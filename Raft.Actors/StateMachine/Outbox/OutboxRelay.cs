@@ -118,11 +118,7 @@ internal sealed class OutboxRelay(
         var applied = new RemovalApplied(++_removals);
         var removals = outbox.CreateRemovals(_delivered).ToList();
         var replyTo = new WrappingRef(actor.Self, "outbox", response => response is Applied ? applied : new RemovalRefused());
-        for (var i = 0; i < removals.Count; i++)
-        {
-            actor.Parent.Tell(new CommandDue(removals[i]), i == removals.Count - 1 ? replyTo : ActorRefs.Nobody);
-        }
-
+        CommandDue.SendAll(actor.Parent, removals, replyTo);
         timers.StartSingleTimer(RetryRemoval, RetryRemoval, RemovalRetryInterval);
     }
 
@@ -252,8 +248,8 @@ internal sealed class OutboxRelay(
             _oldest = (oldest, Now - TimeSpan.FromMilliseconds(age));
         }
 
-        metrics.Outbox = new OutboxStatus(
-            level.Count, level.Bytes, oldest.Format(target.Group), _oldest.Since, _started.GetValueOrDefault(oldest)?.LastFailure);
+        var failure = _started.GetValueOrDefault(oldest)?.LastFailure;
+        metrics.Outbox = new OutboxStatus(level.Count, level.Bytes, oldest.Format(target.Group), _oldest.Since, failure);
     }
 
     private sealed class Progress(PendingMessage message)

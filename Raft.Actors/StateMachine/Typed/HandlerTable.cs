@@ -71,7 +71,7 @@ internal sealed class HandlerTable(Type owner)
             if (other.IsAssignableFrom(message) || other.IsAssignableTo(message))
             {
                 throw new RaftConfigurationException(
-                    $"{owner.Name} has handlers for both {other.Name} and {message.Name}, so a message would match two; keep one");
+                    $"{owner.Name} has handlers for both {other.Name} and {message.Name}, which overlap; keep only one");
             }
         }
 

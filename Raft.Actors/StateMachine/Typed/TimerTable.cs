@@ -51,7 +51,8 @@ internal sealed class TimerTable : ITimerQueue
         return timer;
     }
 
-    public long? GetNextDue(long clockOffset) => Earlier(_byLogTime.Min, _byWallClock.Min, clockOffset)?.DueInLogTime(clockOffset);
+    public long? GetNextDue(long clockOffset) =>
+        Earlier(_byLogTime.Min, _byWallClock.Min, clockOffset)?.DueInLogTime(clockOffset);
 
     public IEnumerable<Apply> GetDue(long logTime, long clockOffset)
     {

@@ -19,7 +19,8 @@ internal sealed class TypedSnapshot(ICanonicalSnapshot state, PendingTimer[] tim
 
     // A payload keeps the spelling of the release that wrote it, so it differs between a replica that has restored it and one
     // that has replayed its command after an upgrade.
-    public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => EffectBlocks(hasPayloads: false).Concat(state.CanonicalBlocks());
+    public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() =>
+        EffectBlocks(hasPayloads: false).Concat(state.CanonicalBlocks());
 
     public void Dispose() => state.Dispose();
 
@@ -130,7 +131,7 @@ internal sealed class TypedSnapshot(ICanonicalSnapshot state, PendingTimer[] tim
             if (reader.ReadByte() is not FormatVersion and var version)
             {
                 throw new InvalidDataException(
-                    $"the snapshot's timers and outbox have format {version}, but this release reads {FormatVersion}; upgrade it");
+                    $"the snapshot's timers and outbox have format {version}, which needs a later release of RaftAkka");
             }
 
             foreach (var timer in EffectFormat.ReadAll(reader, ReadTimer))

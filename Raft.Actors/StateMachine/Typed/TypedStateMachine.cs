@@ -89,11 +89,12 @@ public abstract class TypedStateMachine
     IStateMachineSnapshot IStateMachine.TakeSnapshot() =>
         new TypedSnapshot((ICanonicalSnapshot)TakeStateSnapshot(), Timers.ToArray(), Outbox.ToArray());
 
-    IStateMachineRestore IStateMachine.BeginRestore() => new TypedSnapshot.Reader(BeginStateRestore(), Handlers, (timers, outbox) =>
-    {
-        Timers = timers;
-        Outbox = outbox;
-    });
+    IStateMachineRestore IStateMachine.BeginRestore() =>
+        new TypedSnapshot.Reader(BeginStateRestore(), Handlers, (timers, outbox) =>
+        {
+            Timers = timers;
+            Outbox = outbox;
+        });
 
     void IRestoreObserver.OnEpochStarted(Epoch epoch)
     {
@@ -171,7 +172,9 @@ public abstract class TypedStateMachine
 
     /// <summary>Handles a command that has no result. Call this method in the constructor.</summary>
     /// <typeparam name="TCommand">The command's type. An abstract type covers the types that derive from it.</typeparam>
-    /// <param name="handler">Changes the state. It must be deterministic, and an exception stops the group at this command.</param>
+    /// <param name="handler">
+    /// Changes the state. It must be deterministic, and an exception stops the group at this command.
+    /// </param>
     /// <exception cref="RaftConfigurationException">
     /// The command declares a result, the handler is <c>async</c>, or another handler already covers such commands.
     /// </exception>

@@ -190,7 +190,8 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
                 return;
             }
 
-            machine.Apply(next with { Value = null, Bytes = (byte[])due.Command, RevisionOffset = next.RevisionOffset - remaining });
+            var offset = next.RevisionOffset - remaining;
+            machine.Apply(next with { Value = null, Bytes = (byte[])due.Command, RevisionOffset = offset });
         }
     }
 

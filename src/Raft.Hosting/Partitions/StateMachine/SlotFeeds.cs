@@ -37,8 +37,8 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long ma
     public void Signal(int slot, long index) => Signals.Applied(index, new KeyChange(index, SlotEnvelope.Wrap(slot, []), null));
 
     /// <summary>
-    /// Returns the feed of a slot's state machine. The feed sees every command, so if it is behind the slot's revision, a restore,
-    /// a move or an epoch has intervened, and it discards its history.
+    /// Returns the feed of a slot's state machine. The feed sees every command, so if it is behind the slot's revision, a
+    /// restore, a move or an epoch has intervened, and it discards its history.
     /// </summary>
     public ChangeFeed CatchUp(IStateMachine machine, long revision)
     {
