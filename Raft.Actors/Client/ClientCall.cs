@@ -65,6 +65,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <summary>The command's session and sequence number; null if it has none yet or needs none.</summary>
     public CommandSession? Session { get; set; }
 
+    /// <summary>The command's position among the session's pending commands; null while it has no sequence number.</summary>
+    public LinkedListNode<ClientCall>? Position { get; set; }
+
     /// <summary>Whether the call is queued and has not been sent yet.</summary>
     public bool IsQueued { get; set; }
 
@@ -83,10 +86,17 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// </summary>
     public bool IsBackingOff { get; private set; }
 
+    /// <summary>Whether the command's retry waits for an earlier command of the session, instead of for a timer.</summary>
+    public bool IsParked { get; private set; }
+
+    /// <summary>The failure, if the call waits for a retry because the group does not support its command yet.</summary>
+    public CommandNotSupported? Unsupported => IsBackingOff ? _lastFailure as CommandNotSupported : null;
+
     /// <summary>The request to send, with the current session numbers.</summary>
     public IRaftRequest Request => Session is null ? _request : (Apply)_request with { Session = Session };
 
-    private bool MayHaveBeenApplied => (_hasUnknownOutcome || _attemptsInFlight > 0) && _rules.Effect != RequestEffect.None;
+    /// <summary>Whether an attempt may have taken effect, or still may.</summary>
+    public bool MayHaveBeenApplied => (_hasUnknownOutcome || _attemptsInFlight > 0) && _rules.Effect != RequestEffect.None;
 
     /// <summary>Records that an attempt was sent to a server.</summary>
     public void OnSent(string address, TimeSpan now)
@@ -94,9 +104,20 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
         Address = address;
         SentAt = now;
         IsBackingOff = false;
+        IsParked = false;
         Attempts++;
         _attemptsInFlight++;
     }
+
+    /// <summary>Records that the next attempt waits for an earlier command.</summary>
+    public void Park()
+    {
+        IsBackingOff = true;
+        IsParked = true;
+    }
+
+    /// <summary>Records that the next attempt waits for a timer instead.</summary>
+    public void Unpark() => IsParked = false;
 
     /// <summary>Records a failed attempt.</summary>
     /// <returns>The delay before the next attempt, or null if the failure is final.</returns>
@@ -123,20 +144,24 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
         return failure switch
         {
             NotLeader { LeaderAddress: not null } when _failures % 3 == 1 => TimeSpan.Zero,
+
+            // The retry waits for the earlier command, if the client has not already given up on that.
+            CommandOutOfOrder when Position is not null => TimeSpan.Zero,
             Overloaded overloaded => overloaded.RetryAfter * (1 + random.NextDouble()),
             _ => Backoff.Exponential(settings.MinBackoff, settings.MaxBackoff, Math.Max(1, _failures), random),
         };
     }
 
     /// <summary>
-    /// Resets the call after its only attempt was rejected because the session had expired. The command was not applied, so
-    /// it can start over in a new session.
+    /// Resets the call after its session has expired and every attempt was rejected. The command was not applied, so it can
+    /// start over in a new session.
     /// </summary>
     public void Reset()
     {
         Session = null;
         Attempts = 0;
-        _attemptsInFlight = 0;
+        IsBackingOff = false;
+        IsParked = false;
     }
 
     /// <summary>
@@ -166,7 +191,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
 
         if (mode == SendMode.InSession)
         {
-            return "no session was available, or the session had too many commands in flight";
+            return "no session was available, or earlier commands of the session were still pending";
         }
 
         return "too many earlier requests were in flight";

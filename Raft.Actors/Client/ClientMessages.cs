@@ -1,11 +1,12 @@
 using Raft.Actors.Client;
+using Raft.Actors.Common.Dispatch;
 
 namespace Raft.Messages;
 
 /// <summary>
-/// A request with its own timeout, for actors that send to <see cref="RaftClient.Actor"/>. The sender receives exactly one
-/// response: the request's result or a <see cref="RaftFailure"/>, which is <see cref="DeadlineExceeded"/> if the timeout
-/// expires.
+/// A request with its own timeout or context, for actors that send to <see cref="RaftClient.Actor"/>. The sender receives
+/// exactly one response: the request's result or a <see cref="RaftFailure"/>, which is <see cref="DeadlineExceeded"/> if the
+/// timeout expires.
 /// </summary>
 /// <param name="Request">The request to send to the group.</param>
 /// <param name="Timeout">
@@ -14,6 +15,12 @@ namespace Raft.Messages;
 public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = null)
 {
     /// <summary>
+    /// Any object by which the sender recognizes the response, which then arrives as a <see cref="ClientResponse"/>. It never
+    /// leaves this process, so it need not be serializable. With the default, null, the response is not wrapped.
+    /// </summary>
+    public object? Context { get; init; }
+
+    /// <summary>
     /// Whether the command is safe to apply twice. It then needs no session and bypasses the client's queue, because a lease
     /// renewal queued behind thousands of commands would arrive too late.
     /// </summary>
@@ -21,7 +28,18 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
 
     /// <summary>The poll if the request belongs to a watch; otherwise null.</summary>
     internal WatchPoll? Poll { get; init; }
+
+    /// <summary>Returns the reference through which the request's sender gets its response.</summary>
+    internal IActorRef ResponseRefOf(IActorRef sender) => Context is null ? sender : WithContext(sender, Context);
+
+    private static WrappingRef WithContext(IActorRef sender, object context) =>
+        new(sender, "context", response => new ClientResponse(response, context));
 }
+
+/// <summary>The response to a <see cref="ClientRequest"/> that has a <see cref="ClientRequest.Context"/>.</summary>
+/// <param name="Response">The request's result, such as <see cref="Applied"/>, or a <see cref="RaftFailure"/>.</param>
+/// <param name="Context">The request's context.</param>
+public sealed record ClientResponse(object Response, object Context) : INoSerializationVerificationNeeded;
 
 /// <summary>Identifies one poll of a watch.</summary>
 /// <param name="Number">The poll's sequence number within the watch, which rotates the polls through the servers.</param>

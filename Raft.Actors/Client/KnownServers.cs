@@ -193,7 +193,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         {
             Leader = leader;
         }
-        else if (failure is Overloaded or SessionLimitReached or EnqueueTimedOut)
+        else if (failure is Overloaded or SessionLimitReached or EnqueueTimedOut or CommandOutOfOrder or CommandNotSupported)
         {
             Leader ??= address;
         }

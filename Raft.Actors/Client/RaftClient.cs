@@ -14,12 +14,13 @@ namespace Raft;
 /// </summary>
 /// <remarks>
 /// This type is thread-safe. It works in any actor system, whether or not that system hosts a server of the group.
-/// <para>By default, commands use a client session, so a retried command is applied only once
-/// (<see cref="RaftClientSettings.ExactlyOnce"/>). A failed request throws a <see cref="RaftRequestException"/>, whose
-/// outcome tells whether the command may have been applied.</para>
-/// <para>Concurrent requests may be applied in any order. Await a command before you send one that must follow it.</para>
+/// <para>Commands use a client session, so a retried command is applied only once. A failed request throws a
+/// <see cref="RaftRequestException"/>, whose outcome tells whether the command may have been applied.</para>
+/// <para>Commands are applied in the order of the calls, even if they are not awaited. A command may fail, but is never applied
+/// after a later one. A read does not wait for earlier commands; await a command before you read its effect.</para>
 /// <para>Actors can send requests such as <see cref="Apply"/> directly to <see cref="Actor"/>, wrapped in a
-/// <see cref="ClientRequest"/> to set a timeout. Such a message can overtake a pending call.</para>
+/// <see cref="ClientRequest"/> to set a timeout or a context. Each actor's commands are applied in the order sent. Messages and
+/// calls count as different senders.</para>
 /// </remarks>
 /// <example>
 /// Apply a command, then run a linearizable query. The state machine defines the meaning of both.

@@ -206,7 +206,7 @@ internal sealed partial class RaftClientActor
     private void ResendTo(string leader)
     {
         var now = Now;
-        var stuck = _calls.All.Where(call => !call.IsQueued && call.Address != leader && IsStuck(call, now));
+        var stuck = _calls.All.Where(call => !call.IsQueued && !call.IsParked && call.Address != leader && IsStuck(call, now));
         foreach (var call in stuck.Order(ArrivalOrder).ToArray())
         {
             Send(call);

@@ -72,13 +72,25 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     /// <inheritdoc />
     protected override void OnReceive(object message)
     {
+        Handle(message);
+        SendWaitingCommands();
+        while (_inFlight < MaxInFlight && _queued.Min is { } next)
+        {
+            Dequeue(next, _queued);
+            Send(next);
+        }
+    }
+
+    private void Handle(object message)
+    {
         switch (message)
         {
             case ClientRequest request when _calls.All.Count >= _settings.MaxRequests && !request.IsIdempotent:
-                Sender.Tell(new Overloaded(_calls.All.Count, _settings.MinBackoff));
+                request.ResponseRefOf(Sender).Tell(new Overloaded(_calls.All.Count, _settings.MinBackoff));
                 break;
             case ClientRequest request:
-                Start(request.Request, GetSendMode(request), request.Timeout ?? _settings.Timeout, Sender, request.Poll);
+                var caller = request.ResponseRefOf(Sender);
+                Start(request.Request, GetSendMode(request), request.Timeout ?? _settings.Timeout, caller, request.Poll);
                 break;
             case ServerRequest request when _servers.At(request.Position) is { } address:
                 _resolve(address).Forward(request.Request);
@@ -110,13 +122,13 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 OnWatch(watch);
                 break;
             case IRaftRequest request:
-                OnReceive(new ClientRequest(request));
+                Handle(new ClientRequest(request));
                 break;
             case Tick.Due:
                 OnDue();
                 break;
             case Tick.Register:
-                Register();
+                _isRegistering = false;
                 break;
             case Tick.KeepAlive when _session.Id > 0:
                 SendKeepAlive();
@@ -156,7 +168,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private SendMode GetSendMode(ClientRequest request) => request switch
     {
         { IsIdempotent: true } or { Request: ReadChanges } => SendMode.Immediate,
-        { Request: Apply { Session: null } } when _settings.ExactlyOnce => SendMode.InSession,
+        { Request: Apply { Session: null } } => SendMode.InSession,
         _ => SendMode.Plain,
     };
 
@@ -185,29 +197,29 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     /// <summary>Sends a call's next attempt, or queues the call if its in-flight limit is reached.</summary>
     private void Send(ClientCall call)
     {
-        if (call.Session is { } previousSession && previousSession.SessionId != _session.Id)
-        {
-            Finish(call, new SessionExpired(previousSession.SessionId));
-            return;
-        }
-
         switch (call.Mode)
         {
-            case SendMode.InSession when call.Session is null && !_session.HasCapacity:
-                Enqueue(call, _waitingForSession);
-                Register();
-                return;
+            case SendMode.InSession when call.Session is null:
+                StartCommand(call);
+                break;
             case SendMode.InSession:
-                call.Session = call.Session is { } session ? _session.Stamp(session) : _session.Next();
+                RetryCommand(call, TimeSpan.Zero);
                 break;
             case SendMode.Plain when call.Attempts == 0 && _inFlight >= MaxInFlight:
                 Enqueue(call, _queued);
-                return;
+                break;
             case SendMode.Plain when call.Attempts == 0:
                 _inFlight++;
+                SendAttempt(call);
+                break;
+            default:
+                SendAttempt(call);
                 break;
         }
+    }
 
+    private void SendAttempt(ClientCall call)
+    {
         var now = Now;
         var address = _servers.SelectServer(call, now);
         call.OnSent(address ?? string.Empty, now);
@@ -249,25 +261,10 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         Schedule(call, call.Deadline);
     }
 
-    /// <summary>Sends queued calls while the in-flight limits allow.</summary>
-    private void SendQueued()
+    private static void Dequeue(ClientCall call, SortedSet<ClientCall> queue)
     {
-        while (_session.HasCapacity && _waitingForSession.Min is { } next)
-        {
-            DequeueAndSend(next, _waitingForSession);
-        }
-
-        while (_inFlight < MaxInFlight && _queued.Min is { } next)
-        {
-            DequeueAndSend(next, _queued);
-        }
-
-        void DequeueAndSend(ClientCall next, SortedSet<ClientCall> queue)
-        {
-            queue.Remove(next);
-            next.IsQueued = false;
-            Send(next);
-        }
+        queue.Remove(call);
+        call.IsQueued = false;
     }
 
     private void Schedule(ClientCall call, TimeSpan at)
@@ -363,22 +360,24 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             MarkViewSuspect();
         }
 
-        if (failure is SessionExpired expired && call is { Mode: SendMode.InSession, Attempts: 1 })
-        {
-            OnSessionExpired(expired.SessionId);
-            call.Reset();
-            Send(call);
-            return;
-        }
-
-        if (failure is SessionLimitReached && call.Session is { } refused)
+        if (failure is SessionLimitReached or Overloaded or EnqueueTimedOut or CommandOutOfOrder && call.Session is { } refused)
         {
             _session.OnRefused(refused);
         }
 
-        if (call.OnFailure(failure, _settings, _random) is not { } delay)
+        var retryAfter = call.OnFailure(failure, _settings, _random);
+        if (failure is SessionExpired && call.Session is { } expired)
+        {
+            OnSessionExpired(expired.SessionId);
+            RestartOrFail(call);
+        }
+        else if (retryAfter is not { } delay)
         {
             Finish(call, call.ToFinalFailure(failure));
+        }
+        else if (call.Session is not null)
+        {
+            RetryCommand(call, delay);
         }
         else if (delay > TimeSpan.Zero)
         {
@@ -399,7 +398,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         call.ReplyTo = null;
         if (call.Session is not null)
         {
-            _session.Finish(call.Session);
+            _session.Remove(call);
         }
 
         if (response is SessionExpired expired)
@@ -418,12 +417,6 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         else if (call.Request is RegisterSession)
         {
             OnRegistrationFailed(response);
-        }
-
-        SendQueued();
-        if (_session.HasResultsToRelease)
-        {
-            SendKeepAlive();
         }
     }
 

@@ -24,13 +24,6 @@ public sealed record RaftClientSettings
     /// </summary>
     public string? ClusterRole { get; init; }
 
-    /// <summary>
-    /// Whether commands use a client session, which the client registers and keeps alive (dissertation 6.3). With a session,
-    /// a command is retried even if its outcome is unknown, and is applied only once. Without one, such a command is never
-    /// resent. Default: <see langword="true"/>.
-    /// </summary>
-    public bool ExactlyOnce { get; init; } = true;
-
     /// <summary>The time limit, including retries, for requests that do not specify their own. Default: 10 seconds.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 
@@ -73,7 +66,7 @@ public sealed record RaftClientSettings
     /// </summary>
     /// <remarks>
     /// Each request uses a few hundred bytes in addition to its command. This setting does not control how many are sent
-    /// concurrently: in a session, the group limits that to <c>raft.sessions.max-results</c> commands.
+    /// concurrently: the group limits that to <c>raft.sessions.max-results</c> commands.
     /// </remarks>
     public int MaxRequests { get; init; } = 65_536;
 

@@ -221,4 +221,13 @@ internal sealed record TimeoutNow(PeerHeader Header) : IPeerMessage;
 /// <summary>A client request that a follower forwards to the leader. The leader responds to the client directly.</summary>
 /// <param name="Header">The header, with the follower's term.</param>
 /// <param name="Request">The client's request. It is never forwarded a second time.</param>
-internal sealed record ForwardedRequest(PeerHeader Header, IRaftRequest Request) : IPeerMessage;
+internal sealed record ForwardedRequest(PeerHeader Header, IRaftRequest Request) : IPeerMessage
+{
+    /// <summary>The position of a command without a session among the follower's requests; otherwise null.</summary>
+    public ForwardPosition? Position { get; init; }
+}
+
+/// <summary>The position of a request among those that a follower has forwarded.</summary>
+/// <param name="Incarnation">A random number that changes when the follower's node restarts.</param>
+/// <param name="Number">Increases with each request of that incarnation.</param>
+internal readonly record struct ForwardPosition(long Incarnation, long Number);

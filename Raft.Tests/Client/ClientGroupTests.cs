@@ -32,6 +32,47 @@ public sealed class ClientGroupTests(ITestOutputHelper output) : GroupTest(outpu
         Assert.Equal(commands.Order(), order.Where(static command => command[0] == 'c').Order());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Pipelined_commands_are_applied_in_order_through_leadership_transfers(bool usesTell)
+    {
+        StartGroup(3);
+        var client = StartClient();
+        var timeout = TimeSpan.FromSeconds(60);
+        var sender = CreateTestProbe();
+        var commands = Enumerable.Range(0, 900).Select(static number => $"c{number}").ToArray();
+        var calls = new List<Task>();
+        await client.ApplyAsync(Bytes("first"), timeout);
+        foreach (var burst in commands.Chunk(300))
+        {
+            (await Leader()).Supervisor.Tell(new TransferLeadership(), ActorRefs.Nobody);
+
+            // The leader refuses this command, which must not affect those behind it.
+            var tooLarge = client.ApplyAsync(new byte[100_000], timeout);
+            calls.Add(Assert.ThrowsAsync<RaftRequestException>(() => tooLarge));
+            foreach (var command in burst)
+            {
+                if (usesTell)
+                {
+                    client.Actor.Tell(new ClientRequest(new Apply(Bytes(command)), timeout), sender);
+                }
+                else
+                {
+                    calls.Add(client.ApplyAsync(Bytes(command), timeout));
+                }
+            }
+
+            await Task.WhenAll(calls);
+            for (var count = 0; usesTell && count < burst.Length; count++)
+            {
+                await sender.ExpectMsgAsync<Applied>();
+            }
+        }
+
+        Assert.Equal(commands, (await AwaitConvergence()).Where(static command => command[0] == 'c'));
+    }
+
     [Fact]
     public async Task Client_reads_gets_the_leader_and_throws_for_a_rejected_command()
     {

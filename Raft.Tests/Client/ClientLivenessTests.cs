@@ -24,14 +24,13 @@ public sealed class ClientLivenessTests
     private SimulatedGroup Group => _world.Group;
 
     [Theory]
-    [InlineData(100, true)]
-    [InlineData(500, true)]
-    [InlineData(500, false)]
-    [InlineData(10_000, true)]
-    public void Writes_resume_within_a_second_of_the_election_regardless_of_their_timeout(int milliseconds, bool exactlyOnce)
+    [InlineData(100)]
+    [InlineData(500)]
+    [InlineData(10_000)]
+    public void Writes_resume_within_a_second_of_the_election_regardless_of_their_timeout(int milliseconds)
     {
         StartGroup();
-        var client = _world.StartClient(_world.ClientSettings with { ExactlyOnce = exactlyOnce });
+        var client = _world.StartClient(_world.ClientSettings);
         WriteUntilApplied(client, TimeSpan.FromSeconds(5));
         Group.Decommission(Group.Leader!);
         TimeSpan? electedAt = null;

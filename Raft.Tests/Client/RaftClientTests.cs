@@ -6,7 +6,7 @@ namespace Raft.Tests.Client;
 /// <summary>
 /// Tests a client against fake servers: which server it chooses, which requests it retries, and which it never retries.
 /// </summary>
-public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
+public sealed partial class RaftClientTests : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly ImmutableArray<string> Addresses =
         ["akka.tcp://raft@n1:1", "akka.tcp://raft@n2:1", "akka.tcp://raft@n3:1"];
@@ -24,7 +24,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Client_follows_the_leader_hint_and_keeps_using_that_leader()
     {
-        var client = Start(exactlyOnce: false);
+        var client = Start(registersSession: true);
         client.Tell(new ClientRequest(Command("a")), _caller);
         var first = await NextRequestAsync();
         first.Respond(new NotLeader(new ServerId("n9"), "akka.tcp://raft@n9:1"));
@@ -39,7 +39,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Command_that_was_not_applied_is_retried_on_another_server()
     {
-        var client = Start(exactlyOnce: false);
+        var client = Start(registersSession: true);
         client.Tell(new ClientRequest(Command("a")), _caller);
         var first = await NextRequestAsync();
         first.Respond(new Unavailable("it is recovering from its journal"));
@@ -51,20 +51,20 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task Command_without_a_session_is_not_retried_after_an_unknown_outcome()
+    public async Task Non_idempotent_request_is_not_retried_after_an_unknown_outcome()
     {
-        var client = Start(exactlyOnce: false);
-        client.Tell(new ClientRequest(Command("a")), _caller);
+        var client = Start(registersSession: true);
+        client.Tell(new ClientRequest(new SkipEntry(5, 1)), _caller);
         (await NextRequestAsync()).Respond(new LeadershipLost(5, 1));
         Assert.Equal(new LeadershipLost(5, 1), await _caller.ExpectMsgAsync<LeadershipLost>());
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(200));
     }
 
     [Fact]
-    public async Task Command_without_a_session_or_a_response_has_an_unknown_outcome_at_its_deadline()
+    public async Task Non_idempotent_request_without_a_response_has_an_unknown_outcome_at_its_deadline()
     {
-        var client = Start(exactlyOnce: false);
-        client.Tell(new ClientRequest(Command("a"), TimeSpan.FromMilliseconds(500)), _caller);
+        var client = Start(registersSession: true);
+        client.Tell(new ClientRequest(new SkipEntry(5, 1), TimeSpan.FromMilliseconds(500)), _caller);
         await NextRequestAsync();
         var failure = await _caller.ExpectMsgAsync<DeadlineExceeded>();
         Assert.Equal((Outcome.Unknown, 1), (failure.Outcome, failure.Attempts));
@@ -77,7 +77,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Timed_out_restore_step_is_NotDone_unless_it_is_CompleteRestore()
     {
-        var client = Start(exactlyOnce: false);
+        var client = Start(registersSession: true);
         foreach (var (step, expected) in new (RestoreRequest, Outcome)[]
         {
             (new BeginRestore(10, 1), Outcome.NotDone), (new CompleteRestore(7), Outcome.Unknown),
@@ -91,7 +91,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task RequestAsync_throws_a_failure_even_if_it_matches_the_requested_response_type()
     {
-        var response = new RaftClient(Start(exactlyOnce: false)).RequestAsync<IRaftReply>(new CompleteRestore(7));
+        var response = new RaftClient(Start(registersSession: true)).RequestAsync<IRaftReply>(new CompleteRestore(7));
         (await NextRequestAsync()).Respond(new RestoreRefused("restore 7 is not in progress", Outcome.NotDone));
         Assert.IsType<RestoreRefused>((await Assert.ThrowsAsync<RaftRequestException>(() => response)).Failure);
     }
@@ -99,8 +99,8 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Response_after_the_attempt_timeout_is_accepted_before_the_deadline()
     {
-        var client = Start(exactlyOnce: false);
-        client.Tell(new ClientRequest(Command("a"), TimeSpan.FromSeconds(10)), _caller);
+        var client = Start(registersSession: true);
+        client.Tell(new ClientRequest(new SkipEntry(5, 1), TimeSpan.FromSeconds(10)), _caller);
         var request = await NextRequestAsync();
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(400));
         request.Respond(new Applied(3, 1, null));
@@ -110,7 +110,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Command_that_is_rejected_until_its_deadline_is_reported_as_NotDone()
     {
-        var client = Start(exactlyOnce: false);
+        var client = Start(registersSession: true);
         client.Tell(new ClientRequest(Command("a"), TimeSpan.FromMilliseconds(400)), _caller);
         for (var done = false; !done;)
         {
@@ -124,7 +124,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Read_without_a_response_is_retried_on_another_server()
     {
-        var client = Start(exactlyOnce: false);
+        var client = Start(registersSession: true);
         client.Tell(new ClientRequest(new Read("q")), _caller);
         var (first, second) = (await NextRequestAsync(), await NextRequestAsync());
         Assert.NotEqual(first.Address, second.Address);
@@ -137,7 +137,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Retry_on_an_overloaded_leader_waits_for_RetryAfter()
     {
-        var client = Start(exactlyOnce: false);
+        var client = Start(registersSession: true);
         client.Tell(new ClientRequest(Command("a")), _caller);
         var first = await NextRequestAsync();
         first.Respond(new Overloaded(9, TimeSpan.FromMilliseconds(400)));
@@ -148,7 +148,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Session_command_with_an_unknown_outcome_is_retried_with_the_same_sequence_number()
     {
-        var client = Start(exactlyOnce: true);
+        var client = Start();
         client.Tell(new ClientRequest(Command("a")), _caller);
         client.Tell(new ClientRequest(Command("b")), _caller);
         (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxResults: 256));
@@ -169,7 +169,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Command_whose_first_attempt_finds_its_session_expired_is_retried_in_a_new_session()
     {
-        var client = Start(exactlyOnce: true);
+        var client = Start();
         client.Tell(new ClientRequest(Command("a")), _caller);
         (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxResults: 256));
         (await NextRequestAsync()).Respond(new SessionExpired(40));
@@ -183,7 +183,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Retried_command_that_finds_its_session_expired_has_an_unknown_outcome()
     {
-        var client = Start(exactlyOnce: true);
+        var client = Start();
         client.Tell(new ClientRequest(Command("a")), _caller);
         (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxResults: 256));
         (await NextRequestAsync()).Respond(new LeadershipLost(41, 1));
@@ -201,7 +201,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [InlineData("silent", Outcome.Unknown)]
     public async Task Rejected_retry_reports_the_outcome_of_the_first_attempt(string first, Outcome expected)
     {
-        var client = Start(exactlyOnce: true, attemptTimeout: first == "silent" ? null : TimeSpan.FromMinutes(1));
+        var client = Start(attemptTimeout: first == "silent" ? null : TimeSpan.FromMinutes(1));
         client.Tell(new ClientRequest(Command("a") with { Session = new CommandSession(40, 1, 1) }), _caller);
         var request = await NextRequestAsync();
         if (first != "silent")
@@ -216,7 +216,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Client_sends_keep_alives_for_an_idle_session()
     {
-        var client = Start(exactlyOnce: true);
+        var client = Start();
         client.Tell(new ClientRequest(Command("a")), _caller);
         (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromMilliseconds(300), MaxResults: 256));
         (await NextRequestAsync()).Respond(new Applied(41, 1, null));
@@ -228,7 +228,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     public async Task Client_releases_the_results_of_a_large_burst_without_waiting_for_the_next_keep_alive()
     {
         const int Commands = 300;
-        var client = Start(exactlyOnce: true, attemptTimeout: TimeSpan.FromMinutes(1), maxRequests: 2 * Commands);
+        var client = Start(attemptTimeout: TimeSpan.FromMinutes(1), maxRequests: 2 * Commands);
         for (var number = 0; number < Commands; number++)
         {
             client.Tell(new ClientRequest(Command($"{number}")), _caller);
@@ -247,7 +247,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Keep_alives_stop_when_the_session_has_expired()
     {
-        var client = Start(exactlyOnce: true);
+        var client = Start();
         client.Tell(new ClientRequest(Command("a")), _caller);
         (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromMilliseconds(300), MaxResults: 256));
         (await NextRequestAsync()).Respond(new Applied(41, 1, null));
@@ -265,7 +265,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Command_outside_the_session_window_waits_until_the_window_advances()
     {
-        var client = Start(exactlyOnce: true);
+        var client = Start();
         for (var number = 1; number <= 4; number++)
         {
             client.Tell(new ClientRequest(Command($"{number}")), _caller);
@@ -290,7 +290,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Client_shrinks_its_window_on_SessionLimitReached_without_failing_commands()
     {
-        var client = Start(exactlyOnce: true);
+        var client = Start();
         for (var number = 1; number <= 4; number++)
         {
             client.Tell(new ClientRequest(Command($"{number}")), _caller);
@@ -302,9 +302,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         sent[2].Respond(new SessionLimitReached("full"));
         sent[0].Respond(new Applied(41, 1, null));
         await _caller.ExpectMsgAsync<Applied>();
-        var retry = new[] { await NextRequestAsync(), await NextRequestAsync() }
-            .OrderBy(static request => request.Session.Sequence)
-            .ToArray();
+        var retry = new[] { await NextRequestAsync(), await NextRequestAsync() };
         Assert.Equal(("2", "3"), (Text(retry[0]), Text(retry[1])));
         retry[1].Respond(new Applied(42, 1, null));
         await _caller.ExpectMsgAsync<Applied>();
@@ -318,7 +316,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Idempotent_command_bypasses_the_commands_waiting_for_a_session()
     {
-        var client = Start(exactlyOnce: true);
+        var client = Start();
         for (var number = 1; number <= 4; number++)
         {
             client.Tell(new ClientRequest(Command($"{number}")), _caller);
@@ -340,7 +338,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Command_fails_as_NotDone_at_its_deadline_if_no_session_can_be_registered()
     {
-        var client = Start(exactlyOnce: true);
+        var client = Start();
         client.Tell(new ClientRequest(Command("a"), TimeSpan.FromMilliseconds(300)), _caller);
         var failure = await _caller.ExpectMsgAsync<DeadlineExceeded>();
         Assert.Equal((Outcome.NotDone, 0), (failure.Outcome, failure.Attempts));
@@ -349,23 +347,23 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Requests_above_the_in_flight_limit_are_rejected_until_one_completes()
     {
-        var client = Start(exactlyOnce: false);
+        var client = Start(registersSession: true);
         for (var number = 0; number < 9; number++)
         {
-            client.Tell(new ClientRequest(Command("a")), _caller);
+            client.Tell(new ClientRequest(new SkipEntry(5, 1)), _caller);
         }
 
         Assert.IsType<Overloaded>(await _caller.ExpectMsgAsync<object>());
         (await NextRequestAsync()).Respond(new Applied(1, 1, null));
         await _caller.ExpectMsgAsync<Applied>();
-        client.Tell(new ClientRequest(Command("b")), _caller);
+        client.Tell(new ClientRequest(new SkipEntry(6, 1)), _caller);
         await _caller.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
     }
 
     [Fact]
     public async Task Permanent_failure_is_reported_immediately()
     {
-        var client = Start(exactlyOnce: false);
+        var client = Start(registersSession: true);
         client.Tell(new ClientRequest(Command("a")), _caller);
         (await NextRequestAsync()).Respond(new TooLarge(10, 5));
         await _caller.ExpectMsgAsync<TooLarge>();
@@ -391,7 +389,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     public async Task Bounded_read_is_retried_on_another_server_with_the_same_bound_after_TooStale()
     {
         var bound = TimeSpan.FromMilliseconds(500);
-        var reading = new RaftClient(Start(exactlyOnce: false)).ReadBoundedAsync("q", bound);
+        var reading = new RaftClient(Start(registersSession: true)).ReadBoundedAsync("q", bound);
         var first = await NextRequestAsync();
         first.Respond(new TooStale(2 * bound, bound));
         var second = await NextRequestAsync();
@@ -409,7 +407,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Stopped_client_promptly_fails_pending_and_later_requests()
     {
-        var client = new RaftClient(Start(exactlyOnce: false));
+        var client = new RaftClient(Start(registersSession: true));
         using var cancellation = new CancellationTokenSource();
         Task<Applied>[] commands = [client.ApplyAsync("a"), client.ApplyAsync("b", cancellationToken: cancellation.Token)];
         var read = client.ReadAsync("c");
@@ -432,7 +430,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Result_of_the_wrong_type_throws_with_the_outcome_of_the_request()
     {
-        var group = new RaftGroup<byte[], long>(new RaftClient(Start(exactlyOnce: false)));
+        var group = new RaftGroup<byte[], long>(new RaftClient(Start(registersSession: true)));
         var apply = group.ApplyAsync([1]);
         (await NextRequestAsync()).Respond(new Applied(1, 1, "a text"));
         var exception = await Assert.ThrowsAsync<RaftRequestException>(() => apply);
@@ -463,20 +461,19 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
 
     private static Apply Command(string text) => new(System.Text.Encoding.UTF8.GetBytes(text));
 
-    private IActorRef Start(bool exactlyOnce, TimeSpan? attemptTimeout = null, int maxRequests = 8)
+    private IActorRef Start(bool registersSession = false, TimeSpan? attemptTimeout = null, int maxRequests = 8)
     {
         var settings = new RaftClientSettings
         {
             Group = "test",
             Contacts = Addresses,
-            ExactlyOnce = exactlyOnce,
             AttemptTimeout = attemptTimeout ?? TimeSpan.FromMilliseconds(250),
             MinBackoff = TimeSpan.FromMilliseconds(5),
             MaxBackoff = TimeSpan.FromMilliseconds(50),
             MaxRequests = maxRequests,
         };
         return Sys.ActorOf(
-            RaftClientActor.Props(settings, address => new FakeServer(address, _servers.Ref), 1));
+            RaftClientActor.Props(settings, address => new FakeServer(address, _servers.Ref, registersSession), 1));
     }
 
     private async Task<CapturedRequest> NextRequestAsync() => await _servers.ExpectMsgAsync<CapturedRequest>();
@@ -491,7 +488,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     /// <summary>
     /// A fake server. It is not an actor, so that the test sees requests in the order in which they were sent.
     /// </summary>
-    private sealed class FakeServer(string address, IActorRef test) : MinimalActorRef
+    private sealed class FakeServer(string address, IActorRef test, bool registersSession) : MinimalActorRef
     {
         public override ActorPath Path => test.Path;
 
@@ -504,6 +501,10 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
             if (message is GetStatus)
             {
                 sender.Tell(new Overloaded(1, TimeSpan.Zero));
+            }
+            else if (message is RegisterSession && registersSession)
+            {
+                sender.Tell(new SessionRegistered(40, TimeSpan.FromHours(1), MaxResults: 256));
             }
             else
             {

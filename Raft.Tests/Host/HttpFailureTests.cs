@@ -30,6 +30,8 @@ public sealed class HttpFailureTests
         { new Unavailable("restarts"), 503, "notDone", true },
         { new DeadlineExceeded(Outcome.Unknown, 2, "no server responded"), 504, "unknown", false },
         { new DeadlineExceeded(Outcome.NotDone, 2, "no server responded"), 503, "notDone", true },
+        { new CommandOutOfOrder("overtaken"), 503, "notDone", true },
+        { new CommandNotSupported("n3 supports 0"), 503, "notDone", true },
         { new SessionExpired(7), 410, "unknown", false },
         { new SessionLimitReached("too many"), 503, "notDone", true },
         { new ResultNotRetained(7, 3, Outcome.Unknown), 410, "unknown", false },

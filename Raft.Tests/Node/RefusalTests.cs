@@ -202,6 +202,26 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
         Assert.Single(request.Responses);
     }
 
+    [Fact]
+    public async Task Forwarded_command_that_a_later_one_has_overtaken_is_refused()
+    {
+        for (var number = 1; number <= 3; number++)
+        {
+            StartServer(SettingsOf(number, 3) with { ApplyOnFollower = ApplyOnFollower.Forward });
+        }
+
+        var leader = await Leader();
+        await Apply(leader, "first");
+        await AwaitAllApplied("first");
+        var follower = Servers.First(server => server != leader);
+        Network.Records = static message => message is ForwardedRequest;
+        await Apply(follower, "early");
+        await Apply(follower, "late");
+
+        // The copy stands for a command that the network has delayed.
+        Assert.IsType<CommandOutOfOrder>(await AskActor<object>(leader.Supervisor, Network.Delivered[0]));
+    }
+
     private sealed record Positive
     {
         public Positive(int value)

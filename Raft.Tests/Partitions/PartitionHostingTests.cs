@@ -75,6 +75,22 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Actor_of_a_key_accepts_a_bare_command_and_returns_a_context()
+    {
+        await StartAllAsync(1, AddPartitions);
+        await CountAsync(1);
+        var actor = Client.For(Keys[0]).Actor;
+        var command = new Apply(new Count(Keys[0]));
+
+        Assert.Equal(2, (await actor.Ask<Applied>(command, WaitTimeout)).Result);
+        var applied = await actor.Ask<ClientResponse>(new ClientRequest(command) { Context = this }, WaitTimeout);
+        var refused = await actor.Ask<ClientResponse>(new ClientRequest(new GetStatus()) { Context = "status" }, WaitTimeout);
+
+        Assert.Equal((3, this), (Assert.IsType<Applied>(applied.Response).Result, applied.Context));
+        Assert.True(refused is { Response: InvalidRequest, Context: "status" }, $"{refused}");
+    }
+
+    [Fact]
     public async Task Partitioned_group_refuses_to_start_on_the_data_of_an_ordinary_group()
     {
         await StartAllAsync(1, AddGroup);

@@ -68,6 +68,8 @@ internal static class Samples
     public static readonly EncodedPayload FirstSessionLimits =
         new(PayloadFormat.Bytes, Convert.FromHexString("01C0CF24904E800280800480808020"));
 
+    private static readonly CommandSession OrderedSession = new(127, 7, 2) { PreviousSequence = 4 };
+
     private static readonly ImmutableArray<LogEntry> SessionEntries =
     [
         new(127, 5, EntryKind.RegisterSession, FirstSessionLimits, default, 1),
@@ -111,6 +113,12 @@ internal static class Samples
             { Extensions = Bytes("e"), EnqueueTimeout = TimeSpan.FromMilliseconds(5) }),
         ("Apply/object", new Apply(Codec.Encode(new Deposit("a", 7)))),
         ("Apply/session", new Apply(new ReadOnlyMemory<byte>(Bytes("set z"))) { Session = new CommandSession(127, 2, 1) }),
+        ("Apply/ordered", new Apply(new ReadOnlyMemory<byte>(Bytes("set z"))) { Session = OrderedSession }),
+        ("EntriesAppended/ordered", new EntriesAppended([SessionEntries[1] with { Session = OrderedSession }])),
+        ("ForwardedRequest/numbered",
+            new ForwardedRequest(Header, new Apply(new ReadOnlyMemory<byte>(Bytes("set y")))) { Position = new(70_000, 9) }),
+        ("CommandOutOfOrder", new CommandOutOfOrder("command 4 is missing")),
+        ("CommandNotSupported", new CommandNotSupported("n3 supports 0")),
         ("RegisterSession", new RegisterSession { EnqueueTimeout = TimeSpan.FromSeconds(1) }),
         ("KeepSessionAlive", new KeepSessionAlive(127, 3)),
         ("CloseSession", new CloseSession(127)),

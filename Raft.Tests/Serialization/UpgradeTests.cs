@@ -29,7 +29,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
             Assert.Equal(0, status.Followers.Single(follower => follower.ServerId != older.Id).UnsupportedTypeCount);
         });
 
-        var refused = Assert.IsType<Unavailable>(await SendTypedCommand(leader, new Transfer(5)));
+        var refused = Assert.IsType<CommandNotSupported>(await SendTypedCommand(leader, new Transfer(5)));
         Assert.Equal((Outcome.NotDone, false), (refused.Outcome, refused.IsPermanent));
         Assert.Contains($"server {older.Id} does not support", refused.Message, StringComparison.Ordinal);
         Assert.Contains(nameof(Transfer), refused.Message, StringComparison.Ordinal);
@@ -39,7 +39,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         Assert.IsType<Applied>(await SendTypedCommand(leader, new Deposit(6)));
         await Apply(leader, "bytes");
         await StopAsync(older);
-        Assert.IsType<Unavailable>(await SendTypedCommand(leader, new Transfer(5)));
+        Assert.IsType<CommandNotSupported>(await SendTypedCommand(leader, new Transfer(5)));
         StartServer(SettingsOf(3, 3), Newer);
         await Eventually(async () => Assert.IsType<Applied>(await SendTypedCommand(leader, new Transfer(5))));
         await Eventually(() =>
@@ -71,7 +71,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
             new Transfer(5), new Transfer[] { new(5) }, new List<Transfer> { new(5) }, new Envelope(new Transfer(5)),
         })
         {
-            var refused = Assert.IsType<Unavailable>(await SendTypedCommand(leader, new Envelope(content)));
+            var refused = Assert.IsType<CommandNotSupported>(await SendTypedCommand(leader, new Envelope(content)));
             Assert.Contains($"server {behind.Id} does not support", refused.Message, StringComparison.Ordinal);
             Assert.Contains(nameof(Transfer), refused.Message, StringComparison.Ordinal);
         }
@@ -89,7 +89,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         }
 
         var last = await Leader();
-        var unread = Assert.IsType<Unavailable>(await SendTypedCommand(last, newer.Encode(new Envelope(new Transfer(5)))));
+        var unread = Assert.IsType<CommandNotSupported>(await SendTypedCommand(last, newer.Encode(new Envelope(new Transfer(5)))));
         Assert.Contains("the leader, does not support", unread.Message, StringComparison.Ordinal);
         Assert.All(
             Servers,
@@ -128,7 +128,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         await StopAsync(downgraded);
         await ApplyFirstTypedCommand(leader, new Deposit(5));
         StartServer(SettingsOf(3, 3), Older);
-        await Eventually(async () => Assert.IsType<Unavailable>(await SendTypedCommand(leader, new Transfer(5))));
+        await Eventually(async () => Assert.IsType<CommandNotSupported>(await SendTypedCommand(leader, new Transfer(5))));
     }
 
     /// <summary>
@@ -161,7 +161,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
     private Task ApplyFirstTypedCommand(TestServer leader, object command) => Eventually(async () =>
     {
         var response = await SendTypedCommand(leader, command);
-        Assert.True(response is Applied or Unavailable { Outcome: Outcome.NotDone }, $"{response}");
+        Assert.True(response is Applied or CommandNotSupported or Unavailable { Outcome: Outcome.NotDone }, $"{response}");
         Assert.IsType<Applied>(response);
     });
 

@@ -39,6 +39,9 @@ internal sealed class SessionTableHarness
     public IRaftReply Send(long session, long sequence, long lowest = 1, int resultBytes = 8) =>
         CommitAndFlush(EntryKind.Command, new CommandSession(session, sequence, lowest), resultBytes);
 
+    public IRaftReply SendOrdered(long session, long sequence, long previous) =>
+        CommitAndFlush(EntryKind.Command, new CommandSession(session, sequence, 1) { PreviousSequence = previous });
+
     public IRaftReply KeepAlive(long session, long lowest = 1) =>
         CommitAndFlush(EntryKind.KeepSessionAlive, new CommandSession(session, lowest, lowest));
 

@@ -22,6 +22,36 @@ public sealed class SessionTableTests
         Assert.Equal([(session, 1L)], _harness.Applied);
     }
 
+    [Fact]
+    public void Ordered_command_is_applied_only_after_its_predecessor()
+    {
+        var session = _harness.Register();
+        Assert.IsType<CommandOutOfOrder>(_harness.SendOrdered(session, 2, previous: 1));
+        _harness.SendOrdered(session, 1, previous: 0);
+        _harness.Restore();
+        _harness.SendOrdered(session, 2, previous: 1);
+        Assert.Equal([(session, 1L), (session, 2L)], _harness.Applied);
+    }
+
+    /// <summary>The client gave up on command 2 while it still awaited the result of command 1.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Abandoned_command_is_not_applied_after_a_later_one(bool isRestored)
+    {
+        var session = _harness.Register();
+        _harness.SendOrdered(session, 1, previous: 0);
+        _harness.SendOrdered(session, 3, previous: 1);
+        if (isRestored)
+        {
+            _harness.Restore();
+        }
+
+        Assert.IsType<CommandOutOfOrder>(_harness.SendOrdered(session, 2, previous: 1));
+        Assert.IsType<Applied>(_harness.SendOrdered(session, 1, previous: 0));
+        Assert.Equal([(session, 1L), (session, 3L)], _harness.Applied);
+    }
+
     /// <summary>A lost group is recreated under the same name, while its clients keep using their old sessions.</summary>
     [Fact]
     public void Session_id_of_a_lost_group_is_not_reused_by_the_recreated_group()

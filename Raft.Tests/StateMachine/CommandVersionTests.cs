@@ -30,7 +30,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         SetSupportedVersion(0, 1);
         StartGroup(3);
         await Apply(await Leader(), "a");
-        var refused = Assert.IsType<Unavailable>(await Ask<object>(await Leader(), NewCommand(1, "too early")));
+        var refused = Assert.IsType<CommandNotSupported>(await Ask<object>(await Leader(), NewCommand(1, "too early")));
         Assert.Equal((Outcome.NotDone, false), (refused.Outcome, refused.IsPermanent));
         Assert.Contains(
             "the command requires state machine version 1, but the group is at version 0: n1 supports 0",
@@ -40,7 +40,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         await RestartAs(1, supportedVersion: 2);
         await WaitForVersion(1);
         await Eventually(async () => Assert.IsType<Applied>(await Ask<object>(await Leader(), NewCommand(1, "b"))));
-        Assert.IsType<Unavailable>(await Ask<object>(await Leader(), NewCommand(2, "too early")));
+        Assert.IsType<CommandNotSupported>(await Ask<object>(await Leader(), NewCommand(2, "too early")));
         await RestartAs(2, supportedVersion: 2);
         await RestartAs(3, supportedVersion: 2);
         await WaitForVersion(2);
@@ -70,7 +70,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         var leader = await Leader();
         await Eventually(async () => Assert.Equal(
             [2, 2], (await Members(leader)).Take(2).Select(static member => member.StateMachineVersion)));
-        var refused = Assert.IsType<Unavailable>(await Ask<object>(leader, NewCommand(2, "x")));
+        var refused = Assert.IsType<CommandNotSupported>(await Ask<object>(leader, NewCommand(2, "x")));
         Assert.Contains("n3 has not announced a version", refused.Message, StringComparison.Ordinal);
         Assert.Equal(1, (await ConfigurationAt(leader)).Configuration.StateMachineVersion);
 

@@ -13,6 +13,10 @@ public interface IRaftReply;
 /// the command is committed and applied, or a <see cref="RaftFailure"/> whose <see cref="RaftFailure.Outcome"/> says whether
 /// it may still be applied.
 /// </summary>
+/// <remarks>
+/// The commands that one actor sends to one client or server are applied in the order sent: a command may fail, but is never
+/// applied after a later one. A command with a <see cref="Session"/> is ordered as that session specifies instead.
+/// </remarks>
 /// <param name="Command">
 /// The command: bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>), which are copied, or an object of a type listed in
 /// <c>raft.types</c>. Like any message, an object must not change after it is sent to an actor. The methods of
@@ -56,7 +60,7 @@ public sealed record Apply(object Command) : IRaftRequest
     /// <summary>
     /// The lowest command version of the group (<see cref="IVersionedStateMachine"/>) at which the command may
     /// be applied; 0, the default, allows any version. While the group's version is lower, the leader responds with
-    /// <see cref="Unavailable"/>: the command was not applied, and can be retried once all servers are upgraded.
+    /// <see cref="CommandNotSupported"/>: the command was not applied, and can be retried once all servers are upgraded.
     /// </summary>
     public int MinimumVersion { get; init; }
 

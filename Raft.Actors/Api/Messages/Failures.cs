@@ -213,6 +213,28 @@ public sealed record Unavailable(string Reason) : RaftFailure(Outcome.NotDone)
 }
 
 /// <summary>
+/// The command needs a type or a command version that a member of the group does not support yet, as during a rolling upgrade.
+/// It was not applied. <see cref="RaftClient"/> retries it only while no later command waits for it.
+/// </summary>
+/// <param name="Reason">The member, what it lacks, and the remedy.</param>
+public sealed record CommandNotSupported(string Reason) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override string Message => Reason;
+}
+
+/// <summary>
+/// The command was not applied, because that would have changed the order of its sender's commands. If it is sent again as a
+/// new command, it follows those that were sent in the meantime.
+/// </summary>
+/// <param name="Reason">The command that it would have overtaken, or that has overtaken it.</param>
+public sealed record CommandOutOfOrder(string Reason) : RaftFailure(Outcome.NotDone)
+{
+    /// <inheritdoc />
+    public override string Message => $"the command was refused to keep its sender's commands in order: {Reason}";
+}
+
+/// <summary>
 /// The client's deadline passed before the group responded. This failure is produced by the client, never by a node.
 /// </summary>
 /// <param name="Outcome">Not done if every attempt was rejected or none was sent; otherwise unknown.</param>

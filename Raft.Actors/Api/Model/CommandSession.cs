@@ -6,7 +6,8 @@ namespace Raft.Messages;
 /// </summary>
 /// <param name="SessionId">The session id from <see cref="SessionRegistered"/>; greater than zero.</param>
 /// <param name="Sequence">
-/// The command's sequence number in the session, starting at 1. Numbers may have gaps and arrive in any order.
+/// The command's sequence number in the session, starting at 1. Numbers may have gaps. Without a
+/// <see cref="PreviousSequence"/>, commands are applied in the order in which they arrive.
 /// </param>
 /// <param name="LowestPendingSequence">
 /// The lowest sequence number whose result the client still awaits, from 1 to <paramref name="Sequence"/>. The group discards
@@ -14,6 +15,13 @@ namespace Raft.Messages;
 /// </param>
 public sealed record CommandSession(long SessionId, long Sequence, long LowestPendingSequence)
 {
+    /// <summary>
+    /// Orders the session's commands: the highest sequence number below <see cref="Sequence"/> whose result the client still
+    /// awaits, or 0 if there is none. The command is refused with <see cref="CommandOutOfOrder"/> while that command has not
+    /// been applied, and after one with a higher number has been. Null, the default, allows any order.
+    /// </summary>
+    public long? PreviousSequence { get; init; }
+
     /// <summary>The reason why the numbers are invalid; null if they are valid.</summary>
     internal string? ValidationError
     {
@@ -32,6 +40,11 @@ public sealed record CommandSession(long SessionId, long Sequence, long LowestPe
             if (LowestPendingSequence <= 0 || LowestPendingSequence > Sequence)
             {
                 return $"the lowest pending sequence number {LowestPendingSequence} is not between 1 and {Sequence}";
+            }
+
+            if (PreviousSequence < 0 || PreviousSequence >= Sequence)
+            {
+                return $"the previous sequence number {PreviousSequence} is not between 0 and {Sequence - 1}";
             }
 
             return null;

@@ -23,6 +23,7 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
 
     private readonly SortedDictionary<long, PendingForward> _pending = [];
+    private long? _incarnation;
     private long _lastNumber;
     private long _bytes;
     private (long Term, bool IsLed) _lastObserved;
@@ -234,8 +235,21 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
         }
         else
         {
-            outbox.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), pending.Request), pending.ReplyTo);
+            var forwarded = new ForwardedRequest(state.HeaderTo(leader.Id), pending.Request) { Position = PositionOf(pending) };
+            outbox.Resolve(leader).Tell(forwarded, pending.ReplyTo);
         }
+    }
+
+    /// <summary>Numbers a command that no session orders, for the leader's <see cref="ForwardedCommands"/>.</summary>
+    private ForwardPosition? PositionOf(PendingForward pending)
+    {
+        if (pending.Request is not Apply { Session: null })
+        {
+            return null;
+        }
+
+        _incarnation ??= state.Random.NextInt64();
+        return new ForwardPosition(_incarnation.Value, pending.Number);
     }
 
     private void Fail(PendingForward pending, LeaderGone response)

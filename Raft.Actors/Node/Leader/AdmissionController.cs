@@ -138,7 +138,7 @@ internal sealed class AdmissionController(
     {
         if ((version.GetRejection(proposal.MinimumVersion) ?? types.GetRejection(proposal)) is { } reason)
         {
-            Refuse(proposal.Client, new Unavailable(reason));
+            Refuse(proposal.Client, new CommandNotSupported(reason));
             return;
         }
 

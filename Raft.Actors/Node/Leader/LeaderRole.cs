@@ -28,6 +28,7 @@ internal sealed class LeaderRole
     private readonly LostJournalHandler _lostJournals;
     private readonly CommandVersionGate _versionGate;
     private readonly LeaderRequestRouter _requests;
+    private readonly ForwardedCommands _forwarded;
     private TimeSpan _lastTick;
     private bool _skippedQuorumCheck;
 
@@ -45,6 +46,7 @@ internal sealed class LeaderRole
         _leadershipTransfer = leadershipTransfer;
         _machine = machine;
         _leadership = new LeaderState(state, wallClock);
+        _forwarded = new ForwardedCommands(state.Term);
         _lastTick = state.Now;
         Followers = new Followers(state, outbox, _leadership, machine.Integrity.IsTrusted);
         Reads = new LeaderReads(state, outbox, _leadership, Followers, leadershipTransfer, machine);
@@ -145,6 +147,9 @@ internal sealed class LeaderRole
                 return true;
             case NodeTick.EnqueueDeadline:
                 Admission.OnDeadline();
+                return true;
+            case ForwardedRequest forwarded when _forwarded.OnArrived(forwarded) is { } overtaken:
+                Admission.Refuse(_outbox.Sender, overtaken);
                 return true;
             case ForwardedRequest forwarded:
                 return Handle(forwarded.Request);

@@ -81,7 +81,7 @@ internal static class ConfigurationCodec
             reader.Text(),
             (Suffrage)reader.Choice((byte)Suffrage.Nonvoter, RegainsVote, "suffrage", out var regainsVote))
         {
-            RegainsVote = regainsVote,
+            RegainsVote = regainsVote != 0,
             Journal = reader.Journal(),
         };
 }

@@ -4,12 +4,13 @@ namespace Raft.Actors.Protocol.Serialization;
 
 /// <summary>
 /// Serializes consecutive log entries for AppendEntries and the journal. The layout is the count and the first index, then
-/// each entry's term, kind, timestamp, data and extensions, and its session if the kind's high bit is set. Later indexes are
-/// implicit, so the format cannot express gaps. Entry data is opaque.
+/// each entry's term, kind, timestamp, data and extensions, and its session if the kind's high bit is set. The next bit marks
+/// an ordered session. Later indexes are implicit, so the format cannot express gaps. Entry data is opaque.
 /// </summary>
 internal static class EntryFormat
 {
     private const byte WithSession = 0x80;
+    private const byte WithOrderedSession = 0xC0;
 
     // The smallest encoded entry: one byte each for the term, kind, timestamp, data format, data length and extensions
     // length.
@@ -52,7 +53,7 @@ internal static class EntryFormat
 
             index++;
             writer.Index(entry.Term);
-            writer.Byte((byte)((byte)entry.Kind | (entry.Session is null ? 0 : WithSession)));
+            writer.Byte((byte)((byte)entry.Kind | FlagsOf(entry.Session)));
             writer.Signed(entry.Timestamp);
             writer.Payload(entry.Data);
             writer.Bytes(entry.Extensions.Span);
@@ -84,15 +85,28 @@ internal static class EntryFormat
         for (var i = 0; i < count; i++)
         {
             var term = reader.Index();
-            var kind = reader.Choice((byte)EntryKind.EraseResults, WithSession, "entry kind", out var hasSession);
+            var kind = reader.Choice((byte)EntryKind.EraseResults, WithOrderedSession, "entry kind", out var flags);
             var timestamp = reader.Signed();
             var data = reader.Payload();
             entries[i] = new LogEntry(first + i, term, (EntryKind)kind, data, reader.Bytes(), timestamp)
             {
-                Session = hasSession ? SessionFormat.ReadSession(ref reader) : null,
+                Session = flags switch
+                {
+                    0 => null,
+                    WithSession => SessionFormat.ReadSession(ref reader, isOrdered: false),
+                    WithOrderedSession => SessionFormat.ReadSession(ref reader, isOrdered: true),
+                    _ => throw new MalformedMessageException($"entry {first + i} is marked as ordered, but has no session"),
+                },
             };
         }
 
         return ImmutableCollectionsMarshal.AsImmutableArray(entries);
     }
+
+    private static byte FlagsOf(CommandSession? session) => session switch
+    {
+        null => 0,
+        { PreviousSequence: null } => WithSession,
+        _ => WithOrderedSession,
+    };
 }

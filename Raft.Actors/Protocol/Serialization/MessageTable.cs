@@ -157,6 +157,8 @@ internal static class MessageTable
         Reply<StateMachineFailed>("f.sm", (ref f, m) => new(f.Index(m?.Index), f.Text(m?.Reason), f.Outcome(m?.Outcome))),
         Reply<ShuttingDown>("f.sd", (ref f, m) => new(f.Outcome(m?.Outcome))),
         Reply<Unavailable>("f.un", (ref f, m) => new(f.Text(m?.Reason))),
+        Reply<CommandNotSupported>("f.cu", (ref f, m) => new(f.Text(m?.Reason))),
+        Reply<CommandOutOfOrder>("f.oo", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<SessionExpired>("f.se", (ref f, m) => new(f.Index(m?.SessionId))),
         Reply<SessionLimitReached>("f.sl", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<DeadlineExceeded>("f.dp", (ref f, m) => new(f.Outcome(m?.Outcome), f.Int(m?.Attempts), f.Text(m?.Reason))),
@@ -240,8 +242,16 @@ internal static class MessageTable
         var start = writer.BeginBlock();
         format.Write(ref writer, message.Request, codec);
         writer.EndBlock(start);
+        if (message.Position is { } position)
+        {
+            writer.Index(position.Incarnation);
+            writer.Index(position.Number);
+        }
     }
 
     private static ForwardedRequest ReadForwarded(ref WireReader reader, PeerHeader header, PayloadCodec codec) =>
-        new(header, ReadRequest(reader.Text(), reader.Block(), codec));
+        new(header, ReadRequest(reader.Text(), reader.Block(), codec))
+        {
+            Position = reader.Remaining > 0 ? new ForwardPosition(reader.Index(), reader.Index()) : null,
+        };
 }

@@ -3,35 +3,54 @@ namespace Raft.Actors.Protocol.Serialization;
 /// <summary>Serializes a command's session information, in requests and log entries.</summary>
 internal static class SessionFormat
 {
+    private const byte WithoutSession = 0;
+    private const byte Unordered = 1;
+    private const byte Ordered = 2;
+
     /// <summary>
     /// Writes the session ID, the sequence number and the lowest pending sequence number, which is encoded as a difference
-    /// from the sequence number to save space.
+    /// from the sequence number to save space. The previous sequence number follows in the same way; the caller records
+    /// whether there is one.
     /// </summary>
     public static void Write(ref WireWriter writer, CommandSession session)
     {
         writer.Index(session.SessionId);
         writer.Index(session.Sequence);
         writer.Signed(session.Sequence - session.LowestPendingSequence);
+        if (session.PreviousSequence is { } previous)
+        {
+            writer.Signed(session.Sequence - previous);
+        }
     }
 
-    public static CommandSession ReadSession(ref WireReader reader)
+    public static CommandSession ReadSession(ref WireReader reader, bool isOrdered)
     {
         var id = reader.Index();
         var sequence = reader.Index();
         var distance = reader.Signed();
-        return new CommandSession(id, sequence, sequence - distance);
+        return new CommandSession(id, sequence, sequence - distance)
+        {
+            PreviousSequence = isOrdered ? sequence - reader.Signed() : null,
+        };
     }
 
     public static void WriteOptional(ref WireWriter writer, CommandSession? session)
     {
-        writer.Bool(session is not null);
-        if (session is not null)
+        if (session is null)
         {
-            Write(ref writer, session);
+            writer.Byte(WithoutSession);
+            return;
         }
+
+        writer.Byte(session.PreviousSequence is null ? Unordered : Ordered);
+        Write(ref writer, session);
     }
 
-    public static CommandSession? ReadOptional(ref WireReader reader) => reader.Bool() ? ReadSession(ref reader) : null;
+    public static CommandSession? ReadOptional(ref WireReader reader)
+    {
+        var marker = reader.Choice(Ordered, "session marker");
+        return marker == WithoutSession ? null : ReadSession(ref reader, isOrdered: marker == Ordered);
+    }
 
     public static EncodedPayload Encode(EraseResults erase)
     {

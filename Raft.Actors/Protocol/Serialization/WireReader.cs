@@ -73,13 +73,13 @@ internal ref struct WireReader
     }
 
     /// <summary>
-    /// Reads an enum value like <see cref="Choice(byte, string)"/>, together with a flag bit in the same byte.
+    /// Reads an enum value like <see cref="Choice(byte, string)"/>, together with flag bits in the same byte.
     /// </summary>
-    public byte Choice(byte highest, byte flag, string description, out bool isSet)
+    public byte Choice(byte highest, byte mask, string description, out byte flags)
     {
         var value = Byte();
-        isSet = (value & flag) != 0;
-        value = (byte)(value & ~flag);
+        flags = (byte)(value & mask);
+        value = (byte)(value & ~mask);
         return value <= highest ? value : throw new MalformedMessageException($"{value} is not a valid {description}");
     }
 

@@ -14,6 +14,8 @@ internal sealed class ClientSession(long id, long timeout)
     /// <summary>The sequence numbers of the retained results, lowest first.</summary>
     private readonly PriorityQueue<long, long> _sequences = new();
 
+    private long _highestBegun;
+
     public long Id => id;
 
     /// <summary>The idle timeout in milliseconds, measured by log timestamps.</summary>
@@ -24,6 +26,11 @@ internal sealed class ClientSession(long id, long timeout)
 
     /// <summary>The lowest sequence number whose result the client may still request.</summary>
     public long LowestPendingSequence { get; private set; } = 1;
+
+    /// <summary>
+    /// The highest sequence number that was applied or released. It follows from the other fields, so it is not stored.
+    /// </summary>
+    public long HighestSequence => Math.Max(_highestBegun, LowestPendingSequence - 1);
 
     /// <summary>The number of commands whose results are retained or pending.</summary>
     public int Count => _results.Count;
@@ -70,6 +77,7 @@ internal sealed class ClientSession(long id, long timeout)
     {
         _results.Add(sequence, null);
         _sequences.Enqueue(sequence, sequence);
+        _highestBegun = Math.Max(_highestBegun, sequence);
     }
 
     /// <summary>
@@ -131,6 +139,7 @@ internal sealed class ClientSession(long id, long timeout)
             }
 
             session._sequences.Enqueue(sequence, sequence);
+            session._highestBegun = Math.Max(session._highestBegun, sequence);
             session.Bytes += result.Size;
         }
 

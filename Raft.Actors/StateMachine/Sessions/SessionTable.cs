@@ -32,8 +32,8 @@ internal enum SessionVerdictKind
 }
 
 /// <summary>
-/// Tracks a group's client sessions to deduplicate commands (dissertation 6.3): records which commands were applied, and
-/// retains their results while a client may still retry. The table is replicated state. Only log entries change it, in log
+/// Tracks a group's client sessions to deduplicate and order commands (dissertation 6.3): records which commands were applied,
+/// and retains their results while a client may still retry. The table is replicated state. Only log entries change it, in log
 /// order, and it is identical on every replica regardless of batch boundaries.
 /// </summary>
 /// <remarks>
@@ -367,6 +367,11 @@ internal sealed class SessionTable(PayloadCodec codec)
             return SessionVerdict.Reply(new ResultNotRetained(request.SessionId, request.Sequence, Outcome.Unknown));
         }
 
+        if (CheckOrder(session, request) is { } outOfOrder)
+        {
+            return SessionVerdict.Reply(outOfOrder);
+        }
+
         // Always admit the lowest pending command: only its result lets the client advance and release retained results.
         if (session.Count >= _limits.MaxResults && request.Sequence > session.LowestPendingSequence)
         {
@@ -384,6 +389,27 @@ internal sealed class SessionTable(PayloadCodec codec)
         session.Begin(request.Sequence);
         _pending++;
         return SessionVerdict.Apply;
+    }
+
+    private static CommandOutOfOrder? CheckOrder(ClientSession session, CommandSession request)
+    {
+        if (request.PreviousSequence is not { } previous)
+        {
+            return null;
+        }
+
+        // The client has given up on this command, and a later one no longer waited for it.
+        if (request.Sequence < session.HighestSequence)
+        {
+            return new CommandOutOfOrder($"command {session.HighestSequence} of session {session.Id} was applied first");
+        }
+
+        if (previous > session.HighestSequence)
+        {
+            return new CommandOutOfOrder($"command {previous} of session {session.Id} has not been applied yet");
+        }
+
+        return null;
     }
 
     private static IRaftReply RepeatResponse(CommandSession request, RetainedResult retained)

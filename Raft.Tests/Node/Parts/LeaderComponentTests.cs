@@ -194,6 +194,26 @@ public sealed class LeaderComponentTests
         Assert.True(State.Configuration.Find(Server3) is { Suffrage: Suffrage.Nonvoter, RegainsVote: true });
     }
 
+    [Theory]
+    [InlineData(0, 1, 6, false)]
+    [InlineData(0, 1, 4, true)]
+    [InlineData(0, 2, 4, false)]
+    [InlineData(-1, 1, 6, true)]
+    public void Forwarded_command_is_refused_if_a_later_one_may_have_overtaken_it(
+        int termOffset, long incarnation, long number, bool isRefused)
+    {
+        var header = State.HeaderTo(State.Self) with { From = Server2 };
+        _leader.Handle(new ForwardedRequest(header, Command) { Position = new(1, 5) });
+        _leader.Handle(
+            new ForwardedRequest(header with { Term = State.Term + termOffset }, Command) { Position = new(incarnation, number) });
+
+        Assert.Equal(isRefused ? 0 : 1, _proposals.WaitingCount);
+        if (isRefused)
+        {
+            Outbox.TakeSingle<CommandOutOfOrder>();
+        }
+    }
+
     [Fact]
     public void State_machine_version_is_raised_once_all_members_support_it()
     {
@@ -201,7 +221,7 @@ public sealed class LeaderComponentTests
         AcknowledgeHeartbeat(Server2);
         _leader.Handle(NodeTick.Leadership);
         _leader.Handle(Command with { MinimumVersion = 1 });
-        Assert.Matches("n3 supports 0", Outbox.TakeSingle<Unavailable>().Message);
+        Assert.Matches("n3 supports 0", Outbox.TakeSingle<CommandNotSupported>().Message);
         AcknowledgeHeartbeat(Server3);
         _leader.Handle(NodeTick.Leadership);
         Assert.Equal(1, State.Configuration.StateMachineVersion);

@@ -201,8 +201,12 @@ public sealed partial class PartitionClient
         var response => response.Map!,
     };
 
-    private RaftClient ClientOf(int slot) => new(MapGroup, new WrappingRef(
-        MapGroup.Actor, $"slot-{slot}", sent => sent is ClientRequest request ? new SlotRequest(slot, request) : sent));
+    private RaftClient ClientOf(int slot) => new(MapGroup, new WrappingRef(MapGroup.Actor, $"slot-{slot}", sent => sent switch
+    {
+        ClientRequest request => new SlotRequest(slot, request),
+        IRaftRequest request => new SlotRequest(slot, new ClientRequest(request)),
+        _ => sent,
+    }));
 
     private async Task<PartitionMap> ChangeAsync(MapCommand command, CancellationToken cancellationToken) =>
         MapOf(

@@ -41,7 +41,6 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         {
             Group = settings.Group,
             Contacts = addresses,
-            ExactlyOnce = false,
             AttemptTimeout = settings.ResendAfter,
             MaxBackoff = TimeSpan.FromMilliseconds(200),
         };
@@ -58,7 +57,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         }
 
         // Only administrative commands use a session. Entity commands are sent as idempotent.
-        var router = PartitionClient.Start(system, client with { ExactlyOnce = true }, "entity-router");
+        var router = PartitionClient.Start(system, client, "entity-router");
         return new([.. Enumerable.Range(0, settings.Partitions).Select(PartitionAt)], router);
 
         EntityClient PartitionAt(int index)

@@ -20,5 +20,5 @@ internal readonly record struct EntryIdentity(long Term, ulong Content)
         ? digest
         : Digest.Mix(
             Digest.Mix(Digest.Mix(digest, (ulong)session.SessionId), (ulong)session.Sequence),
-            (ulong)session.LowestPendingSequence);
+            Digest.Mix((ulong)session.LowestPendingSequence, (ulong)(session.PreviousSequence ?? -1)));
 }

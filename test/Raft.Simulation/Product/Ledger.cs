@@ -48,6 +48,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
             Lists = State.Lists.SetItem(key, [.. ListOf(key), long.Parse(write, CultureInfo.InvariantCulture)]),
             DueAt = State.DueAt ?? command.LogTime + (long)TimerDelay.TotalMilliseconds,
         };
+        service.Order.OnAppended(key, ListOf(key));
         replica.MayHitDamage(0.05);
 
         // Sessions retain results, so a diverged result would outlive a restore of the state.

@@ -28,6 +28,8 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
 
     public byte Encoding => kind == LedgerKind.Incompatible ? (byte)2 : (byte)1;
 
+    public SenderOrder Order { get; } = new(cluster);
+
     public bool HasTimer => Keys.Exists(key => GroupOf(key).Leader is not { } leader || PageOn(leader, key)?.HasTimer != false);
 
     /// <summary>Returns whether a replica's state has a divergence that does not count as right.</summary>
@@ -87,7 +89,7 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
         {
             // Most clients never make a call that lasts as long as the attempt timeout.
             var timeout = TimeSpan.FromSeconds(Random.Pick(0.5, 1, 1.5, 10));
-            _clients.Add(Connect(ClientSettings with { ExactlyOnce = Random.Chance(0.7), Timeout = timeout }));
+            _clients.Add(Connect(ClientSettings with { Timeout = timeout }));
         }
     }
 
@@ -97,6 +99,12 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
         if (move.IsCommitted == true && !IsClosed && Keys.Find(key => move.Slots.Contains(SlotOf(key))) is { } moved)
         {
             Cluster.Spawn(() => CountAsync(WriteAndReadAsync()));
+        }
+
+        // A move is short, so the callers would rarely have commands in flight when it freezes, commits or aborts.
+        if (!IsClosed && Keys.Find(key => move.Slots.Contains(SlotOf(key))) is { } moving)
+        {
+            Cluster.Spawn(() => CountAsync(PipelineAsync(Random.Next(Callers), moving, TimeSpan.FromMilliseconds(40))));
         }
 
         async Task WriteAndReadAsync()
@@ -111,9 +119,15 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
     {
         var key = Random.Pick<KeyHistory>([.. Keys]);
         var client = _clients[caller](key.Name);
-        if (Random.Chance(0.65))
+        if (Random.Chance(0.1))
         {
-            await AppendAsync(client, key);
+            await PipelineAsync(caller, key, TimeSpan.FromMilliseconds(Random.Pick(0, 5, 200)));
+            return true;
+        }
+
+        if (Random.Chance(0.6))
+        {
+            await AppendAsync(caller, key);
             return true;
         }
 
@@ -128,6 +142,32 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
     protected override long[] Decode(object result) => PageOf(result).List;
 
     private static LedgerPage PageOf(object? result) => JsonSerializer.Deserialize<LedgerPage>((string)result!)!;
+
+    private Task AppendAsync(int caller, KeyHistory key, TimeSpan? timeout = null) => key.AppendAsync(async write =>
+    {
+        Order.OnSent(write, caller);
+        var applied = await _clients[caller](key.Name).ApplyAsync(FormattableString.Invariant($"{key.Name} {write}"), timeout);
+        return PageOf(applied.Result).List;
+    });
+
+    /// <summary>Sends several commands without awaiting them. The client gives up on some while they are in flight.</summary>
+    private async Task PipelineAsync(int caller, KeyHistory key, TimeSpan maxPause)
+    {
+        Cluster.Coverage.Count("pipeline");
+        var calls = new List<Task>();
+        for (var remaining = 2 + Random.Next(5); remaining > 0; remaining--)
+        {
+            var timeout = Random.Chance(0.15) ? TimeSpan.FromMilliseconds(1 + Random.Next(20)) : default(TimeSpan?);
+            var call = AppendAsync(caller, key, timeout);
+            calls.Add(timeout is null ? call : Cluster.TryAsync(call));
+            if (maxPause > TimeSpan.Zero)
+            {
+                await Cluster.DelayAsync(Random.Between(TimeSpan.Zero, maxPause));
+            }
+        }
+
+        await Task.WhenAll(calls);
+    }
 
     private LedgerPage? PageOn(Replica replica, KeyHistory key) =>
         replica is { DamagedAt: null, Node: { HasState: true, Integrity.IsIsolated: false }, Server.StateMachine: not null }

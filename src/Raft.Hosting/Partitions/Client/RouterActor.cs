@@ -20,13 +20,15 @@ internal sealed record ReplicaRequest(int Slot, int Position, object Request) : 
 /// there, until its log entry yields a result. It is rerouted only if that result says that the partition does not serve the
 /// slot. Sessions therefore never move between partitions, and no command is applied twice.
 /// </summary>
-internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapActor(groups)
+internal sealed partial class RouterActor(GroupAccess groups, PayloadCodec codec) : MapActor(groups)
 {
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MinExpiryDelay = TimeSpan.FromMilliseconds(10);
 
-    private List<Call> _waiting = [];
+    private List<RoutedCall> _waiting = [];
     private int _pendingCount;
+    private long _lastNumber;
     private bool _isRefreshing;
     private string? _mapFailure;
 
@@ -34,6 +36,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     {
         Refresh,
         SendWaiting,
+        Expire,
     }
 
     protected override void PreStart() => RefreshOnce();
@@ -42,8 +45,8 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     {
         switch (message)
         {
-            case SlotRequest when _pendingCount >= Groups.Client.MaxRequests:
-                Sender.Tell(new Overloaded(_pendingCount, Groups.Client.MinBackoff));
+            case SlotRequest request when _pendingCount >= Groups.Client.MaxRequests:
+                request.Request.ResponseRefOf(Sender).Tell(new Overloaded(_pendingCount, Groups.Client.MinBackoff));
                 break;
             case SlotRequest request:
                 StartCall(request.Slot, request.Request);
@@ -60,7 +63,10 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             case Tick.SendWaiting:
                 var calls = _waiting;
                 _waiting = [];
-                calls.ForEach(Send);
+                calls.ForEach(Retry);
+                break;
+            case Tick.Expire:
+                ExpireHeld();
                 break;
             case Watch watch:
                 const string Reason = "a slot does not support actor subscriptions; use WatchAsync";
@@ -82,6 +88,9 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             case SlotCall { IsRoutedAgain: true } sent when result is DeadlineExceeded:
                 Send(sent.Call);
                 break;
+            case SlotCall { Call.IsOrdered: true } sent:
+                OnCommandResponse(sent.Call, sent.Partition, result);
+                break;
             case SlotCall sent:
                 OnSlotResponse(sent.Call, sent.Partition, result);
                 break;
@@ -96,6 +105,9 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
 
     // Only a failed refresh of the partition map reaches this method. Failures of other requests are delivered to OnResult.
     protected override void OnFailure(object step, string reason) => OnRefreshed(reason);
+
+    private static bool IsRefusal(object response) =>
+        SlotEnvelope.IsRefusal((response as Applied)?.Result ?? (response as ReadResult)?.Result);
 
     private Partition? BootstrappedPartitionOf(int slot) =>
         !Map.Owners.IsEmpty && Map.Find(Map.Owners[slot]) is { IsBootstrapped: true } partition ? partition : null;
@@ -115,6 +127,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
 
     private void StartCall(int slot, ClientRequest request)
     {
+        var replyTo = request.ResponseRefOf(Sender);
         try
         {
             IRaftRequest wrapped = request.Request switch
@@ -130,26 +143,53 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             var deadline = Now + (request.Timeout ?? Groups.Client.Timeout);
 
             // A slot may move, so this actor checks the source of its changes, and the partition's client does not.
-            Send(new Call(slot, request with { Request = wrapped, Poll = null }, Sender, Now, deadline)
+            var routed = request with { Request = wrapped, Poll = null, Context = null };
+            var call = new RoutedCall(slot, routed, replyTo, Now, deadline)
             {
+                Number = ++_lastNumber,
                 Watch = request.Request as ReadChanges,
                 Poll = request.Poll,
-            });
+            };
+            if (call.IsOrdered)
+            {
+                StartCommand(call);
+            }
+            else
+            {
+                Send(call);
+            }
         }
         catch (PayloadException invalid)
         {
-            Sender.Tell(new InvalidRequest(invalid.Message));
+            replyTo.Tell(new InvalidRequest(invalid.Message));
         }
     }
 
-    private void Send(Call call)
+    private void Retry(RoutedCall call)
+    {
+        if (call.IsOrdered)
+        {
+            ResumeCommands(call.Slot);
+        }
+        else
+        {
+            Send(call);
+        }
+    }
+
+    private DeadlineExceeded CreateDeadlineFailure(RoutedCall call)
+    {
+        var isMoving = call.Refusals > 0 || BootstrappedPartitionOf(call.Slot) is not null;
+        var reason = _mapFailure ?? (isMoving ? $"slot {call.Slot} is moving" : "its partition has not been bootstrapped yet");
+        return new DeadlineExceeded(Outcome.NotDone, call.Refusals, reason);
+    }
+
+    private void Send(RoutedCall call)
     {
         var remaining = call.Deadline - Now;
         if (remaining <= TimeSpan.Zero)
         {
-            var reason = _mapFailure
-                ?? (call.Refusals > 0 ? $"slot {call.Slot} is moving" : "its partition has not been bootstrapped yet");
-            Finish(call, new DeadlineExceeded(Outcome.NotDone, call.Refusals, reason));
+            Finish(call, CreateDeadlineFailure(call));
         }
         else if (BootstrappedPartitionOf(call.Slot) is { } partition)
         {
@@ -164,9 +204,9 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         }
     }
 
-    private void OnSlotResponse(Call call, int partition, object response)
+    private void OnSlotResponse(RoutedCall call, int partition, object response)
     {
-        if (SlotEnvelope.IsRefusal((response as Applied)?.Result ?? (response as ReadResult)?.Result))
+        if (IsRefusal(response))
         {
             ScheduleRetry(call with { Refusals = call.Refusals + 1 });
             return;
@@ -199,7 +239,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     /// Handles the result of a watch poll. An empty result is held back until the slot receives a command; the watcher then
     /// polls again.
     /// </summary>
-    private void OnChanges(Call call, int partition, ReadChanges watch, ReadResult result)
+    private void OnChanges(RoutedCall call, int partition, ReadChanges watch, ReadResult result)
     {
         var response = SlotChanges.Read(SlotEnvelope.BytesOf(SlotEnvelope.ResultOf(result.Result))!.Value, codec);
         if (response is ChangesRead changes)
@@ -224,7 +264,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         Ask(partition, new ClientRequest(signal, timeout), new SignalWait(call, read));
     }
 
-    private void Finish(Call call, object response)
+    private void Finish(RoutedCall call, object response)
     {
         _pendingCount--;
 
@@ -238,7 +278,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     }
 
     // Each refused command costs a log entry, so the backoff grows with the time that the request has waited.
-    private void ScheduleRetry(Call call)
+    private void ScheduleRetry(RoutedCall call)
     {
         _waiting.Add(call);
         if (_waiting.Count == 1)
@@ -268,18 +308,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
 
     private sealed record MapCall(IActorRef ReplyTo);
 
-    private sealed record SlotCall(Call Call, int Partition, bool IsRoutedAgain);
+    private sealed record SlotCall(RoutedCall Call, int Partition, bool IsRoutedAgain);
 
-    private sealed record SignalWait(Call Call, ChangesRead Changes);
-
-    private sealed record Call(int Slot, ClientRequest Request, IActorRef ReplyTo, TimeSpan StartedAt, TimeSpan Deadline)
-    {
-        public int Refusals { get; init; }
-
-        /// <summary>The caller's original request if it polls for changes; otherwise null.</summary>
-        public ReadChanges? Watch { get; init; }
-
-        /// <inheritdoc cref="ClientRequest.Poll"/>
-        public WatchPoll? Poll { get; init; }
-    }
+    private sealed record SignalWait(RoutedCall Call, ChangesRead Changes);
 }

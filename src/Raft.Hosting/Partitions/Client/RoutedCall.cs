@@ -1,0 +1,25 @@
+namespace Raft.Partitions.Client;
+
+/// <summary>A request for one hash slot that the router has not responded to yet.</summary>
+/// <param name="Slot">The hash slot.</param>
+/// <param name="Request">The request, in its slot's envelope.</param>
+/// <param name="ReplyTo">The recipient of the response.</param>
+/// <param name="StartedAt">When the router received the request.</param>
+/// <param name="Deadline">When the request times out.</param>
+internal sealed record RoutedCall(int Slot, ClientRequest Request, IActorRef ReplyTo, TimeSpan StartedAt, TimeSpan Deadline)
+{
+    /// <summary>The request's position in the router's order of arrival, from 1.</summary>
+    public long Number { get; init; }
+
+    /// <summary>How often a partition has responded that it does not serve the slot.</summary>
+    public int Refusals { get; init; }
+
+    /// <summary>The caller's original request if it polls for changes; otherwise null.</summary>
+    public ReadChanges? Watch { get; init; }
+
+    /// <inheritdoc cref="ClientRequest.Poll"/>
+    public WatchPoll? Poll { get; init; }
+
+    /// <summary>Whether the request is a command that must keep its position among the slot's commands.</summary>
+    public bool IsOrdered => Request is { Request: Apply, IsIdempotent: false };
+}
