@@ -261,7 +261,8 @@ public sealed class RaftBuilder
     /// Runs the Raft servers and clients in the actor system of <c>AddAkka</c>, on that system's port, and also reads that
     /// system's HOCON. Use it for discovery through the application's Akka.Cluster. By default they run in a separate actor
     /// system, which keeps running if the application's cluster member is downed, and does not affect the application's
-    /// transport. With this call, locks that are still held at shutdown expire instead of being released.
+    /// transport. With this call, locks that are still held at shutdown expire instead of being released, and the inbound
+    /// filter admits all messages for the application's actors (<c>raft.inbound-filter.application-messages</c>).
     /// </summary>
     /// <param name="name">
     /// The actor system name that is passed to <c>AddAkka</c>. It is part of the servers' addresses.

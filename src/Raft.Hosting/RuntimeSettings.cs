@@ -152,6 +152,7 @@ internal sealed class RuntimeSettings
             .WithFallback(Builder.Types.Count == 0 ? Config.Empty : $"raft.types = [{string.Join(", ", types.Select(Quote))}]")
             .WithFallback(userConfig)
             .WithFallback($"{GroupSections.Path} {{\n{sections}\n}}")
+            .WithFallback(Builder.UsesApplicationActorSystem ? "raft.inbound-filter.application-messages = on" : Config.Empty)
             .WithFallback(reference)
             .WithFallback("akka.actor.provider = remote");
         return Builder.UsesApplicationActorSystem ? config : config.WithFallback(OwnSystemDefaults);

@@ -45,8 +45,8 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
     /// <inheritdoc />
     public bool IsOpen => _isOpen;
 
-    // With Akka's own transport, every message passes through Akka.Remote's endpoints.
-    private bool HasFastPath => _connection is SocketConnection;
+    // With Akka's own transport, every message passes through Akka.Remote's endpoints. An adapter must see every message too.
+    private bool HasFastPath => _connection is SocketConnection && !_filter.HasAdapters;
 
     /// <inheritdoc />
     public override bool Write(ByteString payload)

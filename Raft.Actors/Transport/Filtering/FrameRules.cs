@@ -24,7 +24,7 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
     /// Sets this system's address. From now on, only messages addressed to this system's actors are allowed.
     /// </summary>
     /// <param name="self">The transport's public address.</param>
-    public void SetLocalAddress(Address self) => _self = Encoding.UTF8.GetBytes($"akka.{self}/");
+    public void SetLocalAddress(Address self) => _self = WithoutAdapters(Encoding.UTF8.GetBytes($"akka.{self}/")).ToArray();
 
     /// <summary>Checks a frame and returns the reason for rejecting it, or null if it is allowed.</summary>
     /// <param name="frame">The frame.</param>
@@ -106,7 +106,7 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
             return new FrameRejection(FrameRejectionKind.Malformed);
         }
 
-        if (hasAck && !settings.AllowsSystemMessages && !IsEmptyAck(ack))
+        if (hasAck && !AllowsSystemMessages(peer) && !IsEmptyAck(ack))
         {
             return new FrameRejection(FrameRejectionKind.SystemMessage);
         }
@@ -180,7 +180,7 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
 
         // Only system messages have sequence numbers. Akka.Remote allocates memory for every number that is missing before
         // the received one.
-        if (sequence != NoSequence && !settings.AllowsSystemMessages)
+        if (sequence != NoSequence && !AllowsSystemMessages(peer))
         {
             return new FrameRejection(FrameRejectionKind.SystemMessage);
         }
@@ -190,6 +190,11 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
         var refusal = CheckRecipient(recipient, out var to)
             ?? CheckPath(sender, out from)
             ?? _payloads.Check(payload, peer, out found);
+        if (refusal?.Kind is FrameRejectionKind.Serializer or FrameRejectionKind.Message or FrameRejectionKind.Selection
+            && AllowsApplicationMessages(peer) && ApplicationTraffic.Contains(to, payload))
+        {
+            return null;
+        }
 
         // Frames with sequence numbers or acknowledgements must be processed by Akka.Remote.
         if (sequence == NoSequence && !hasAck && !to.IsEmpty && !found.Message.IsEmpty)
@@ -210,9 +215,21 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
     /// </summary>
     private FrameRejection? CheckRecipient(ReadOnlySpan<byte> actor, out ReadOnlySpan<byte> path) =>
         CheckPath(actor, out path)
-        ?? (path.StartsWith(_self)
+        ?? (WithoutAdapters(path).StartsWith(_self)
             ? null
             : new FrameRejection(FrameRejectionKind.WrongSystem, Text: FrameRejection.Sanitize(path)));
+
+    /// <summary>Removes a path's scheme if adapters add names to it, as in <c>akka.trttl.tcp</c>.</summary>
+    private ReadOnlySpan<byte> WithoutAdapters(ReadOnlySpan<byte> path) =>
+        settings.HasAdapters ? path[Math.Max(0, path.IndexOf((byte)':'))..] : path;
+
+    private bool AllowsSystemMessages(CertificateIdentity? peer) =>
+        settings.AllowsSystemMessages || AllowsApplicationMessages(peer);
+
+    // The application's serializers may instantiate any type, which would give a client's certificate every role.
+    private bool AllowsApplicationMessages(CertificateIdentity? peer) =>
+        settings.ApplicationMessages
+        && (peer is null || identityRules is not { Mode: IdentityMode.On } || identityRules.MayJoinCluster(peer));
 
     private static FrameRejection? CheckPath(ReadOnlySpan<byte> actor, out ReadOnlySpan<byte> path)
     {

@@ -14,6 +14,9 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
     /// <summary>Whether violations of these rules are ignored, logged or rejected.</summary>
     public IdentityMode Mode => settings.Mode;
 
+    /// <summary>Returns whether a peer may send the messages of Akka.Cluster and of the application.</summary>
+    public bool MayJoinCluster(CertificateIdentity holder) => !holder.Servers.IsEmpty || settings.ClientsInCluster;
+
     /// <summary>
     /// Checks that the peer may send a message that the inbound filter otherwise allows. Returns the rejection, or null if it
     /// may.
@@ -27,7 +30,7 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
         Mode == IdentityMode.Off ? null : serializer switch
         {
             RaftMessageSerializer.FixedIdentifier => CheckRaftMessage(holder, manifest, message),
-            AkkaSerializers.Cluster when holder.Servers.IsEmpty && !settings.ClientsInCluster => new FrameRejection(
+            AkkaSerializers.Cluster when !MayJoinCluster(holder) => new FrameRejection(
                 FrameRejectionKind.NotAServer, serializer, $"Akka.Cluster message '{FrameRejection.Sanitize(manifest)}'",
                 holder.ToString()),
             _ => null,

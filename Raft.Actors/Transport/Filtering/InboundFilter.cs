@@ -33,6 +33,7 @@ internal sealed class InboundFilter
         _system = (ExtendedActorSystem)system;
         _identityRules = identityRules;
         MaxFrame = maxFrame;
+        HasAdapters = settings.HasAdapters;
         FastPath = FastPathConnections.Of(system);
         _rules = new FrameRules(settings, identityRules);
         _log = Akka.Event.Logging.GetLogger(system, "inbound-filter");
@@ -40,6 +41,9 @@ internal sealed class InboundFilter
 
     /// <summary>The transport's maximum frame size in bytes.</summary>
     public long MaxFrame { get; }
+
+    /// <inheritdoc cref="InboundFilterSettings.HasAdapters"/>
+    public bool HasAdapters { get; }
 
     /// <summary>The public address of this actor system.</summary>
     public Address Self { get; private set; } = Address.AllSystems;

@@ -14,6 +14,12 @@ internal sealed record InboundFilterSettings
     /// <summary>The IDs of additional serializers whose messages are all allowed.</summary>
     public FrozenSet<int> Serializers { get; init; } = [];
 
+    /// <summary>Whether all messages for actors other than Raft's are allowed.</summary>
+    public bool ApplicationMessages { get; init; }
+
+    /// <summary>Whether a transport adapter, such as Akka.Remote's throttler, sits between the filter and Akka.Remote.</summary>
+    public bool HasAdapters { get; init; }
+
     /// <summary>Whether system messages are allowed, which remote death watch requires.</summary>
     public bool AllowsSystemMessages => Serializers.Contains(AkkaSerializers.SystemMessages);
 
@@ -33,6 +39,8 @@ internal sealed record InboundFilterSettings
         {
             Enabled = section.GetBoolean("enabled", true),
             Serializers = section.GetStringList("serializers", []).Select(ParseSerializerId).ToFrozenSet(),
+            ApplicationMessages = section.GetBoolean("application-messages"),
+            HasAdapters = config.GetStringList("akka.remote.dot-netty.tcp.applied-adapters", []).Count > 0,
             InCluster = inCluster,
         };
     }

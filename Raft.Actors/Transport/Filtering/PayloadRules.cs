@@ -23,8 +23,13 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
     /// </summary>
     public const int MaxManifestBytes = 1024;
 
+    /// <summary>The type of a selection element that names one child.</summary>
+    public const int ChildName = 2;
+
+    /// <summary>The type of a selection element that matches children by a pattern.</summary>
+    public const int ChildPattern = 3;
+
     private const int MaxPathElements = 32;
-    private const int ChildName = 2;
 
     /// <summary>The position of a payload within a frame.</summary>
     private enum PayloadPosition
@@ -46,13 +51,14 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
     public FrameRejection? Check(ReadOnlySpan<byte> payload, CertificateIdentity? peer, out PeerFrame parts) =>
         Check(payload, PayloadPosition.Message, peer, out parts);
 
-    private FrameRejection? Check(
-        ReadOnlySpan<byte> payload, PayloadPosition position, CertificateIdentity? peer, out PeerFrame parts)
+    /// <summary>Reads the parts of a payload. Returns false if it is malformed.</summary>
+    public static bool TryRead(
+        ReadOnlySpan<byte> payload, out int serializer, out ReadOnlySpan<byte> manifest, out ReadOnlySpan<byte> message)
     {
-        parts = default;
         var reader = new ProtobufReader(payload);
-        ReadOnlySpan<byte> message = default, manifest = default;
-        var serializer = 0;
+        serializer = 0;
+        manifest = default;
+        message = default;
         while (reader.Next())
         {
             switch (reader.Field)
@@ -69,7 +75,37 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
             }
         }
 
-        if (reader.IsMalformed)
+        return !reader.IsMalformed;
+    }
+
+    /// <summary>Returns the name or pattern of a selection element. The type is 0 if the element is malformed.</summary>
+    public static ReadOnlySpan<byte> ReadElement(ReadOnlySpan<byte> element, out int type)
+    {
+        var reader = new ProtobufReader(element);
+        ReadOnlySpan<byte> name = default;
+        type = 0;
+        while (reader.Next())
+        {
+            switch (reader.Field)
+            {
+                case 1:
+                    type = reader.ReadInt32();
+                    break;
+                case 2:
+                    name = reader.ReadBytes();
+                    break;
+            }
+        }
+
+        type = reader.IsMalformed ? 0 : type;
+        return name;
+    }
+
+    private FrameRejection? Check(
+        ReadOnlySpan<byte> payload, PayloadPosition position, CertificateIdentity? peer, out PeerFrame parts)
+    {
+        parts = default;
+        if (!TryRead(payload, out var serializer, out var manifest, out var message))
         {
             return new FrameRejection(FrameRejectionKind.Malformed);
         }
@@ -213,22 +249,7 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
     /// </summary>
     private static ReadOnlySpan<byte> ChildNameOf(ReadOnlySpan<byte> element)
     {
-        var reader = new ProtobufReader(element);
-        ReadOnlySpan<byte> name = default;
-        var type = 0;
-        while (reader.Next())
-        {
-            switch (reader.Field)
-            {
-                case 1:
-                    type = reader.ReadInt32();
-                    break;
-                case 2:
-                    name = reader.ReadBytes();
-                    break;
-            }
-        }
-
-        return reader.IsMalformed || type != ChildName ? default : name;
+        var name = ReadElement(element, out var type);
+        return type == ChildName ? name : default;
     }
 }

@@ -19,6 +19,15 @@ public sealed class IdentityRulesTests : IDisposable
 
     private readonly Certificates _authority = new("an authority");
 
+    [Theory]
+    [InlineData(ServerUri, true)]
+    [InlineData("raft://bank/client/ann", false)]
+    public void Application_message_requires_the_certificate_of_a_cluster_member(string uri, bool isAdmitted)
+    {
+        var frame = Frame(Envelope(Payload(1, string.Empty, "{}"u8), "akka.tcp://raft@n1:4053/user/orders"));
+        Assert.Equal(isAdmitted, Rules().Check(frame, Holder(uri)) is null);
+    }
+
     [Fact]
     public void Server_may_send_as_any_server_named_in_its_certificate()
     {
@@ -177,6 +186,7 @@ public sealed class IdentityRulesTests : IDisposable
         var filterSettings = new InboundFilterSettings
         {
             InCluster = true,
+            ApplicationMessages = true,
             Serializers = allowedSerializer is { } number ? new[] { number }.ToFrozenSet() : [],
         };
         return new FrameRules(filterSettings, new IdentityRules(settings, checksHosts));
