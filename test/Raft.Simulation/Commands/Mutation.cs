@@ -400,6 +400,13 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         ForProduct(
             "liveness: a client never updates its contacts", "Client/KnownServers.cs", "if (FollowsMembership)", "if (false)")
             with { Needs = "ledger" },
+        ForProduct("order: a command does not wait for its predecessor", "Client/ClientSessionState.cs",
+            "{ PreviousSequence = call.Position!", "{ PreviousSequence = Id > 0 ? null : call.Position!")
+            with { Needs = "ledger" },
+        ForProduct("order: an abandoned command is applied late", "StateMachine/Sessions/SessionTable.cs",
+            "request.Sequence < session.HighestSequence", "request.Sequence < 0") with { Needs = "ledger" },
+        ForPartitions("order: a moving slot's commands are retried independently", "Client/RoutedCall.cs",
+            "IsIdempotent: false }", "IsIdempotent: false } && Slot < 0") with { Needs = "sharded" },
         ForProduct("liveness: an idle client does not refresh", "Client/RaftClientActor.cs",
             "            case Tick.Refresh:\n                Refresh();\n", "            case Tick.Refresh:\n")
             with { Needs = "ledger" },
