@@ -165,7 +165,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     }
 
     // A watch polls continuously, and each poll mostly waits at the server, so polls bypass the in-flight limit.
-    private SendMode GetSendMode(ClientRequest request) => request switch
+    private static SendMode GetSendMode(ClientRequest request) => request switch
     {
         { IsIdempotent: true } or { Request: ReadChanges } => SendMode.Immediate,
         { Request: Apply { Session: null } } => SendMode.InSession,
