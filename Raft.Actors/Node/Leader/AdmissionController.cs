@@ -142,7 +142,7 @@ internal sealed class AdmissionController(
         if ((version.GetRejection(proposal.MinimumVersion) ?? types.GetRejection(proposal) ?? GetOutboxRejection(proposal))
             is { } reason)
         {
-            Refuse(proposal.Client, new Unavailable(reason));
+            Refuse(proposal.Client, new CommandNotSupported(reason));
             return;
         }
 
