@@ -30,7 +30,9 @@ internal sealed partial class RaftClientActor
         }
     }
 
-    /// <summary>Retries a command that has a sequence number: after a delay if it is the oldest, otherwise after that one.</summary>
+    /// <summary>
+    /// Retries a command that has a sequence number: after a delay if it is the oldest, otherwise after that one.
+    /// </summary>
     private void RetryCommand(ClientCall call, TimeSpan delay)
     {
         _session.OnRetryNeeded();

@@ -45,8 +45,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public IOutboxQueue? Outbox => (Machine as ITypedSource)?.Outbox;
 
-    /// <summary>The reason why the application's commands must wait, if the outbox is full.</summary>
-    public string? OutboxRejection { get; private set; }
+    /// <summary>The commands to refuse; null unless the outbox is full.</summary>
+    public FullOutbox? FullOutbox { get; private set; }
 
     public long Revision => LastApplied + Sessions.RevisionOffset;
 
@@ -158,8 +158,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     {
         Reported = (index, term);
         var removalCheck = (Machine as IRemovalGuard)?.CreateRemovalCheck();
-        replica.Node.Tell(
-            new AppliedUpTo(index, Replacement.Status) { RemovalCheck = removalCheck, OutboxRejection = OutboxRejection });
+        replica.Node.Tell(new AppliedUpTo(index, Replacement.Status) { RemovalCheck = removalCheck, FullOutbox = FullOutbox });
     }
 
     public void CountAsReported(SnapshotDescriptor restored)
@@ -174,9 +173,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     public void MeasureUsage()
     {
         replica.Metrics.Quota = (Machine as IQuotaReporter)?.Quota;
-        OutboxRejection = Outbox?.Level is { } level && level.Bytes >= replica.Settings.Outbox.MaxBytes
-            ? $"its outbox is full, with {level.Count} undelivered messages (raft.outbox.max-bytes); the health check 'outbox' "
-                + "says why"
+        FullOutbox = Outbox is { Level: var level } outbox && level.Bytes >= replica.Settings.Outbox.MaxBytes
+            ? new FullOutbox(new OutboxFull(level.Count, level.Bytes), [.. outbox.Senders])
             : null;
     }
 

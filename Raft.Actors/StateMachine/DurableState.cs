@@ -5,8 +5,7 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.StateMachine;
 
 /// <summary>
-/// Manages on-disk state "
-                + "(docs/guide/low-level-state-machines.md): opens it, verifies it against the log, and syncs it.
+/// Manages on-disk state (docs/guide/low-level-state-machines.md): opens it, verifies it against the log, and syncs it.
 /// Invariant: a checkpoint takes effect only after the state has been synced up to it.
 /// </summary>
 internal sealed class DurableState(
@@ -45,7 +44,8 @@ internal sealed class DurableState(
             // Akka does not call PostStop on an actor that failed to start.
             disk.Dispose();
             throw new InvalidOperationException(
-                $"{replica.Settings.PersistenceId} failed to open its on-disk state (docs/guide/low-level-state-machines.md, Failures): "
+                $"{replica.Settings.PersistenceId} failed to open its on-disk state "
+                + "(docs/guide/low-level-state-machines.md, Failures): "
                     + $"{exception.Message}",
                 exception);
         }

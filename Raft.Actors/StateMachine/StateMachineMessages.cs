@@ -71,9 +71,17 @@ internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore)
     /// </summary>
     public Func<ServerId, string?>? RemovalCheck { get; init; }
 
-    /// <summary>The reason why the application's commands must wait, if the outbox is full at this index.</summary>
-    public string? OutboxRejection { get; init; }
+    /// <summary>The commands to refuse; null unless the outbox is full at this index.</summary>
+    public FullOutbox? FullOutbox { get; init; }
 }
+
+/// <summary>
+/// The leader's refusal of the commands that would add to a full outbox. The others go on, because a handler may need one of them
+/// to finish its message.
+/// </summary>
+/// <param name="Failure">The response.</param>
+/// <param name="Senders">The types of the commands that are known to send messages.</param>
+internal sealed record FullOutbox(OutboxFull Failure, ImmutableHashSet<Type> Senders);
 
 /// <summary>To the state machine actor: this server leads a term, or no longer leads if the term is null.</summary>
 internal sealed record LeadershipChanged(long? Term);

@@ -24,9 +24,9 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
 
     private long ClockOffset => state.Sessions.Timestamp - state.Sessions.Time;
 
-    // A timer's command may send messages, so timers wait like the clients' commands while the outbox is full.
+    // A timer's command may send messages, so timers wait while the outbox is full.
     private ITimerQueue? Timers => state.IsLeader && condition is { Fault: null, IsFetching: false, Isolation: null }
-        && state.OutboxRejection is null
+        && state.FullOutbox is null
             ? ITimerQueue.Of(state.Machine)
             : null;
 

@@ -320,6 +320,7 @@ internal static class Samples
         ("EntrySkipped", new EntrySkipped(128, 5, 131)),
         ("SkipRefused", new SkipRefused("server n2 has applied entry 128")),
         ("CommandSkipped", new CommandSkipped(128)),
+        ("OutboxFull", new OutboxFull(3, 300)),
         ("DiskFull", new DiskFull(new ServerId("n2"), 300, 1 << 28)),
         ("EntriesAppended/skip",
             new EntriesAppended([new LogEntry(131, 300, EntryKind.SkipEntry, SkippedEntry.Encode(128, 5), default, 1)])),

@@ -80,7 +80,7 @@ public sealed class ReferenceConfTests
                 var key = prefix + Key(property.Name);
                 if (value is MembershipSettings or DiscoverySettings or ReplicationSettings or AdmissionSettings
                     or JournalSettings or ReadSettings or SessionSettings or SnapshotSettings or WatchSettings
-                    or IntegritySettings)
+                    or IntegritySettings or OutboxSettings)
                 {
                     Add(value, key + ".");
                 }

@@ -105,6 +105,23 @@ public sealed record DiskFull(ServerId Server, long FreeBytes, long ReserveBytes
 }
 
 /// <summary>
+/// The leader refused a command, because commands of its type send messages, and the outbox is full. The command was not applied.
+/// Reads and other commands still work.
+/// </summary>
+/// <param name="Messages">The number of undelivered messages.</param>
+/// <param name="Bytes">Their size in memory, in bytes.</param>
+public sealed record OutboxFull(long Messages, long Bytes) : RaftFailure(Outcome.NotDone)
+{
+    /// <summary>Always true: the command fails until messages are delivered or dropped.</summary>
+    public override bool IsPermanent => true;
+
+    /// <inheritdoc />
+    public override string Message =>
+        $"the outbox is full, with {Messages} undelivered messages of {Bytes} bytes (raft.outbox.max-bytes); fix the handler "
+        + "that the health check 'outbox' reports, and writing resumes by itself";
+}
+
+/// <summary>
 /// The request is invalid, for example because its payload is null, malformed or of an unlisted type. It was not applied.
 /// </summary>
 /// <param name="Reason">A description of the problem.</param>

@@ -23,8 +23,8 @@ public sealed record OutboxSettings
     }
 
     /// <summary>
-    /// The size of the undelivered messages at which the leader refuses commands and pauses timers, in bytes (<c>max-bytes</c>).
-    /// Must be positive. The default is 64 MiB.
+    /// The size of the undelivered messages at which <see cref="OutboxFull"/> begins and timers pause, in bytes
+    /// (<c>max-bytes</c>). Must be positive. The default is 64 MiB.
     /// </summary>
     public long MaxBytes { get; init; }
 

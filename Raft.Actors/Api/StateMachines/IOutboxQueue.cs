@@ -12,6 +12,9 @@ internal interface IOutboxQueue
     /// </summary>
     IEnumerable<IEnumerable<PendingMessage>> Sequences { get; }
 
+    /// <summary>The types of the commands that have sent messages since the state was loaded. They are not replicated.</summary>
+    IEnumerable<Type> Senders { get; }
+
     bool Contains(OutboxId id);
 
     /// <summary>Returns the commands that remove messages.</summary>

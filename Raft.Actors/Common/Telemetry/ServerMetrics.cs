@@ -288,6 +288,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
         NotLeader or LeadershipTransferInProgress => "leader_changes",
         TooLarge or InvalidRequest => "invalid",
         DiskFull => "disk_full",
+        OutboxFull => "outbox_full",
         _ => "unavailable",
     };
 

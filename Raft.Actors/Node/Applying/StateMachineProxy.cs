@@ -70,10 +70,8 @@ internal sealed class StateMachineProxy(
     /// <summary>Refuses the commands that the state machine has no handler for; null if it takes any.</summary>
     public ICommandFilter? CommandFilter { get; set; }
 
-    /// <summary>
-    /// The reason why the application's commands must wait, if the outbox is full at <see cref="LastApplied"/>.
-    /// </summary>
-    public string? OutboxRejection { get; private set; }
+    /// <summary>The commands to refuse as of <see cref="LastApplied"/>; null unless the outbox is full.</summary>
+    public FullOutbox? FullOutbox { get; private set; }
 
     /// <summary>The index of the last entry sent to the state machine, which may not have applied it yet.</summary>
     public long LastDispatched { get; private set; }
@@ -253,7 +251,7 @@ internal sealed class StateMachineProxy(
         LastApplied = applied.Index;
         ManualRestore = applied.Restore;
         RemovalCheck = applied.RemovalCheck;
-        OutboxRejection = applied.OutboxRejection;
+        FullOutbox = applied.FullOutbox;
         state.Metrics.LastApplied = applied.Index;
         state.Configurations.CompactTo(applied.Index);
     }

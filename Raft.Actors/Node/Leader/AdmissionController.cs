@@ -27,12 +27,12 @@ internal sealed class AdmissionController(
     {
         EncodedPayload data;
         object? decoded;
-        string? unhandled;
+        RaftFailure? filtered;
         try
         {
             (data, decoded) = machine.Codec.EncodeReadable(apply.Command);
             decoded ??= apply.Decoded?.Take(data);
-            unhandled = FindUnhandled(data, decoded, apply.Extensions.Span);
+            filtered = Filter(data, decoded, apply.Extensions.Span);
         }
         catch (PayloadException exception)
         {
@@ -54,9 +54,13 @@ internal sealed class AdmissionController(
             const string Reason = "this command requires the role operate; see raft.tls.roles on the servers";
             Refuse(outbox.Sender, new InvalidRequest(Reason));
         }
-        else if ((apply.Session?.ValidationError ?? unhandled) is { } error)
+        else if (apply.Session?.ValidationError is { } error)
         {
             Refuse(outbox.Sender, new InvalidRequest(error));
+        }
+        else if (filtered is not null)
+        {
+            Refuse(outbox.Sender, filtered);
         }
         else
         {
@@ -139,8 +143,7 @@ internal sealed class AdmissionController(
     /// </summary>
     public void Accept(Proposal proposal)
     {
-        if ((version.GetRejection(proposal.MinimumVersion) ?? types.GetRejection(proposal) ?? GetOutboxRejection(proposal))
-            is { } reason)
+        if ((version.GetRejection(proposal.MinimumVersion) ?? types.GetRejection(proposal)) is { } reason)
         {
             Refuse(proposal.Client, new CommandNotSupported(reason));
             return;
@@ -204,14 +207,21 @@ internal sealed class AdmissionController(
     private void ProposeSession(EntryKind kind, CommandSession session) =>
         Propose(new Proposal(kind, EncodedPayload.None, default, outbox.Sender) { Session = session }, enqueueTimeout: null);
 
-    private string? FindUnhandled(EncodedPayload data, object? decoded, ReadOnlySpan<byte> extensions) =>
-        machine.CommandFilter is { } filter && (decoded ?? machine.Codec.Decode(data)) is { } command
-            ? filter.GetRejection(command, extensions)
-            : null;
+    /// <summary>Refuses a typed state machine's command if it has no handler, or would add to a full outbox.</summary>
+    private RaftFailure? Filter(EncodedPayload data, object? decoded, ReadOnlySpan<byte> extensions)
+    {
+        if (machine.CommandFilter is not { } filter || (decoded ?? machine.Codec.Decode(data)) is not { } command)
+        {
+            return null;
+        }
 
-    // Only a typed state machine has an outbox, and its application's commands are objects. The library's own are bytes, and
-    // must pass, because they empty the outbox or move it to another partition.
-    private string? GetOutboxRejection(Proposal proposal) => proposal.Data.IsObject ? machine.OutboxRejection : null;
+        if (filter.GetRejection(command, extensions) is { } unhandled)
+        {
+            return new InvalidRequest(unhandled);
+        }
+
+        return machine.FullOutbox is { } full && full.Senders.Contains(command.GetType()) ? full.Failure : null;
+    }
 
     private bool CanValidateTypes(Proposal proposal) => !proposal.Data.IsObject || leadership.HasQuorumResponded;
 

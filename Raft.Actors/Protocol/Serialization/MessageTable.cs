@@ -173,6 +173,7 @@ internal static class MessageTable
         Reply<ChangesCompacted>("f.cf", (ref f, m) => new(f.Index(m?.CompactedIndex))),
         Reply<SkipRefused>("f.sr", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<CommandSkipped>("f.cs", (ref f, m) => new(f.Index(m?.Index))),
+        Reply<OutboxFull>("f.of", (ref f, m) => new(f.Index(m?.Messages), f.Index(m?.Bytes))),
         Reply<DiskFull>("f.df", (ref f, m) => new(f.Server(m?.Server), f.Index(m?.FreeBytes), f.Index(m?.ReserveBytes))),
 
         JournalEvent<HardStateChanged>(

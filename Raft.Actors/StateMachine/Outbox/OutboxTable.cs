@@ -13,11 +13,14 @@ internal sealed class OutboxTable : IOutboxQueue
 
     // The first message of each key.
     private readonly SortedSet<OutboxId> _first = new(BySendOrder);
+    private readonly HashSet<Type> _senders = [];
     private long _bytes;
 
     public OutboxLevel Level => new(_byId.Count, _bytes, _byId.Count == 0 ? null : _first.Min);
 
     public IEnumerable<IEnumerable<PendingMessage>> Sequences => _first.Select(id => _byId[id].List!);
+
+    public IEnumerable<Type> Senders => _senders;
 
     /// <summary>Returns all messages, in an order that is the same on every replica and keeps each key's order.</summary>
     public PendingMessage[] ToArray() => [.. Sequences.SelectMany(static messages => messages)];
@@ -25,6 +28,8 @@ internal sealed class OutboxTable : IOutboxQueue
     public bool Contains(OutboxId id) => _byId.ContainsKey(id);
 
     public IEnumerable<Apply> CreateRemovals(IEnumerable<OutboxId> ids) => [new Apply(EffectFormat.WriteRemoval([.. ids]))];
+
+    public void NoteSender(Type command) => _senders.Add(command);
 
     public void Add(PendingMessage message)
     {

@@ -112,6 +112,8 @@ public sealed class CommandContext
         Machine.Outbox.Add(new PendingMessage(id, orderingKey, TypedPayloads.Encode(message)));
     }
 
+    internal bool HasSent => _messages > 0;
+
     private TypedStateMachine Machine => _hasEnded
         ? throw new InvalidOperationException("The handler of this context has returned; use the context of the current command.")
         : _machine;

@@ -242,7 +242,18 @@ public abstract class TypedStateMachine
         var handler = Handlers.FindCommand(value) ?? throw new PayloadException(Handlers.DescribeMissing("command", value));
         var context = new CommandContext(this, command);
         var result = handler(value, context);
-        var changes = CollectionsMarshal.AsSpan(context.End());
+        if (context.HasSent)
+        {
+            Outbox.NoteSender(value.GetType());
+        }
+
+        Publish(context.End(), command.Revision);
+        return result;
+    }
+
+    private void Publish(List<KeyChange>? published, long revision)
+    {
+        var changes = CollectionsMarshal.AsSpan(published);
         var bytes = 0L;
         foreach (var change in changes)
         {
@@ -252,13 +263,11 @@ public abstract class TypedStateMachine
         if (bytes > _maxPublishedBytes)
         {
             // No response could carry these changes, so the watchers are told to read the state anew.
-            _feed?.Restored(command.Revision);
+            _feed?.Restored(revision);
         }
         else
         {
-            _feed?.AppliedTogether(command.Revision, changes);
+            _feed?.AppliedTogether(revision, changes);
         }
-
-        return result;
     }
 }

@@ -17,7 +17,7 @@ internal static class FailureResponse
     public static int Status(RaftFailure failure) => failure switch
     {
         TooLarge => StatusCodes.Status413PayloadTooLarge,
-        QuotaExceeded or DiskFull => StatusCodes.Status507InsufficientStorage,
+        QuotaExceeded or DiskFull or OutboxFull => StatusCodes.Status507InsufficientStorage,
         InvalidRequest => StatusCodes.Status400BadRequest,
         // The requested data no longer exists. A retry cannot succeed, regardless of the command's outcome.
         ChangesCompacted or SessionExpired or ResultNotRetained => StatusCodes.Status410Gone,

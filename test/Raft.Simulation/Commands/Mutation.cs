@@ -489,6 +489,20 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         ForKeys("transactions ignore the quota", "if (RefusalOf(commands.Sum(",
             "if (commands.Length < 0 && RefusalOf(commands.Sum("),
         ForKeys("quota omitted from snapshots", "_quota, _minVersion", "KeyValueQuota.DefaultBytes, _minVersion"),
+        ForTyped("outbox: a failed attempt counts as delivered", "StateMachine/Outbox/OutboxRelay.cs",
+            "if (ended.Failure is { } failure)", "if (ended.Failure is TimeoutException failure)"),
+        ForTyped("outbox: omitted from snapshots", "StateMachine/Typed/TypedStateMachine.cs", "Outbox.ToArray());", "[]);"),
+        ForTyped("outbox: a message overtakes one that is retried", "StateMachine/Outbox/OutboxRelay.cs",
+            "if (!progress.IsDelivered)", "if (progress.Cancellation is not null)"),
+        ForTyped("outbox: followers deliver too", "StateMachine/StateMachineActor.cs",
+            "null, _state.IsLeader);", "null, isLeader: true);"),
+        ForTyped("typed timers: omitted from snapshots", "StateMachine/Typed/TypedStateMachine.cs", "Timers.ToArray(),", "[],"),
+        ForTyped("typed timers: fire again", "StateMachine/Typed/TimerTable.cs",
+            "        Remove(timer.Name);\n        return timer;", "        return timer;"),
+        ForTyped("typed watch: the feed misses a restore", "StateMachine/AppliedState.cs",
+            "        replica.Changes?.Restored(Revision);\n", string.Empty),
+        ForPartitions("typed watch: a slot's feed misses a move", "StateMachine/SlotFeeds.cs", "feed.Restored(revision);", "")
+            with { Needs = "typed" },
         new("deployment: survivors do not prevent a bootstrap", "Node/Identity/GroupBootstrapper.cs",
             "_survivor = candidate.From;", "_survivor = default;") { Kind = SimulationKind.Deployment },
         new("deployment: no time to hear of survivors", "Node/RaftNode.Recovery.cs",
@@ -499,6 +513,9 @@ internal sealed record Mutation(string Name, string File, string Original, strin
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>
         new(name, file, original, replacement) { Kind = SimulationKind.Product };
+
+    private static Mutation ForTyped(string name, string file, string original, string replacement) =>
+        ForProduct(name, file, original, replacement) with { Needs = "typed" };
 
     private static Mutation ForPartitions(string name, string file, string original, string replacement) =>
         ForHosting(name, $"Partitions/{file}", original, replacement);

@@ -26,7 +26,7 @@ internal sealed record ClusterPlan(
     public long LogCacheBytes { get; init; } = new JournalSettings().CacheBytes;
 
     public static ImmutableArray<string> FeatureNames { get; } =
-        ["ledger", "durable", "sharded", "dictionary", "locks", "entities"];
+        ["ledger", "durable", "sharded", "dictionary", "locks", "entities", "typed"];
 
     public static ClusterPlan Draw(ulong seed)
     {
@@ -90,6 +90,7 @@ internal sealed record ClusterPlan(
         {
             "ledger" or "durable" => 0,
             "sharded" => random.Pick(1, 2, 2, 3),
+            "typed" => random.Pick(0, 0, 1, 2, 3),
             _ => random.Pick(0, 0, 1, 2),
         })).ToArray();
         var certain = random.Next(all.Length);

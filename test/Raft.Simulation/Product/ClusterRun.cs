@@ -80,6 +80,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
                 "dictionary" => new DictionaryService(cluster, name, partitions),
                 "locks" => new LockService(cluster, name, partitions),
                 "entities" => new EntityService(cluster, name, partitions),
+                "typed" => new TypedService(cluster, name, partitions),
                 "durable" => new LedgerService(cluster, name, partitions, LedgerKind.OnDisk),
                 _ => new LedgerService(cluster, name, partitions, LedgerKind.InMemory),
             };

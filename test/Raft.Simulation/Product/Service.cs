@@ -165,15 +165,16 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         return machine;
     }
 
-    protected object? QueryOn(Replica replica, KeyHistory key)
+    protected object? QueryOn(Replica replica, KeyHistory key, object? query = null)
     {
+        query ??= QueryOf(key);
         var machine = replica.Server.StateMachine!;
         if (!IsPartitioned)
         {
-            return machine.Query(QueryOf(key));
+            return machine.Query(query);
         }
 
-        var result = machine.Query(SlotEnvelope.WrapQuery(SlotOf(key), RaftSerialization.CodecOf(System).Encode(QueryOf(key))));
+        var result = machine.Query(SlotEnvelope.WrapQuery(SlotOf(key), RaftSerialization.CodecOf(System).Encode(query)));
         return SlotEnvelope.IsRefusal(result) ? null : SlotEnvelope.ResultOf(result);
     }
 
@@ -211,6 +212,9 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
     protected abstract IStateMachine NewMachine(Replica? replica, ChangeFeed feed);
 
     protected abstract void StartClients();
+
+    /// <summary>Adjusts the environment of a replica that holds data, each time that it starts.</summary>
+    protected virtual RaftEnvironment Customize(Replica replica, RaftEnvironment environment) => environment;
 
     protected virtual void OnMoveChanged(SlotMove move)
     {
@@ -284,7 +288,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
             FixedBuild = $"release {server.SupportedVersion}",
             ArePeersAuthenticated = true,
         };
-        return replica.Group.IsMap ? environment : WithMachine(replica, environment);
+        return replica.Group.IsMap ? environment : WithMachine(replica, Customize(replica, environment));
     }
 
     private RaftEnvironment WithMachine(Replica replica, RaftEnvironment environment)

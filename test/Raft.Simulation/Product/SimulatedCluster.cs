@@ -26,7 +26,7 @@ internal sealed class SimulatedCluster : ClientEnvironment
     public SimulatedCluster(ClusterPlan plan, ulong seed, Trace trace)
     {
         Plan = plan;
-        World = new SimulatedWorld(seed, trace, clients: this) { Logged = OnLogged };
+        World = new SimulatedWorld(seed, trace, TypedService.TypesFor(plan), clients: this) { Logged = OnLogged };
         World.Hints = new ConnectionHints(World);
         Time = new ClientProcess(World, clockRate: 1) { StartedAt = SimulatedScheduler.Epoch };
         Coverage = new Coverage(World);

@@ -1,0 +1,210 @@
+using Raft.Actors.Node;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Outbox;
+using Raft.Partitions.StateMachine;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>
+/// A typed state machine with timers, a watch and an outbox, whose records change with the first deploy. Its handler is slow,
+/// fails and hangs. Every message must be delivered in its key's order, and must not be repeated once it is confirmed.
+/// </summary>
+internal sealed class TypedService(SimulatedCluster cluster, string name, int partitions) : Service(cluster, name, partitions)
+{
+    private static readonly Type[] FirstTypes = [typeof(AppendWrite), typeof(GetWrites), typeof(GetTimers), typeof(long[])];
+    private static readonly Type[] SecondTypes = [.. FirstTypes, typeof(AppendLabelled)];
+
+    private readonly List<Func<string, RaftClient>> _clients = [];
+    private readonly HashSet<long> _delivered = [];
+    private readonly Dictionary<string, long> _writesById = [];
+    private readonly Dictionary<long, string> _idsByWrite = [];
+    private readonly Dictionary<string, (ReplicaGroup Group, long Term)> _confirmed = [];
+    private long[] _watched = [];
+
+    public SenderOrder Order { get; } = new(cluster);
+
+    /// <summary>Returns the types that the clients and the network must know.</summary>
+    public static Type[] TypesFor(ClusterPlan plan) => plan.Features.Any(static one => one.Name == "typed") ? SecondTypes : [];
+
+    public override string? FindUnfinished()
+    {
+        if (DataGroups.Exists(static group => OutboxOf(group.Leader!)?.Level.Count != 0))
+        {
+            return $"an outbox is not delivered; {Name}";
+        }
+
+        foreach (var key in Keys)
+        {
+            var leader = GroupOf(key).Leader!;
+            if (Peek(leader, key).FirstOrDefault(write => !_delivered.Contains(write)) is not 0 and var missing)
+            {
+                return $"a message was lost; write {missing} of {key.Name}";
+            }
+
+            if (QueryOn(leader, key, new GetTimers(key.Name)) is not long[] { Length: 0 })
+            {
+                return $"a timer has not fired; {key.Name}";
+            }
+        }
+
+        return Peek(GroupOf(Keys[0]).Leader!, Keys[0]).SequenceEqual(_watched)
+            ? null
+            : $"a watch is stalled or has missed a change; {Keys[0].Name} after {_watched.Length} writes";
+    }
+
+    protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => replica?.Server.SupportedVersion is 0
+        ? new FirstRelease.Desk(this)
+        : new SecondRelease.Desk(this, replica?.Server.SupportedVersion ?? 1);
+
+    protected override RaftEnvironment Customize(Replica replica, RaftEnvironment environment) => environment with
+    {
+        Codec = TypedPayloads.CodecOf(replica.Server.SupportedVersion == 0 ? FirstTypes : SecondTypes),
+        Outbox = new OutboxTarget(Name, (delivery, _) => DeliverAsync(replica, delivery)),
+        Settings = environment.Settings with
+        {
+            Outbox = environment.Settings.Outbox with
+            {
+                MaxBytes = Random.Pick(5_000, 1 << 20, 1 << 20),
+                MaxConcurrency = Random.Pick(1, 16),
+                Timeout = TimeSpan.FromSeconds(2),
+                MaxBackoff = TimeSpan.FromSeconds(2),
+            },
+        },
+    };
+
+    protected override void StartClients()
+    {
+        AddKeys();
+        _clients.AddRange(Enumerable.Range(0, Callers).Select(_ => Connect(ClientSettings)));
+        Cluster.Spawn(async () =>
+        {
+            while (!await Cluster.TryAsync(WatchAsync(Keys[0])))
+            {
+                await Cluster.PauseAsync();
+            }
+        });
+    }
+
+    protected override async Task<bool> CallAsync(int caller)
+    {
+        var key = Random.Pick<KeyHistory>([.. Keys]);
+        if (Random.Chance(0.3))
+        {
+            var start = Cluster.Now;
+            key.Observe(await _clients[caller](key.Name).ReadAsync(new GetWrites(key.Name)), start, "a read");
+            return false;
+        }
+
+        await Task.WhenAll(Enumerable.Range(0, Random.Pick(1, 1, 1, 4)).Select(_ => AppendAsync(caller, key)));
+        return true;
+    }
+
+    protected override object QueryOf(KeyHistory key) => new GetWrites(key.Name);
+
+    protected override long[] Decode(object result) => (long[])result;
+
+    private static IOutboxQueue? OutboxOf(Replica replica) => (replica.Server.StateMachine as ITypedSource)?.Outbox;
+
+    private Task AppendAsync(int caller, KeyHistory key) => key.AppendAsync(async write =>
+    {
+        Order.OnSent(write, caller);
+        var client = _clients[caller](key.Name);
+        if (Cluster.Releases.Count == 0 || Random.Chance(0.7))
+        {
+            return await client.ApplyAsync(new AppendWrite(key.Name, write));
+        }
+
+        var labelled = new Apply(new AppendLabelled(key.Name, write, $"{caller}")) { MinimumVersion = 1 };
+        return (long[])(await client.RequestAsync<Applied>(labelled, TimeSpan.FromSeconds(2))).Result!;
+    });
+
+    private async Task DeliverAsync(Replica replica, OutboxDelivery delivery)
+    {
+        var (name, list, _) = (SecondRelease.Bulletin)TypedPayloads.Decode<SecondRelease.Bulletin>(delivery.Payload)!;
+        var term = replica.Node?.Term ?? 0;
+        Keys.Find(key => key.Name == name)!.Observe(list, TimeSpan.Zero, "a message");
+        if (FindViolation(replica.Group, term, delivery.Id, list) is { } violation)
+        {
+            Cluster.Report($"{violation}; {delivery.Id} for write {list[^1]} of {name} on {replica.Id}");
+        }
+
+        var isFaulty = !Cluster.IsHealed;
+        await Cluster.DelayAsync(TimeSpan.FromMilliseconds(isFaulty && Random.Chance(0.02) ? 3000 : Random.Pick(1, 1, 50, 200)));
+        if (isFaulty && Random.Chance(0.15))
+        {
+            throw new IOException("a simulated outage of the mail service");
+        }
+
+        _delivered.Add(list[^1]);
+        Cluster.Coverage.Counts["message delivered"] = Cluster.Coverage.Counts.GetValueOrDefault("message delivered") + 1;
+        Cluster.Spawn(() => NoteConfirmation(replica, term, delivery.Id), TimeSpan.FromMilliseconds(50));
+    }
+
+    private Task NoteConfirmation(Replica replica, long term, string id)
+    {
+        // A partition also denies having the messages of a frozen slot.
+        var parsed = OutboxId.Parse(id)!.Value;
+        var isServed = replica.Server.StateMachine is not PartitionMachine partition || partition.Serves(parsed.Slot);
+        if (isServed && replica.Node is { Role: RaftRole.Leader } node && node.Term == term
+            && OutboxOf(replica)?.Contains(parsed) == false)
+        {
+            _confirmed[id] = (replica.Group, term);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    private string? FindViolation(ReplicaGroup group, long term, string id, long[] list)
+    {
+        var write = list[^1];
+        if (!_writesById.TryAdd(id, write) && _writesById[id] != write)
+        {
+            return "two messages have the same ID";
+        }
+
+        if (list is [.., var previous, _] && !_delivered.Contains(previous))
+        {
+            return "a message overtook an earlier one with its ordering key";
+        }
+
+        // A rewind may bring a confirmed message back, or lose a command whose retry then sends its message anew.
+        if (!_idsByWrite.TryAdd(write, id) && _idsByWrite[write] != id && Rewinds.Count == 0)
+        {
+            return "a message's ID has changed";
+        }
+
+        // A deposed leader cannot know what its successor has confirmed.
+        return Rewinds.Count == 0 && _confirmed.TryGetValue(id, out var confirmed) && confirmed.Group == group
+            && confirmed.Term <= term
+                ? "a confirmed message was delivered again"
+                : null;
+    }
+
+    /// <summary>Reads a key, and follows its changes until the watch reports that it cannot continue.</summary>
+    private async Task WatchAsync(KeyHistory key)
+    {
+        var client = _clients[0](key.Name);
+        (_watched, var revision) = await client.ReadWithRevisionAsync(new GetWrites(key.Name));
+        while (true)
+        {
+            await foreach (var change in client.WatchAsync<SecondRelease.Bulletin>(key.Name, revision))
+            {
+                if (change.Value?.Writes is not [.. var before, _] || !before.SequenceEqual(_watched))
+                {
+                    Cluster.Report($"a watch skipped a change; {key.Name} from revision {revision} to {change.Revision}");
+                    return;
+                }
+
+                revision = change.ResumeAfter;
+                _watched = change.Value.Writes;
+                if (!Cluster.IsHealed && Random.Chance(0.15))
+                {
+                    break;
+                }
+            }
+
+            // The watcher is down for a while, and resumes from the revision that it has stored.
+            await Cluster.DelayAsync(Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(20)));
+        }
+    }
+}
