@@ -2,7 +2,7 @@ namespace Raft.Tests.Client;
 
 /// <summary>A watchable register. A write returns the previous value.</summary>
 /// <param name="feed">The server's change feed.</param>
-internal sealed class TimedRegister(ChangeFeed feed) : IStateMachine, IRestoreObserver
+internal sealed class TimedRegister(ChangeFeed feed) : IStateMachine
 {
     private long _value;
 
@@ -19,8 +19,6 @@ internal sealed class TimedRegister(ChangeFeed feed) : IStateMachine, IRestoreOb
     public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(new Saved(_value));
 
     public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<Saved>(saved => _value = saved.Value);
-
-    public void OnRestored(long index) => feed.Restored(index);
 
     internal sealed record Saved(long Value);
 }

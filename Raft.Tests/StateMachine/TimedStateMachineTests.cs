@@ -63,6 +63,54 @@ public sealed class TimedStateMachineTests
         }
     }
 
+    [Fact]
+    public void Timed_command_arrives_as_an_object_in_plain_and_partitioned_groups()
+    {
+        var group = new RaftTestGroup(1, static () => new Bell(isSilenced: true), typeof(Chime));
+        var slots = new RaftTestPartitionedGroup(1, 1, static () => new Bell(isSilenced: true), typeof(Chime));
+        group.Apply("start");
+        slots.Apply("key", "start");
+
+        group.Advance(TimeSpan.FromSeconds(5));
+        slots.Advance(TimeSpan.FromSeconds(5));
+
+        Assert.Equal(1, group.Read("chimes"));
+        Assert.Equal(1, slots.Read("key", "chimes"));
+    }
+
+    [Fact]
+    public void Timed_command_that_never_takes_effect_is_repeated_only_once_per_second()
+    {
+        var group = new RaftTestGroup(1, static () => new Bell(isSilenced: false), typeof(Chime));
+        group.Apply("start");
+
+        group.Advance(TimeSpan.FromSeconds(10));
+
+        Assert.InRange((int)group.Read("chimes")!, 5, 12);
+    }
+
+    private sealed class Chime;
+
+    /// <summary>Counts its timed commands. Unless it is silenced by the first, the same one stays due.</summary>
+    private sealed class Bell(bool isSilenced) : IStateMachine, ITimedStateMachine
+    {
+        private (bool IsStarted, int Chimes) _state;
+
+        public TimedCommand? Next => _state.IsStarted && !(isSilenced && _state.Chimes > 0) ? new(0, new Chime()) : null;
+
+        public object? Apply(in Command command)
+        {
+            _state = (true, _state.Chimes + (command.Value is Chime ? 1 : 0));
+            return null;
+        }
+
+        public object? Query(object query) => _state.Chimes;
+
+        public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(_state);
+
+        public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<(bool, int)>(state => _state = state);
+    }
+
     /// <summary>Rings once, after the number of milliseconds given in the last command.</summary>
     private sealed class Alarm : IStateMachine, ITimedStateMachine
     {

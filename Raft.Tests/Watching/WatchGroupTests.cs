@@ -161,7 +161,7 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
     }
 
     /// <summary>A state machine wrapper that publishes each command to a feed as a change of one key.</summary>
-    private sealed class PublishingMachine(IStateMachine inner, ChangeFeed feed) : IStateMachine, IRestoreObserver
+    private sealed class PublishingMachine(IStateMachine inner, ChangeFeed feed) : IStateMachine
     {
         public object? Apply(in Command command)
         {
@@ -175,7 +175,5 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
         public IStateMachineSnapshot TakeSnapshot() => inner.TakeSnapshot();
 
         public IStateMachineRestore BeginRestore() => inner.BeginRestore();
-
-        public void OnRestored(long index) => feed.Restored(index);
     }
 }
