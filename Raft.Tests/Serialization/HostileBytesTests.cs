@@ -100,7 +100,7 @@ public sealed class HostileBytesTests
                 RaftStatus { CommandTimes: not null } or Apply { TraceParent: not null } => 1,
                 AppendEntries { TraceParent: not null } => 1,
                 Heartbeat { KnownCapabilities: not null } or HeartbeatResponse { CapabilitiesDigest: not null } => 1,
-                MembershipRequest { Force: true } => 1,
+                MembershipRequest { Force: true } or ForwardedRequest { Position: not null } => 1,
                 _ => 0,
             };
             Assert.True(

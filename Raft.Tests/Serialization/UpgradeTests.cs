@@ -89,7 +89,8 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         }
 
         var last = await Leader();
-        var unread = Assert.IsType<CommandNotSupported>(await SendTypedCommand(last, newer.Encode(new Envelope(new Transfer(5)))));
+        var unread = Assert.IsType<CommandNotSupported>(
+            await SendTypedCommand(last, newer.Encode(new Envelope(new Transfer(5)))));
         Assert.Contains("the leader, does not support", unread.Message, StringComparison.Ordinal);
         Assert.All(
             Servers,

@@ -204,8 +204,8 @@ public sealed class LeaderComponentTests
     {
         var header = State.HeaderTo(State.Self) with { From = Server2 };
         _leader.Handle(new ForwardedRequest(header, Command) { Position = new(1, 5) });
-        _leader.Handle(
-            new ForwardedRequest(header with { Term = State.Term + termOffset }, Command) { Position = new(incarnation, number) });
+        var second = header with { Term = State.Term + termOffset };
+        _leader.Handle(new ForwardedRequest(second, Command) { Position = new(incarnation, number) });
 
         Assert.Equal(isRefused ? 0 : 1, _proposals.WaitingCount);
         if (isRefused)
