@@ -254,6 +254,16 @@ public sealed partial class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         var keepAlive = await NextRequestAsync();
         Assert.IsType<KeepSessionAlive>(keepAlive.Request);
         keepAlive.Respond(new SessionExpired(40));
+
+        // On a busy machine, the client may have sent further keep-alives before it got that response.
+        client.Tell(new Read("marker"), ActorRefs.Nobody);
+        CapturedRequest next;
+        while ((next = await NextRequestAsync()).Request is KeepSessionAlive)
+        {
+            next.Respond(new SessionExpired(40));
+        }
+
+        next.Respond(new ReadResult(1, null));
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(400));
         client.Tell(new ClientRequest(Command("b")), _caller);
         await ExpectRegistrationAsync();

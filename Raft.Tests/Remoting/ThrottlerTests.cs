@@ -24,7 +24,7 @@ public sealed class ThrottlerTests(ITestOutputHelper output) : Akka.TestKit.Xuni
             var isolated = await FindLeaderAsync(servers);
             var others = servers.Where(server => server.Key != isolated).ToDictionary();
             servers[isolated].Tell(Add(1), TestActor);
-            await ExpectMsgAsync<Applied>(Timeout);
+            var term = (await ExpectMsgAsync<Applied>(Timeout)).Term;
 
             await ThrottleAsync(isolated, others.Keys, Blackhole.Instance);
             servers[isolated].Tell(Add(10), TestActor);
@@ -32,6 +32,9 @@ public sealed class ThrottlerTests(ITestOutputHelper output) : Akka.TestKit.Xuni
             servers[await FindLeaderAsync(others)].Tell(Add(100), TestActor);
             Assert.Equal(101L, (await ExpectMsgAsync<Applied>(Timeout)).Result);
             Assert.Equal(1L, await ReadAsync(servers[isolated]));
+
+            // Only the isolated system throttles, so it would hear of the new term if its fast path bypassed the throttler.
+            Assert.Equal(term, (await servers[isolated].Ask<LeaderInfo>(new GetLeader(), Timeout)).Term);
 
             await ThrottleAsync(isolated, others.Keys, Unthrottled.Instance);
             await AwaitAssertAsync(async () => Assert.Equal(101L, await ReadAsync(servers[isolated])), Timeout);
@@ -64,7 +67,6 @@ public sealed class ThrottlerTests(ITestOutputHelper output) : Akka.TestKit.Xuni
         foreach (var peer in peers)
         {
             await ThrottleAsync(system, peer, mode);
-            await ThrottleAsync(peer, system, mode);
         }
     }
 
