@@ -32,8 +32,8 @@ public sealed class ApplicationClusterTests(ITestOutputHelper output) : Akka.Tes
         try
         {
             var (here, there) = (SystemOf(first), SystemOf(second));
-            var counter = second.Services.GetRequiredService<IRaftGroup<byte[], long>>();
-            Assert.Equal(3, await counter.ApplyAsync(BitConverter.GetBytes(3), Timeout));
+            var counter = second.Services.GetRequiredService<RaftClient>();
+            Assert.Equal(3L, (await counter.ApplyAsync(BitConverter.GetBytes(3), Timeout)).Result);
             var server = await here.ActorSelection($"{AddressOf(ports[1])}/user/raft-counter").ResolveOne(Timeout);
             var probe = CreateTestProbe(here);
 
@@ -47,7 +47,7 @@ public sealed class ApplicationClusterTests(ITestOutputHelper output) : Akka.Tes
             await CheckSingletonAsync(second, ports[0]);
             await CheckPublishAsync(here, there);
             await CheckDistributedDataAsync(here);
-            Assert.Equal(6, await counter.ApplyAsync(BitConverter.GetBytes(3), Timeout));
+            Assert.Equal(6L, (await counter.ApplyAsync(BitConverter.GetBytes(3), Timeout)).Result);
             Assert.False(probe.HasMessages);
         }
         finally
