@@ -10,6 +10,8 @@
     href: guide/state-machines.md
   - name: Low-level state machines
     href: guide/low-level-state-machines.md
+  - name: Serialization
+    href: guide/serialization.md
   - name: Hosting
     href: guide/hosting.md
   - name: Dictionaries

@@ -344,7 +344,7 @@ public sealed partial class RaftClient
         _codec ??= RaftSerialization.FindCodecOf(Actor);
         try
         {
-            return _codec is null ? value : new CapturedObject(_codec.Encode(value));
+            return _codec is null ? value : new CapturedObject(_codec.EncodeRequest(value));
         }
         catch (PayloadException cause)
         {

@@ -1,5 +1,6 @@
 using Akka.Event;
 using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node;
 
@@ -48,6 +49,9 @@ internal sealed partial class RaftNode
             case StateDamaged damaged when integrity.Damage is null:
                 _logger.Error("{Server} found damage in its state: {Damage}", PersistenceId, damaged.Reason);
                 integrity.OnDamaged(damaged.Reason);
+                break;
+            case StateVerified verified:
+                integrity.OnStateVerified(verified.Problem);
                 break;
             case RepairBlocked blocked:
                 integrity.OnRepairBlocked(blocked.Reason);

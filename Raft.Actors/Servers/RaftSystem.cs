@@ -46,9 +46,14 @@ public static class RaftSystem
             storage.ReleaseWith(system);
             return system;
         }
-        catch
+        catch (Exception failure)
         {
             storage.Dispose();
+            if (RaftConfigurationException.FindIn(failure) is { } cause && cause != failure)
+            {
+                throw new RaftConfigurationException(cause.Message, failure);
+            }
+
             throw;
         }
     }

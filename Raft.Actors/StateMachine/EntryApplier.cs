@@ -1,8 +1,11 @@
+using Akka.Event;
+using Raft.Actors.Api.Json;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Sessions;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
 
 namespace Raft.Actors.StateMachine;
 
@@ -20,6 +23,9 @@ internal sealed class EntryApplier(
     // The entries of the batch, because the node may evict them from the log at any time.
     private readonly LogEntry?[] _entries = new LogEntry?[replica.Settings.StateMachineMaxBatchSize];
 
+    private readonly StateVerifier _verifier =
+        new(replica.Settings.Snapshots.IsEnabled ? replica.Settings.Snapshots.Verify : StateVerification.Off);
+
     /// <summary>Applies committed entries, until one fails or has to be read from the journal.</summary>
     public void ApplyBatches(ApplyCommitted committed, ref int nextReply)
     {
@@ -33,7 +39,8 @@ internal sealed class EntryApplier(
             }
 
             var lastIndex = CollectBatch(committed, nextReply);
-            if (condition.Fault is not null || condition.Isolation is not null || !TryApply(out var elapsed))
+            if (condition.Fault is not null || condition.Isolation is not null || !TryApply(out var elapsed)
+                || !TryVerifyState(lastIndex))
             {
                 break;
             }
@@ -347,5 +354,40 @@ internal sealed class EntryApplier(
 
         replica.Control.Fail(fault);
         return false;
+    }
+
+    /// <summary>Verifies the state after a batch if that is due. Returns false if this has faulted the replica.</summary>
+    private bool TryVerifyState(long lastIndex)
+    {
+        if (state.Disk is not null || !_verifier.IsDueAfter(_batch.Results.Length, lastIndex))
+        {
+            return true;
+        }
+
+        RoundTripException? refusal;
+        try
+        {
+            refusal = _verifier.Verify(state.Machine);
+        }
+        catch (Exception failure)
+        {
+            // The application did not ask for this snapshot, so a failure counts only when one is due.
+            replica.Log.Info("Stopped verifying the state, because its snapshot failed: {Reason}", failure.Message);
+            return true;
+        }
+
+        if (refusal is not null && replica.Settings.Snapshots.Verify == StateVerification.Always)
+        {
+            var cause = new NotSupportedException(refusal.StateMessage, refusal);
+            replica.Control.Fail(new StateMachineFault(_entries[0]!.Index, _entries[0]!.Term, lastIndex, cause));
+            return false;
+        }
+
+        if (replica.Settings.Snapshots.Verify == StateVerification.Early)
+        {
+            replica.Node.Tell(new StateVerified(refusal?.StateMessage));
+        }
+
+        return true;
     }
 }

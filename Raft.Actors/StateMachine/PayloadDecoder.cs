@@ -52,7 +52,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
 
         try
         {
-            return codec.Encode(result);
+            return codec.EncodeResult(result);
         }
         catch (PayloadException failure)
         {

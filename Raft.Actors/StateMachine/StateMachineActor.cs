@@ -1,4 +1,5 @@
 using Akka.Persistence;
+using Raft.Actors.Api.Json;
 using Raft.Actors.StateMachine.Durable;
 using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.StateMachine.Outbox;
@@ -458,6 +459,11 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         }
         catch (Exception exception)
         {
+            if (RoundTripException.FindIn(exception) is { } refusal)
+            {
+                Context.Parent.Tell(new StateVerified(refusal.StateMessage));
+            }
+
             Context.Parent.Tell(
                 new SnapshotFailed(take.Number, $"the state machine failed to take a snapshot: {exception.Message}"));
             if (exception is StateDamagedException damage)

@@ -26,6 +26,7 @@ public sealed class CanonicalJsonTests
         AssertIgnoresOrder(static items => new ConcurrentDictionary<int, int>(Squares(items), OneBucket()));
         AssertIgnoresOrder(static items => Squares(items).ToImmutableDictionary(OneBucket()));
         AssertIgnoresOrder(static items => Squares(items).ToList());
+        AssertIgnoresOrder(static items => items.ToDictionary(static item => (item, item), static item => new[] { item, 0 }));
         AssertIgnoresOrder(static items => new List<HashSet<int>> { items.ToHashSet() });
         AssertIgnoresOrder(static items => new Box<(int, HashSet<int>)>((1, items.ToHashSet())));
         AssertIgnoresOrder<Node>(static items => new Branch([new Branch([new Leaf([.. items])])]));
@@ -45,6 +46,8 @@ public sealed class CanonicalJsonTests
         AssertDifferentHash<IReadOnlyList<int>>([1, 2], [2, 1]);
         AssertDifferentHash<ImmutableArray<int>>([1, 2], [2, 1]);
         AssertDifferentHash(new Queue<int>([1, 2]), new Queue<int>([2, 1]));
+        AssertDifferentHash(new Stack<int>([1, 2]), new Stack<int>([2, 1]));
+        AssertDifferentHash<Dictionary<(int, int), int[]>>(new() { [(1, 1)] = [1, 2] }, new() { [(1, 1)] = [2, 1] });
         AssertDifferentHash<HashSet<List<int>>>([[1, 2]], [[2, 1]]);
         AssertDifferentHash<Node>(new Branch([new Leaf([1]), new Leaf([2])]), new Branch([new Leaf([2]), new Leaf([1])]));
     }
@@ -83,15 +86,8 @@ public sealed class CanonicalJsonTests
     }
 
     [Fact]
-    public void State_with_nulls_hashes_like_its_restored_copy_with_empty_values()
-    {
-        var state = new Account(null!, null!, null!, null!);
-
-        var restored = Restored(state);
-
-        Assert.Equal(string.Empty, restored.Name);
-        AssertSameHash(state, restored);
-    }
+    public void State_with_nulls_hashes_like_one_with_empty_values() =>
+        AssertSameHash(new Account(null!, null!, null!, null!), new Account(string.Empty, [], [], []));
 
     [Fact]
     public void Hash_ignores_extension_data_from_another_release() =>
@@ -155,8 +151,8 @@ public sealed class CanonicalJsonTests
         Assert.NotEqual(TextOf(one), TextOf(other));
         Assert.Equal(CanonicalHash.Of(JsonSnapshot.Of(one)), CanonicalHash.Of(JsonSnapshot.Of(other)));
 
-        static string TextOf(T state) =>
-            string.Concat(JsonSnapshot.Of(state).Blocks().Select(static block => Encoding.Latin1.GetString(block.Span)));
+        // Unverified, because some of the orders come from comparers that a snapshot cannot store.
+        static string TextOf(T state) => Encoding.Latin1.GetString(JsonContract.States.Write(state, typeof(T)));
     }
 
     private static void AssertDifferentHash<T>(T one, T other)

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using Raft.Actors.Api.Json;
 using Raft.Actors.Protocol.Serialization;
@@ -23,7 +22,7 @@ public sealed class JsonContractTests
     [Fact]
     public void Sorted_string_collections_deserialize_with_the_ordinal_comparer()
     {
-        var read = (Sorted)JsonSerializer.Deserialize("""{"Map":{"a":1},"Set":["a"]}""", JsonContract.GetTypeInfo<Sorted>())!;
+        var read = (Sorted)JsonContract.States.Read("""{"Map":{"a":1},"Set":["a"]}"""u8, typeof(Sorted));
         Assert.All(
             [read.Map.Comparer, read.Set.Comparer, read.Missing.Comparer],
             static comparer => Assert.Same(StringComparer.Ordinal, comparer));
@@ -33,9 +32,8 @@ public sealed class JsonContractTests
     [Fact]
     public void Recursive_polymorphic_type_reports_the_discriminators_of_all_derived_types()
     {
-        var contract = new JsonContract();
-        contract.Require(typeof(Tree));
-        Assert.Equal(["branch", "leaf"], contract.DiscriminatorsIn(typeof(Branch)).Order(StringComparer.Ordinal));
+        var shape = JsonShape.Of<Branch>();
+        Assert.Equal(["branch", "leaf"], shape.FindDiscriminators().Order(StringComparer.Ordinal));
     }
 
     private sealed record Order(Payment Payment);

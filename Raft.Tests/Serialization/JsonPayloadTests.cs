@@ -1,5 +1,3 @@
-using System.Collections.Frozen;
-using System.Collections.ObjectModel;
 using System.Text;
 using System.Text.Json.Serialization;
 using CsCheck;
@@ -23,6 +21,8 @@ public sealed class JsonPayloadTests
     [JsonDerivedType(typeof(Put), "put")]
     [JsonDerivedType(typeof(Take), "take")]
     public interface IStep;
+
+    public interface IUnimplemented;
 
     public static TheoryData<string> Values =>
         [.. PayloadSamples.Objects.Keys.Where(static name => !name.StartsWith("held", StringComparison.Ordinal))
@@ -167,28 +167,14 @@ public sealed class JsonPayloadTests
     }
 
     [Theory]
-    [InlineData(typeof(Stack<int>), "in reverse order")]
-    [InlineData(typeof(ImmutableStack<int>), "in reverse order")]
-    [InlineData(typeof(IReadOnlySet<int>), "cannot be deserialized")]
-    [InlineData(typeof(FrozenDictionary<string, int>), "cannot be deserialized")]
-    [InlineData(typeof(ReadOnlyCollection<int>), "cannot be deserialized")]
-    [InlineData(typeof(Dictionary<(int, int), int>), "as a key")]
-    [InlineData(typeof(Dictionary<Deposit, int>), "as a key")]
-    [InlineData(typeof(Basket), "has additional fields")]
-    [InlineData(typeof(Holder), "Held")]
-    [InlineData(typeof(Secretive), "_count")]
-    [InlineData(typeof(Closed), "Count")]
-    [InlineData(typeof(Unmade), "constructor")]
     [InlineData(typeof(Mismatch), "'other'")]
-    [InlineData(typeof(Shapes), "[JsonDerivedType")]
-    [InlineData(typeof(System.Numerics.BigInteger), "no JSON representation")]
+    [InlineData(typeof(IUnimplemented), "no type in Raft.Tests derives from it")]
     [InlineData(typeof(Action), "declare the concrete type")]
     [InlineData(typeof(Type), "declare the concrete type")]
-    [InlineData(typeof(InvalidOperationException), "")]
     [InlineData(typeof(List<>), "open generic, pointer or by-ref type")]
     [InlineData(typeof(int[,]), "dimension")]
     [InlineData(typeof(Span<int>), "open generic, pointer or by-ref type")]
-    public void Type_that_cannot_round_trip_is_a_configuration_error(Type type, string reason)
+    public void Type_of_which_no_value_can_be_read_is_a_configuration_error(Type type, string reason)
     {
         var failure = Assert.Throws<RaftConfigurationException>(() => new PayloadCodec([type]));
         Assert.Contains("raft.types", failure.Message, StringComparison.Ordinal);
@@ -306,41 +292,11 @@ public sealed class JsonPayloadTests
 
     public sealed record Pairs(List<KeyValuePair<string, int>> All, Tuple<int, string> Tuple, (int Number, string Text) Values);
 
-    public sealed class Basket : List<int>
-    {
-        public string Owner { get; set; } = "nobody";
-    }
-
     public sealed record Put(int Count) : IStep;
 
     public sealed record Take(string What) : IStep;
 
     public sealed record Plan(IStep[] Steps);
-
-    public sealed class Secretive
-    {
-        private int _count;
-
-        public int Next() => ++_count;
-    }
-
-    public sealed class Closed
-    {
-        public int Count { get; private set; }
-
-        public void Add() => Count++;
-    }
-
-    public sealed class Unmade
-    {
-        private Unmade()
-        {
-        }
-
-        public int Count { get; init; }
-
-        public static Unmade Create() => new();
-    }
 
     public sealed class Mismatch(int other)
     {

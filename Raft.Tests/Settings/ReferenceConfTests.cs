@@ -53,6 +53,7 @@ public sealed class ReferenceConfTests
         ("server-id", _) => ("n7", "n7"),
         ("servers", _) => ("""[{ id = n7, address = "akka.tcp://raft@n7:1" }]""", "n7@akka.tcp://raft@n7:1"),
         ("discovery.join-as", _) => ("nonvoter", "Nonvoter"),
+        ("snapshots.verify", _) => ("early", "Early"),
         ("apply-on-follower", _) => ("forward", "Forward"),
         ("leader-lease-timeout", TimeSpan span) => ("501ms", span + Milliseconds(1)),
         ("heartbeat-timeout", TimeSpan span) => ("999ms", span - Milliseconds(1)),

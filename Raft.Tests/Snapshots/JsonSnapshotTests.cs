@@ -23,10 +23,10 @@ public sealed class JsonSnapshotTests
     }
 
     [Fact]
-    public void State_type_that_would_lose_data_in_JSON_is_rejected()
+    public void State_type_of_which_no_value_can_be_read_is_rejected()
     {
-        Assert.Throws<NotSupportedException>(() => JsonSnapshot.Of(new Hidden()));
-        Assert.Throws<NotSupportedException>(() => JsonSnapshot.Restore<Hidden>(static _ => { }));
+        Assert.Throws<NotSupportedException>(() => JsonSnapshot.Of(new int[1, 1]));
+        Assert.Throws<NotSupportedException>(() => JsonSnapshot.Restore<int[,]>(static _ => { }));
     }
 
     [Fact]
@@ -40,11 +40,4 @@ public sealed class JsonSnapshotTests
     private sealed record Before(List<string> Items);
 
     private sealed record After(List<string> Items, Dictionary<string, int> Customers);
-
-    private sealed class Hidden
-    {
-        private int _count;
-
-        public int Next() => ++_count;
-    }
 }

@@ -46,7 +46,7 @@ public sealed class ReleaseCheckTests : IDisposable
     {
         Check(new Reserve("nail", 2, Size.Large), new Reserved(98));
         Assert.Contains("'Renamed.Count' holds data", FailureOf(new Renamed("nail", 2, Size.Large), new Reserved(98)));
-        Assert.Contains("[JsonPropertyName(", FailureOf(new Renamed("nail", 2, Size.Large), new Reserved(98)));
+        Assert.Contains("[PayloadName(", FailureOf(new Renamed("nail", 2, Size.Large), new Reserved(98)));
         Assert.Contains("Shop.Reserve.Item does not match its type", FailureOf(new Retyped(1, 2), new Reserved(98)));
         Assert.Contains("'Shop.Reserved' is not listed", FailureOf(new Reserve("nail", 2, Size.Large)));
         Assert.Contains(

@@ -140,7 +140,7 @@ internal sealed class PreparedServers : IDisposable
             return ActorSystem.Create(name, _storage?.Apply(setup) ?? setup);
         }
         catch (Exception failure) when (
-            (ChainOf(failure).OfType<RaftConfigurationException>().FirstOrDefault()
+            (RaftConfigurationException.FindIn(failure)
                 ?? ChainOf(failure).FirstOrDefault(static inner => inner is RemoteTransportException)) is { } cause)
         {
             // Akka.NET wraps the exception that names the setting in several of its own.

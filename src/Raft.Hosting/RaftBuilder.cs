@@ -3,7 +3,6 @@ using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Raft.Actors.Api.Json;
 using Raft.Collections;
 using Raft.Collections.Client;
 using Raft.Collections.Hosting;
@@ -361,14 +360,13 @@ public sealed class RaftBuilder
                 $"'{group.Name}' is not a valid group name; use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
         }
 
-        var subtypes = types.SelectMany(ConcreteTypesOf).ToList();
         if (!_groups.TryAdd(group.Name, group))
         {
             throw new ArgumentException(
                 $"{_groups[group.Name].AddedBy} has already added a group '{group.Name}'; pass another name to {group.AddedBy}.");
         }
 
-        Types.AddRange(subtypes);
+        Types.AddRange(types);
         Services?.AddGroupClients(group.Name);
         return this;
     }
@@ -431,22 +429,4 @@ public sealed class RaftBuilder
     internal GroupDefinition? FindGroup(string name) => _groups.TryGetValue(name, out var group) && group.Name == name
         ? group
         : null;
-
-    private static Type[] ConcreteTypesOf(Type type)
-    {
-        // A generic type, such as IReadOnlyList<Item>, is a collection. Its assembly is not the application's, so it is not
-        // searched for subtypes.
-        if (!type.IsAbstract || type.IsGenericType || JsonContract.DerivedTypes(type).Any())
-        {
-            return [type];
-        }
-
-        var derived = Array.FindAll(
-            type.Assembly.GetTypes(),
-            candidate => candidate is { IsAbstract: false, IsGenericType: false } && candidate.IsAssignableTo(type));
-        return derived.Length > 0
-            ? derived
-            : throw new ArgumentException(
-                $"No type in {type.Assembly.GetName().Name} derives from {type}; list the concrete types individually.");
-    }
 }

@@ -29,7 +29,9 @@ internal sealed class RuntimeSettings
 
     /// <param name="builder">The groups and features.</param>
     /// <param name="configuration">The configuration with the section <c>Raft</c>, if there is one.</param>
-    /// <param name="isDevelopment">Whether to run a single local server if no server is configured.</param>
+    /// <param name="isDevelopment">
+    /// Whether to verify the state after every command, and to run a single local server if no server is configured.
+    /// </param>
     /// <param name="application">The application's HOCON, if the servers run in its actor system.</param>
     /// <param name="services">The services for state machines and outbox handlers.</param>
     /// <exception cref="RaftConfigurationException">A setting is invalid, or features conflict.</exception>
@@ -65,7 +67,11 @@ internal sealed class RuntimeSettings
                 "raft.server-id",
                 string.Empty,
                 "no server is configured; set it and raft.servers. Only a host in the Development environment needs neither");
-            Config = Complete(Local?.Apply(userConfig, builder.Groups.Select(static one => one.Name)) ?? userConfig, reference);
+            var isProduction = !isDevelopment && !builder.UsesTemporaryServer;
+            Config verification = $"raft.snapshots.verify = {(isProduction ? "early" : "always")}";
+            Config = Complete(
+                Local?.Apply(userConfig, builder.Groups.Select(static one => one.Name)) ?? userConfig,
+                verification.WithFallback(reference));
             Validate();
             return this;
         });

@@ -1,8 +1,7 @@
-using System.Collections;
 using System.Collections.Concurrent;
-using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -11,9 +10,9 @@ using System.Text.Json.Serialization.Metadata;
 namespace Raft.Actors.Api.Json;
 
 /// <summary>
-/// The JSON serialization rules that let different releases of an application read each other's objects: missing properties
-/// get their default values, and <see cref="JsonUsage"/> finds the unknown ones that hold data. Types that would lose data in
-/// a round trip are rejected.
+/// Writes and reads the application's objects as JSON, by one rule: what is read back must behave as what was written
+/// (docs/guide/serialization.md). Releases can read each other's objects, because missing properties get their default values,
+/// and <see cref="JsonUsage"/> finds the unknown ones that hold data. Thread-safe.
 /// </summary>
 /// <remarks>
 /// The metadata comes from reflection, not from a source generator. With generated metadata, a missing <c>init</c> property
@@ -24,37 +23,29 @@ internal sealed class JsonContract
     /// <summary>The name of the type discriminator property.</summary>
     public const string Discriminator = "$type";
 
-    private const BindingFlags Declared =
-        BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+    private const int MaxNameLength = 256;
 
-    private static readonly ConcurrentDictionary<Type, object?> ImmutableEmptyValues = new();
+    private static readonly ConcurrentDictionary<Type, Type[]> Implementations = [];
 
-    private static readonly HashSet<Type> StackTypes =
-        [typeof(Stack<>), typeof(ConcurrentStack<>), typeof(ImmutableStack<>), typeof(IImmutableStack<>)];
+    private readonly JsonSerializerOptions _plain;
 
-    private readonly JsonSerializerOptions _options = new()
+    // Slower, and less precise in its errors, so it is used only for a value that has shared objects.
+    private readonly Lazy<JsonSerializerOptions> _sharing;
+
+    private JsonContract(bool keepsNulls)
     {
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver
-        {
-            Modifiers =
-            {
-                AllowMissingProperties, StateDefaults, JsonRules.RejectUndeclaredDerivedTypes, JsonRules.SortStringsByOrdinal,
-                JsonRules.WriteEnumsAsNumbers,
-            },
-        },
-        Converters = { new UniversalTimeConverter(), new OffsetTimeConverter(), new EnumerationConverters() },
-        IncludeFields = true,
-        NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        _plain = CreateOptions(keepsNulls, allowsSharing: false);
+        _sharing = new(() => CreateOptions(keepsNulls, allowsSharing: true));
+    }
 
-        // The depth limit is not configurable, because all replicas must reject the same objects.
-        MaxDepth = 64,
-    };
+    /// <summary>
+    /// The contract of commands, queries and results. It never yields null in a non-nullable string or collection, because that
+    /// would make a state machine throw on every server.
+    /// </summary>
+    public static JsonContract Payloads { get; } = new(keepsNulls: false);
 
-    // Maps each validated type to its derived types and the types of its members and elements.
-    private readonly Dictionary<Type, Type[]> _parts = [];
-
-    public JsonContract() => _options.MakeReadOnly();
+    /// <summary>The contract of states and dictionary values.</summary>
+    public static JsonContract States { get; } = new(keepsNulls: true);
 
     /// <summary>The types that are allowed without being listed in <c>raft.types</c>.</summary>
     public static ImmutableArray<Type> SimpleTypes { get; } =
@@ -64,123 +55,190 @@ internal sealed class JsonContract
         typeof(DateTimeOffset), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan),
     ];
 
-    /// <summary>The validated types, including the types that they contain.</summary>
-    public IReadOnlyCollection<Type> Types => _parts.Keys;
+    /// <summary>
+    /// Returns the derived types that a type declares with <c>JsonDerivedType</c>. An application's abstract class or interface
+    /// that declares none stands for the concrete types of its assembly that derive from it.
+    /// </summary>
+    public static IEnumerable<Type> DerivedTypes(Type type)
+    {
+        var declared = type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false).Select(static one => one.DerivedType);
+        return declared.Any() || !type.IsAbstract || IsFrameworkType(type) || type.ContainsGenericParameters
+            ? declared
+            : Implementations.GetOrAdd(type, FindImplementations);
+    }
 
-    /// <summary>Returns the derived types that a type declares with <c>JsonDerivedType</c>.</summary>
-    public static IEnumerable<Type> DerivedTypes(Type type) =>
-        type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false).Select(static derived => derived.DerivedType);
+    /// <summary>Returns a type's stored name. It omits the assembly, so that the type can move to another one.</summary>
+    /// <exception cref="NotSupportedException">The name is invalid.</exception>
+    public static string NameOf(Type type)
+    {
+        if (type.IsSZArray)
+        {
+            return NameOf(type.GetElementType()!) + "[]";
+        }
+
+        if (type.IsConstructedGenericType)
+        {
+            return $"{NameOf(type.GetGenericTypeDefinition())}<{string.Join(',', type.GenericTypeArguments.Select(NameOf))}>";
+        }
+
+        var name = type.GetCustomAttribute<PayloadNameAttribute>(inherit: false)?.Name ?? type.FullName!;
+        return name.Length is > 0 and <= MaxNameLength && !name.Any(char.IsWhiteSpace)
+            ? name
+            : throw new NotSupportedException(
+                $"'{name}' is not a valid payload name for the type '{type}'; use [PayloadName] to give it a name without "
+                + $"spaces and of at most {MaxNameLength} characters");
+    }
 
     /// <summary>Returns the message of a System.Text.Json exception without its path and position.</summary>
     public static string ReasonOf(Exception cause) => cause.Message.Split(" Path: ")[0];
 
-    /// <summary>Returns whether a type belongs to .NET, so that no release of the application can change it.</summary>
-    public static bool IsFrameworkType(Type type) => $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
+    /// <summary>Returns whether a type belongs to .NET or F#, so that no release of the application can change it.</summary>
+    public static bool IsFrameworkType(Type type) =>
+        $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal) || IsFSharpType(type);
+
+    public static bool IsFSharpType(Type type) =>
+        type.Namespace?.StartsWith("Microsoft.FSharp.", StringComparison.Ordinal) == true;
+
+    public static bool IsImmutableArray(Type type) =>
+        type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ImmutableArray<>);
+
+    public static bool IsDefaultImmutableArray(object? value) => value is System.Collections.IList and ValueType
+        && IsImmutableArray(value.GetType()) && value.Equals(RuntimeHelpers.GetUninitializedObject(value.GetType()));
+
+    /// <summary>Returns whether UTF-8 can hold a string, which it can unless half of a surrogate pair is missing.</summary>
+    public static bool IsWellFormed(string text) =>
+        !text.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF') || Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) == text;
 
     /// <summary>Returns the serialization metadata of a type.</summary>
-    public JsonTypeInfo GetTypeInfo(Type type) => _options.GetTypeInfo(type);
+    public JsonTypeInfo GetTypeInfo(Type type) => _plain.GetTypeInfo(type);
 
-    /// <summary>Returns the serialization metadata of a type that is not listed in the settings.</summary>
-    /// <exception cref="NotSupportedException">
-    /// The type would lose data in a round trip. The message gives the reason.
-    /// </exception>
-    public static JsonTypeInfo GetTypeInfo<T>() => OfType<T>.Info.Value;
+    /// <summary>Verifies that some value of a type can be read back. Each value is judged when it is written.</summary>
+    /// <returns>The type's serialization metadata.</returns>
+    /// <exception cref="NotSupportedException">No value can be read back. The message gives the reason.</exception>
+    public JsonTypeInfo Require(Type type) => FindTypeProblem(Nullable.GetUnderlyingType(type) ?? type) is { } reason
+        ? throw new NotSupportedException($"'{type}' cannot be serialized: {reason}")
+        : GetTypeInfo(type);
 
-    /// <summary>Returns the discriminators that may occur in an object of a type, at any depth.</summary>
-    public IReadOnlyCollection<string> DiscriminatorsIn(Type type)
+    /// <summary>Serializes a value as the given type, without reading it back. Shared objects are duplicated.</summary>
+    /// <exception cref="RoundTripException">The value cannot be serialized.</exception>
+    public byte[] Write(object value, Type type) => Write(value, GetTypeInfo(type));
+
+    /// <summary>Serializes a value as the given type, and verifies that it is read back as it was written.</summary>
+    /// <param name="value">The value, which must not change during the call.</param>
+    /// <param name="type">The type to serialize it as.</param>
+    /// <param name="comparesOnlyData">Whether comparers and the sharing of objects may be lost, as in a result.</param>
+    /// <returns>The JSON, and the value that was read from it.</returns>
+    /// <exception cref="RoundTripException">It is not. The message names the member, and the remedy.</exception>
+    public (byte[] Json, object Copy) WriteVerified(object value, Type type, bool comparesOnlyData = false)
     {
-        // Types may reference each other in a cycle.
-        var reached = new HashSet<Type> { type };
-        var pending = new Queue<Type>([type]);
-        while (pending.TryDequeue(out var next))
+        var json = Write(value, type);
+        var comparer = new ValueComparer { ComparesOnlyData = comparesOnlyData, CollectsDuplicates = true };
+        var copy = ReadBack(value, type, json, comparer);
+        if (comparer.Duplicated is null || comparesOnlyData)
         {
-            foreach (var part in _parts[next].Where(reached.Add))
+            return (json, copy);
+        }
+
+        using (new SharedObjects(comparer.Duplicated))
+        {
+            json = Write(value, _sharing.Value.GetTypeInfo(type));
+        }
+
+        return (json, ReadBack(value, type, json, new ValueComparer()));
+    }
+
+    /// <summary>Deserializes a value. The application's constructors and converters may throw any exception.</summary>
+    /// <exception cref="JsonException">The JSON is null or malformed, or does not match the type.</exception>
+    public object Read(ReadOnlySpan<byte> json, Type type)
+    {
+        using var shared = JsonEnvelope.HasSharedValue(json) ? new SharedObjects(shared: null) : null;
+        var options = shared is null ? _plain : _sharing.Value;
+        return JsonSerializer.Deserialize(json, options.GetTypeInfo(type)) ?? throw new JsonException("the value is null");
+    }
+
+    private static JsonSerializerOptions CreateOptions(bool keepsNulls, bool allowsSharing)
+    {
+        var resolver = new DefaultJsonTypeInfoResolver
+        {
+            Modifiers =
             {
-                pending.Enqueue(part);
-            }
+                JsonRules.NameDerivedTypes, JsonRules.RejectUndeclaredDerivedTypes, JsonRules.UsePrivateMembers,
+                JsonRules.UseStoredNames, JsonRules.KeepInitialComparers, JsonRules.IgnoreNumberFormats,
+                info => MissingProperties.Allow(info, keepsNulls),
+            },
+        };
+        if (allowsSharing)
+        {
+            resolver.Modifiers.Add(SharedObjects.AllowInProperties);
         }
 
-        return reached
-            .SelectMany(part => GetTypeInfo(part).PolymorphismOptions?.DerivedTypes ?? [])
-            .Select(static derived => Convert.ToString(derived.TypeDiscriminator, CultureInfo.InvariantCulture)!)
-            .ToHashSet(StringComparer.Ordinal);
+        var options = new JsonSerializerOptions
+        {
+            TypeInfoResolver = resolver,
+            Converters =
+            {
+                new PayloadConverters(), new UniversalTimeConverter(), new OffsetTimeConverter(), new EnumerationConverters(),
+                new CollectionConverters(includesLists: allowsSharing),
+            },
+            IncludeFields = true,
+            NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
+            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+
+            // The depth limit is not configurable, because all replicas must reject the same objects.
+            MaxDepth = 64,
+        };
+        options.MakeReadOnly();
+        return options;
     }
 
-    /// <summary>Verifies that a type, and every type that it contains, survives a round trip.</summary>
-    /// <exception cref="NotSupportedException">The type would lose data. The message gives the reason.</exception>
-    public void Require(Type type) => ValidateType(type, type.ToString());
+    private static Type[] FindImplementations(Type type) =>
+    [
+        .. type.Assembly.GetTypes()
+            .Where(static candidate => !candidate.IsAbstract && !candidate.IsByRefLike && !candidate.Name.StartsWith('<'))
+            .Select(candidate => candidate.IsGenericTypeDefinition ? CloseLike(candidate, type) : candidate)
+            .OfType<Type>()
+            .Where(candidate => candidate.IsAssignableTo(type))
+            .OrderBy(static candidate => candidate.FullName, StringComparer.Ordinal),
+    ];
 
-    private void ValidateType(Type type, string path)
+    /// <summary>Closes a generic type with a base type's arguments, or returns null if it then does not derive from it.</summary>
+    private static Type? CloseLike(Type definition, Type closedBase)
     {
-        if (_parts.ContainsKey(type))
+        var bases = definition.GetInterfaces().ToList();
+        for (var level = definition.BaseType; level is not null; level = level.BaseType)
         {
-            return;
+            bases.Add(level);
         }
 
-        if (FindTypeProblem(type) is { } reason)
+        var passesItsParameters = closedBase.IsGenericType && bases.Exists(one => one.IsGenericType
+            && one.GetGenericTypeDefinition() == closedBase.GetGenericTypeDefinition()
+            && one.GetGenericArguments().SequenceEqual(definition.GetGenericArguments()));
+        try
         {
-            throw new NotSupportedException($"'{path}' cannot be serialized: {reason}");
+            return passesItsParameters ? definition.MakeGenericType(closedBase.GenericTypeArguments) : null;
         }
-
-        var info = GetTypeInfo(type);
-        (Type Type, string Path)[] parts =
-        [
-            .. (info.PolymorphismOptions?.DerivedTypes ?? [])
-                .Select(static derived => (derived.DerivedType, derived.DerivedType.ToString())),
-            .. JsonDefaults.DeclaredProperties(info).Select(property => (property.PropertyType, $"{type}.{property.Name}")),
-            .. new[] { info.KeyType, info.ElementType, Nullable.GetUnderlyingType(type) }.OfType<Type>()
-                .Select(part => (part, path)),
-        ];
-        _parts[type] = [.. parts.Select(static part => part.Type)];
-        foreach (var part in parts)
+        catch (ArgumentException)
         {
-            ValidateType(part.Type, part.Path);
-        }
-
-        if (info.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary && FindCollectionProblem(info) is { } problem)
-        {
-            throw new NotSupportedException($"'{path}' cannot be serialized: {problem}");
-        }
-    }
-
-    private string? FindTypeProblem(Type type)
-    {
-        if (type.ContainsGenericParameters || type.IsPointer || type.IsByRef || type.IsByRefLike)
-        {
-            return "it is an open generic, pointer or by-ref type";
-        }
-
-        if (type is { IsArray: true, IsSZArray: false })
-        {
-            return "JSON supports only one-dimensional arrays";
-        }
-
-        if (type == typeof(object) || typeof(MemberInfo).IsAssignableFrom(type) || typeof(Delegate).IsAssignableFrom(type))
-        {
-            return $"the receiver cannot tell which type to deserialize a '{type}' as; declare the concrete type";
-        }
-
-        var info = GetTypeInfo(type);
-        if (info.Kind != JsonTypeInfoKind.Object)
-        {
+            // The derived type has a constraint that these arguments do not meet, so it has no instances.
             return null;
         }
+    }
 
-        if (info.PolymorphismOptions is { } derived)
+    private static byte[] Write(object value, JsonTypeInfo info)
+    {
+        try
         {
-            if (derived.TypeDiscriminatorPropertyName != Discriminator
-                || derived.DerivedTypes.Any(static type => type.TypeDiscriminator is null))
-            {
-                return "each of its derived types needs a discriminator in the $type property: [JsonDerivedType(typeof(…), "
-                    + "\"name\")]";
-            }
+            return JsonSerializer.SerializeToUtf8Bytes(value, info);
         }
-        else if (type.IsAbstract)
+        catch (Exception cause) when (cause is not OutOfMemoryException)
         {
-            return "it is abstract; declare its derived types with [JsonDerivedType(typeof(…), \"name\")]";
+            // The serializer's own advice for a cycle names an option that applications cannot set here.
+            var isTooDeep = cause.Message.Contains("object cycle", StringComparison.Ordinal);
+            var reason = isTooDeep && cause is JsonException { Path: { } path }
+                ? $"it has a cycle or more than 64 levels at {path}; keep a key instead of a reference, or add [JsonIgnore]"
+                : cause.Message;
+            throw new RoundTripException($"failed to serialize an object of type '{info.Type}': {reason}", cause);
         }
-
-        return type.IsAbstract ? null : FindConstructorProblem(info) ?? FindLostMember(info);
     }
 
     private static string? FindConstructorProblem(JsonTypeInfo info)
@@ -204,184 +262,62 @@ internal sealed class JsonContract
         return null;
     }
 
-    /// <summary>
-    /// Returns the reason why a collection cannot be deserialized with the same content and order, or null.
-    /// </summary>
-    private string? FindCollectionProblem(JsonTypeInfo info)
+    private object ReadBack(object value, Type type, byte[] json, ValueComparer comparer)
     {
-        if (info.Type.IsGenericType && StackTypes.Contains(info.Type.GetGenericTypeDefinition()))
-        {
-            return "a stack would be deserialized in reverse order; use a list";
-        }
-
-        if (info.KeyType is { } key
-            && (GetTypeInfo(key).Kind != JsonTypeInfoKind.None || Nullable.GetUnderlyingType(key) is not null))
-        {
-            return $"JSON does not support '{key}' as a key; use a list of pairs";
-        }
-
-        // Only the elements of a custom collection are serialized, so any fields that it adds would be lost.
-        for (var level = info.Type; level.BaseType is { } parent && parent != typeof(object); level = parent)
-        {
-            if (!IsFrameworkType(level) && level.GetFields(Declared).Length > 0)
-            {
-                return $"only the elements of a collection are serialized, but '{level}' has additional fields; use an object "
-                    + "that holds the collection in a property";
-            }
-        }
-
+        object copy;
+        ValueDifference? difference;
         try
         {
-            _ = GetEmptyValue(info.Type, _options);
+            copy = Read(json, type);
+            difference = comparer.Compare(value, copy, type);
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            var path = (cause as JsonException)?.Path is { Length: > 1 } found ? found[1..] : null;
+            var reason = path is null ? cause.Message : ReasonOf(cause);
+            throw new RoundTripException($"'{type.Name}{path}' cannot be read back: {reason}", cause);
+        }
+
+        return difference is null
+            ? copy
+            : throw new RoundTripException($"'{type.Name}{difference.Path}' {difference.Change}; {difference.Remedy}");
+    }
+
+    private string? FindTypeProblem(Type type)
+    {
+        if (type.ContainsGenericParameters || type.IsPointer || type.IsByRef || type.IsByRefLike)
+        {
+            return "it is an open generic, pointer or by-ref type";
+        }
+
+        if (PayloadConverters.Exists(type))
+        {
             return null;
         }
-        catch (NotSupportedException cause)
-        {
-            return $"a '{info.Type}' cannot be deserialized from JSON; use a list, an array, a HashSet or a Dictionary "
-                + $"({cause.Message})";
-        }
-    }
 
-    /// <summary>
-    /// Returns the reason why a field would be lost, or null if every field is serialized or explicitly ignored.
-    /// </summary>
-    private static string? FindLostMember(JsonTypeInfo info)
-    {
-        // The framework's pairs and tuples round-trip, although their fields and properties have different names.
-        if (typeof(ITuple).IsAssignableFrom(info.Type)
-            || (info.Type.IsGenericType && info.Type.GetGenericTypeDefinition() == typeof(KeyValuePair<,>)))
+        if (type is { IsArray: true, IsSZArray: false })
+        {
+            return "JSON supports only one-dimensional arrays";
+        }
+
+        if (type == typeof(object) || typeof(MemberInfo).IsAssignableFrom(type) || typeof(Delegate).IsAssignableFrom(type))
+        {
+            return $"the receiver cannot tell which type to deserialize a '{type}' as; declare the concrete type";
+        }
+
+        var info = GetTypeInfo(type);
+        if (info.Kind != JsonTypeInfoKind.Object || IsFSharpType(type))
         {
             return null;
         }
 
-        var serialized = info.Properties.Select(static property => (property.AttributeProvider as MemberInfo)?.Name).ToHashSet();
-        for (var level = info.Type; level is not null; level = level.BaseType)
+        if (!type.IsAbstract)
         {
-            foreach (var field in level.GetFields(Declared))
-            {
-                // <Name>k__BackingField backs a property. Other names that start with < are captured constructor parameters.
-                var isCompilerGenerated = field.Name.StartsWith('<');
-                var name = isCompilerGenerated ? field.Name[1..field.Name.IndexOf('>', StringComparison.Ordinal)] : field.Name;
-                var isCapturedParameter = isCompilerGenerated
-                    && !field.Name.EndsWith("k__BackingField", StringComparison.Ordinal);
-                var member = (MemberInfo?)level.GetProperty(name, Declared) ?? field;
-                if (!isCapturedParameter && !serialized.Contains(name) && !member.IsDefined(typeof(JsonIgnoreAttribute)))
-                {
-                    return IsFrameworkType(info.Type)
-                        ? "this .NET type has no JSON representation; use a string or a number instead"
-                        : $"its member '{name}' would be lost, because the deserializer cannot set it; expose it as a public "
-                            + "property with init, add [JsonInclude], or add [JsonIgnore] if it is not needed";
-                }
-            }
+            return FindConstructorProblem(info);
         }
 
-        return null;
-    }
-
-    /// <summary>
-    /// Makes a type tolerate objects from other releases: no property is required, and a missing non-nullable string or
-    /// collection becomes empty.
-    /// </summary>
-    private static void AllowMissingProperties(JsonTypeInfo info)
-    {
-        if (info.Kind != JsonTypeInfoKind.Object)
-        {
-            return;
-        }
-
-        // Computed properties do not need to be stored in the log.
-        for (var i = info.Properties.Count - 1; i >= 0; i--)
-        {
-            info.Properties[i].IsRequired = false;
-            if (info.Properties[i] is { Set: null, AssociatedParameter: null })
-            {
-                info.Properties.RemoveAt(i);
-            }
-        }
-
-        var nonNullable = info.Properties
-            .Where(static property => property is { Get: not null, Set: not null } && !MayBeNull(property)).ToArray();
-        if (nonNullable.Length == 0)
-        {
-            return;
-        }
-
-        var previousCallback = info.OnDeserialized;
-        info.OnDeserialized = read =>
-        {
-            foreach (var property in nonNullable)
-            {
-                if (IsMissing(property.Get!(read)))
-                {
-                    property.Set!(read, GetEmptyValue(property.PropertyType, info.Options));
-                }
-            }
-
-            previousCallback?.Invoke(read);
-        };
-    }
-
-    private static void StateDefaults(JsonTypeInfo info)
-    {
-        if (info.Kind == JsonTypeInfoKind.Object && !IsFrameworkType(info.Type))
-        {
-            JsonDefaults.AddTo(info, ReplaceMissing);
-        }
-
-        static object? ReplaceMissing(JsonPropertyInfo property, object? value) =>
-            !MayBeNull(property) && IsMissing(value) ? GetEmptyValue(property.PropertyType, property.Options) : value;
-    }
-
-    private static bool MayBeNull(JsonPropertyInfo property) =>
-        property.PropertyType.IsValueType ? !IsImmutableArray(property.PropertyType)
-        : !typeof(IEnumerable).IsAssignableFrom(property.PropertyType)
-            || (property.AssociatedParameter?.IsNullable ?? property.IsSetNullable);
-
-    private static bool IsImmutableArray(Type type) =>
-        type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ImmutableArray<>);
-
-    private static bool IsMissing(object? value) =>
-        value is null || (value is ValueType && value.Equals(RuntimeHelpers.GetUninitializedObject(value.GetType())));
-
-    /// <summary>
-    /// Returns an empty value of a type. A short message may omit many properties, so immutable values are cached and the
-    /// others are created as cheaply as possible.
-    /// </summary>
-    private static object? GetEmptyValue(Type type, JsonSerializerOptions options)
-    {
-        if (type == typeof(string))
-        {
-            return string.Empty;
-        }
-
-        if (type.IsArray || type.Namespace == typeof(ImmutableArray).Namespace)
-        {
-            return ImmutableEmptyValues.GetOrAdd(type, static (type, options) => NewEmpty(type, options), options);
-        }
-
-        return NewEmpty(type, options);
-    }
-
-    private static object? NewEmpty(Type type, JsonSerializerOptions options)
-    {
-        var info = options.GetTypeInfo(type);
-        return info.CreateObject is { } create ? create() : JsonSerializer.Deserialize(
-            info.Kind switch
-            {
-                JsonTypeInfoKind.Enumerable => "[]"u8,
-                JsonTypeInfoKind.Dictionary => "{}"u8,
-                _ => "\"\""u8,
-            },
-            info);
-    }
-
-    private static class OfType<T>
-    {
-        public static readonly Lazy<JsonTypeInfo> Info = new(static () =>
-        {
-            var contract = new JsonContract();
-            contract.Require(typeof(T));
-            return contract.GetTypeInfo(typeof(T));
-        });
+        return info.PolymorphismOptions is null
+            ? $"no type in {type.Assembly.GetName().Name} derives from it; list the concrete types individually"
+            : null;
     }
 }

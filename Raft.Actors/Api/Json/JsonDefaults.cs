@@ -57,7 +57,7 @@ internal sealed class JsonDefaults
 
     /// <summary>Returns the serialized properties that the type itself declares.</summary>
     public static IEnumerable<JsonPropertyInfo> DeclaredProperties(JsonTypeInfo info) =>
-        info.Properties.Where(static property => property.Name != PropertyName);
+        info.Properties.Where(static property => property.Name is not (PropertyName or MissingProperties.Nulls));
 
     /// <summary>Returns whether a JSON value counts as a default when none is stated.</summary>
     public static bool IsImplicitDefault(ReadOnlySpan<byte> json) =>
@@ -144,7 +144,7 @@ internal sealed class JsonDefaults
     private static JsonTypeInfo ContractOf(JsonPropertyInfo property)
     {
         var options = property.Options;
-        if (property.CustomConverter is { } converter)
+        if (SharedObjects.OwnConverterOf(property) is { } converter)
         {
             options = new JsonSerializerOptions(options);
             options.Converters.Insert(0, converter);
@@ -190,11 +190,14 @@ internal sealed class JsonDefaults
 
     private bool MayLookLikeDefault(JsonPropertyInfo property, object? value) => value switch
     {
-        _ when property.CustomConverter is not null => IsImplicitDefault(Serialize(property, value)),
+        _ when SharedObjects.OwnConverterOf(property) is not null => IsImplicitDefault(Serialize(property, value)),
         null => true,
         string text => text.Length == 0,
         IEnumerable items => !items.Cast<object>().Any(),
         Guid or DateTime or DateTimeOffset or TimeSpan => false,
+
+        // These cannot be serialized. The error names the member only if it arises when the property itself is written.
+        Delegate or MemberInfo or IntPtr or UIntPtr => false,
 
         // An object is empty if it omits all its properties.
         _ when _info.Options.GetTypeInfo(value.GetType()) is { Kind: JsonTypeInfoKind.Object } info =>

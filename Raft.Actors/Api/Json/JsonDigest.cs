@@ -7,7 +7,7 @@ namespace Raft.Actors.Api.Json;
 
 /// <summary>
 /// Computes a 64-bit digest of JSON that is equal for equal states, incrementally and without copying. The hashes of the
-/// members of sets, dictionaries and records are summed, so their order does not matter. docs/guide/state-machines.md lists what
+/// members of sets, dictionaries and records are summed, so their order does not matter. docs/guide/serialization.md lists what
 /// else is ignored.
 /// </summary>
 /// <remarks>
@@ -132,6 +132,10 @@ internal sealed class JsonDigest
             case JsonTokenType.PropertyName:
                 OnName(ref reader);
                 break;
+            case JsonTokenType.StartObject when JsonEnvelope.IsAtStartOf(_json.Span[(_offset + (int)reader.TokenStartIndex)..]):
+                _parents.Push(_current);
+                _current = new Container(JsonShape.Opaque, isObject: true) { Next = _current.Next, IsEnvelope = true };
+                break;
             case JsonTokenType.StartObject or JsonTokenType.StartArray:
                 _parents.Push(_current);
                 _current = new Container(_current.Next, reader.TokenType == JsonTokenType.StartObject);
@@ -153,6 +157,13 @@ internal sealed class JsonDigest
 
     private void OnName(ref Utf8JsonReader reader)
     {
+        // The id of a shared object depends on the order of dictionaries.
+        if (_current.IsEnvelope && (reader.ValueTextEquals(JsonEnvelope.Shared) || reader.ValueTextEquals(JsonEnvelope.Comparer)))
+        {
+            reader.Skip();
+            return;
+        }
+
         var text = TextOf(ref reader);
         var shape = _current.Shape;
         if (shape.Kind != JsonShapeKind.Record)
@@ -182,7 +193,11 @@ internal sealed class JsonDigest
 
     private void Add(ulong value)
     {
-        if (_current.Shape.Kind == JsonShapeKind.List)
+        if (_current.IsEnvelope)
+        {
+            _current.Hash += value;
+        }
+        else if (_current.Shape.Kind == JsonShapeKind.List)
         {
             _current.Hash = Mix(Mix(_current.Hash) + value);
         }
@@ -266,12 +281,16 @@ internal sealed class JsonDigest
         public ulong Name;
         public ulong Hash;
 
+        /// <summary>Whether this is a <see cref="JsonEnvelope"/>, which hashes as its value does.</summary>
+        public bool IsEnvelope;
+
         /// <summary>
         /// Creates a container. JSON that does not match its expected shape, such as the envelope of a polymorphic
         /// collection, is treated as <see cref="JsonShape.Opaque"/>.
         /// </summary>
         public Container(JsonShape shape, bool isObject)
         {
+            shape = isObject ? shape : shape.Entries ?? shape;
             Shape = isObject == (shape.Kind is JsonShapeKind.Record or JsonShapeKind.Dictionary) ? shape : JsonShape.Opaque;
             Next = Shape.Element;
         }

@@ -42,7 +42,8 @@ internal sealed class JsonShape
     private static readonly HashSet<Type> OrderedTypes =
     [
         typeof(IList), typeof(IList<>), typeof(IReadOnlyList<>), typeof(LinkedList<>), typeof(Queue<>), typeof(ConcurrentQueue<>),
-        typeof(IImmutableQueue<>), typeof(Memory<>), typeof(ReadOnlyMemory<>),
+        typeof(IImmutableQueue<>), typeof(Memory<>), typeof(ReadOnlyMemory<>), typeof(Stack<>), typeof(ConcurrentStack<>),
+        typeof(IImmutableStack<>),
     ];
 
     private static readonly HashSet<Type> SetTypes = [typeof(ISet<>), typeof(IReadOnlySet<>), typeof(IImmutableSet<>)];
@@ -90,6 +91,12 @@ internal sealed class JsonShape
     /// <summary>The shape of a collection's elements or a dictionary's values; otherwise <see cref="Opaque"/>.</summary>
     public JsonShape Element { get; private set; }
 
+    /// <summary>The shape of a dictionary that is written as an array of pairs; null for other kinds.</summary>
+    public JsonShape? Entries { get; private set; }
+
+    /// <summary>Whether this is one pair of <see cref="Entries"/>, whose properties every release has.</summary>
+    public bool IsPair { get; private init; }
+
     /// <summary>The properties of a record, by their names in JSON.</summary>
     public Dictionary<string, JsonShape> Properties { get; } = new(StringComparer.Ordinal);
 
@@ -115,9 +122,11 @@ internal sealed class JsonShape
     /// <summary>Returns the shape of a type, and adds it and the shapes that it contains to those already built.</summary>
     public static JsonShape Build(JsonTypeInfo info, Dictionary<Type, JsonShape> shapes)
     {
-        if (Nullable.GetUnderlyingType(info.Type) is { } underlying)
+        // An optional value is written as the value itself.
+        var isOption = JsonContract.IsFSharpType(info.Type) && info.Type.Name is "FSharpOption`1" or "FSharpValueOption`1";
+        if (isOption || Nullable.GetUnderlyingType(info.Type) is not null)
         {
-            return ShapeOf(underlying);
+            return ShapeOf(info.Type.GenericTypeArguments[0]);
         }
 
         if (shapes.TryGetValue(info.Type, out var shape))
@@ -126,15 +135,28 @@ internal sealed class JsonShape
         }
 
         var hasMembers = info.Type.IsEnum && !JsonContract.IsFrameworkType(info.Type) && info.Type.GetEnumNames().Length > 0;
-        shape = shapes[info.Type] = new JsonShape(KindOf(info))
+        var (key, element) = (info.Converter as ICollectionConverter)?.Model switch
+        {
+            null => (info.KeyType, info.ElementType),
+            { IsDictionary: true, ItemType.GenericTypeArguments: var pair } => (pair[0], pair[1]),
+            var sequence => (null, sequence.ItemType),
+        };
+        shape = shapes[info.Type] = new JsonShape(KindOf(info, key, element))
         {
             Type = info.Type,
             Enum = hasMembers ? new EnumShape(info.Type) : null,
             RemovedProperties = [.. info.Type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static one => one.Name)],
             KeepsUnknownProperties = info.Properties.Any(static property => property.IsExtensionData),
         };
-        shape.Key = info.KeyType is { } key ? ShapeOf(key) : Opaque;
-        shape.Element = info.ElementType is { } element ? ShapeOf(element) : Opaque;
+        shape.Key = key is null ? Opaque : ShapeOf(key);
+        shape.Element = element is null ? Opaque : ShapeOf(element);
+        if (key is not null)
+        {
+            var entry = new JsonShape(JsonShapeKind.Record) { IsPair = true };
+            entry.Properties[nameof(KeyValuePair<,>.Key)] = shape.Key;
+            entry.Properties[nameof(KeyValuePair<,>.Value)] = shape.Element;
+            shape.Entries = new JsonShape(JsonShapeKind.Set) { Element = entry };
+        }
 
         // Extension data is left out: a replica has it only if it restored a snapshot of another release.
         foreach (var property in JsonDefaults.DeclaredProperties(info).Where(static property => !property.IsExtensionData))
@@ -157,11 +179,14 @@ internal sealed class JsonShape
         JsonShape ShapeOf(Type type) => Build(info.Options.GetTypeInfo(type), shapes);
     }
 
-    private static JsonShapeKind KindOf(JsonTypeInfo info) => info.Kind switch
+    /// <summary>Returns the discriminators that may occur in a value of this shape, at any depth.</summary>
+    public HashSet<string> FindDiscriminators() => [.. FindReachable().Keys.SelectMany(static shape => shape.Derived.Keys)];
+
+    private static JsonShapeKind KindOf(JsonTypeInfo info, Type? key, Type? element) => info.Kind switch
     {
         JsonTypeInfoKind.Object => JsonShapeKind.Record,
-        JsonTypeInfoKind.Dictionary => JsonShapeKind.Dictionary,
-        JsonTypeInfoKind.Enumerable => IsOrdered(info) ? JsonShapeKind.List : JsonShapeKind.Set,
+        _ when key is not null => JsonShapeKind.Dictionary,
+        _ when element is not null => IsOrdered(info.Type, element) ? JsonShapeKind.List : JsonShapeKind.Set,
         _ when StringTypes.Contains(info.Type) => JsonShapeKind.Text,
         _ when info.Type == typeof(DateTimeOffset) => JsonShapeKind.Instant,
         _ => Type.GetTypeCode(info.Type) switch
@@ -180,20 +205,17 @@ internal sealed class JsonShape
     /// implements IList but sorts strings by the server's culture. Nor is it for a list of KeyValuePair, which is how a
     /// dictionary with composite keys is stored, in arbitrary order.
     /// </summary>
-    private static bool IsOrdered(JsonTypeInfo info)
+    private static bool IsOrdered(Type collection, Type element)
     {
-        Type[] types = [.. info.Type.GetInterfaces().Append(info.Type).Select(DefinitionOf)];
+        Type[] types = [.. collection.GetInterfaces().Append(collection).Select(DefinitionOf)];
         return OrderedTypes.Overlaps(types) && !SetTypes.Overlaps(types)
-            && DefinitionOf(info.ElementType!) != typeof(KeyValuePair<,>);
+            && DefinitionOf(element) != typeof(KeyValuePair<,>);
 
         static Type DefinitionOf(Type type) => type.IsGenericType ? type.GetGenericTypeDefinition() : type;
     }
 
-    /// <summary>
-    /// Computes the fingerprint in rounds, each of which hashes every shape with its children's hashes from the previous
-    /// round. This unrolls cycles, and makes the result independent of whether two properties share a CLR type.
-    /// </summary>
-    private string ComputeFingerprint()
+    /// <summary>Returns this shape and all that it contains, each with its children.</summary>
+    private Dictionary<JsonShape, (string Label, JsonShape Shape)[]> FindReachable()
     {
         var children = new Dictionary<JsonShape, (string Label, JsonShape Shape)[]>();
         for (var pending = new Stack<JsonShape>([this]); pending.TryPop(out var shape);)
@@ -204,6 +226,16 @@ internal sealed class JsonShape
             }
         }
 
+        return children;
+    }
+
+    /// <summary>
+    /// Computes the fingerprint in rounds, each of which hashes every shape with its children's hashes from the previous
+    /// round. This unrolls cycles, and makes the result independent of whether two properties share a CLR type.
+    /// </summary>
+    private string ComputeFingerprint()
+    {
+        var children = FindReachable();
         var hashes = children.Keys.ToDictionary(static shape => shape, static _ => string.Empty);
         for (var round = 0; round < FingerprintDepth; round++)
         {
@@ -222,7 +254,7 @@ internal sealed class JsonShape
 
     private static class OfType<T>
     {
-        public static readonly Lazy<JsonShape> Shape = new(static () => Build(JsonContract.GetTypeInfo<T>(), []));
+        public static readonly Lazy<JsonShape> Shape = new(static () => Build(JsonContract.States.Require(typeof(T)), []));
         public static readonly Lazy<string> Fingerprint = new(static () => Shape.Value.ComputeFingerprint());
     }
 }

@@ -14,7 +14,7 @@ internal readonly record struct JsonMember(Type Owner, string Name)
     public string DescribeUnknown() => Owner.IsEnum
         ? $"the enum '{Owner.Name}' has no member with the value {Name} in this release; run a release that declares it"
         : $"the property '{Owner.Name}.{Name}' holds data, but this release lacks it and would lose that data; run a release "
-            + $"that has the property. If it was renamed, give it [JsonPropertyName(\"{Name}\")]; if it was removed on purpose, "
+            + $"that has the property. If it was renamed, give it [PayloadName(\"{Name}\")]; if it was removed on purpose, "
             + $"give the type [RemovedProperty(\"{Name}\")]";
 }
 
@@ -67,6 +67,12 @@ internal ref struct JsonUsage
     {
         switch (_reader.TokenType)
         {
+            case JsonTokenType.StartObject when JsonEnvelope.IsAtStartOf(_json[(int)_reader.TokenStartIndex..]):
+                ScanEnvelope(shape);
+                break;
+            case JsonTokenType.StartArray when shape.Entries is { } entries:
+                ScanValue(entries);
+                break;
             case JsonTokenType.StartObject when shape.Kind == JsonShapeKind.Record:
                 ScanRecord(shape);
                 break;
@@ -84,6 +90,16 @@ internal ref struct JsonUsage
             case JsonTokenType.Number or JsonTokenType.PropertyName when _includesEnums && shape.Enum is { } members:
                 ScanEnum(members);
                 break;
+        }
+    }
+
+    private void ScanEnvelope(JsonShape shape)
+    {
+        while (_reader.Read() && _reader.TokenType == JsonTokenType.PropertyName)
+        {
+            var isValue = _reader.ValueTextEquals(JsonEnvelope.Value);
+            _reader.Read();
+            ScanValue(isValue ? shape : JsonShape.Opaque);
         }
     }
 
@@ -111,6 +127,12 @@ internal ref struct JsonUsage
                 continue;
             }
 
+            if (name == MissingProperties.Nulls)
+            {
+                _reader.Skip();
+                continue;
+            }
+
             ScanProperty(shape, name, property, defaults);
         }
     }
@@ -118,7 +140,8 @@ internal ref struct JsonUsage
     private void ScanProperty(JsonShape owner, string name, JsonShape? shape, Dictionary<string, JsonElement>? defaults)
     {
         var isUsed = defaults is not null && defaults.TryGetValue(name, out var stated) ? !IsAt(stated) : !IsAtImplicitDefault();
-        if (isUsed && (shape is not null || !(owner.KeepsUnknownProperties || owner.RemovedProperties.Contains(name))))
+        var isTolerated = shape is null && (owner.KeepsUnknownProperties || owner.RemovedProperties.Contains(name));
+        if (isUsed && !isTolerated && !owner.IsPair)
         {
             Add(new JsonMember(owner.Type, name), isKnown: shape is not null);
         }

@@ -1,19 +1,25 @@
 namespace Raft;
 
 /// <summary>
-/// Overrides the name under which a type is serialized in the log. When you rename or move a type, specify its old name, so
-/// that existing entries remain readable and servers on the previous release can read new ones.
+/// Overrides the name under which a type or a property is stored. When you rename or move one, specify its old name, so that
+/// existing entries and snapshots remain readable and servers on the previous release can read new ones. Unlike
+/// <c>JsonPropertyName</c>, it does not affect the application's own JSON.
 /// </summary>
-/// <param name="name">The serialized name, such as <c>Bank.Deposit</c>: the namespace and type name, without spaces.</param>
+/// <param name="name">
+/// The stored name. For a type it is the namespace and type name without spaces, such as <c>Bank.Deposit</c>.
+/// </param>
 /// <example>
 /// <code>
 /// [PayloadName("Bank.Deposit")]
-/// public sealed record Payment(string Account, long Amount);
+/// public sealed record Payment(string Account, [PayloadName("Amount")] long Cents);
 /// </code>
 /// </example>
-[AttributeUsage(AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Enum, Inherited = false)]
+[AttributeUsage(
+    AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Enum | AttributeTargets.Interface
+    | AttributeTargets.Property | AttributeTargets.Field | AttributeTargets.Parameter,
+    Inherited = false)]
 public sealed class PayloadNameAttribute(string name) : Attribute
 {
-    /// <summary>The name under which the type is serialized.</summary>
+    /// <summary>The name under which the type or property is stored.</summary>
     public string Name { get; } = name;
 }

@@ -201,7 +201,10 @@ public sealed record IntegrityStatus
     /// </summary>
     public string? NotChecked { get; init; }
 
-    /// <summary>Damage on this server or divergence in the group that is not repaired yet; null if none is known.</summary>
+    /// <summary>
+    /// Damage on this server or divergence in the group that is not repaired yet, or a state that no snapshot can store; null if
+    /// none is known.
+    /// </summary>
     public string? Problem { get; init; }
 
     /// <summary>

@@ -20,4 +20,8 @@ public sealed class RaftConfigurationException : Exception
         : base(message, cause)
     {
     }
+
+    /// <summary>Returns the exception that names the setting, which Akka.NET wraps in several of its own, or null.</summary>
+    internal static RaftConfigurationException? FindIn(Exception? failure) =>
+        failure is null ? null : failure as RaftConfigurationException ?? FindIn(failure.InnerException);
 }

@@ -6,7 +6,7 @@ namespace Raft;
 /// <summary>Creates and restores JSON snapshots of a <b>small</b> state that consists of one object.</summary>
 /// <remarks>
 /// The same compatibility rules apply as for commands: a later release may add and remove properties
-/// (docs/guide/state-machines.md, Evolving commands and state).
+/// (docs/guide/serialization.md, Evolving commands and state).
 /// </remarks>
 /// <example>
 /// In a state machine:
@@ -17,28 +17,62 @@ namespace Raft;
 /// </example>
 public static class JsonSnapshot
 {
+    /// <summary>The number of calls to <see cref="Of"/> on this thread, which shows whether another snapshot wraps one.</summary>
+    [field: ThreadStatic]
+    internal static int CapturesOnThisThread { get; private set; }
+
     /// <summary>Captures the state, so that later commands may modify it.</summary>
     /// <remarks>
-    /// A state of records, classes, arrays, lists and dictionaries is copied, and serialized in the background. So are hash sets
-    /// and immutable collections of immutable items. A state that declares another collection, a tuple, an interface, derived
-    /// types or a recursive type is serialized at once, while commands wait.
+    /// The state is copied, and serialized in the background. A state that holds something that cannot be copied, such as a lazy
+    /// sequence or a class derived from a .NET collection, is serialized at once, while commands wait. The JSON is read back and
+    /// compared with the state before its first block is returned.
     /// </remarks>
     /// <typeparam name="TState">The type of the state.</typeparam>
-    /// <param name="state">The state, which must round-trip through JSON without loss.</param>
+    /// <param name="state">The state, which must be read back from JSON as it was written.</param>
     /// <returns>
     /// An <see cref="ICanonicalSnapshot"/>, which enables consistency checks. They ignore the order in dictionaries and sets,
     /// but not in lists and arrays, so sort a set before copying it into a list.
     /// </returns>
     /// <exception cref="NotSupportedException">
-    /// The type does not round-trip through JSON. The message names the part that would be lost.
+    /// The state would not be read back as it was written; the message names the member. Either this method or
+    /// <see cref="IStateMachineSnapshot.Blocks"/> throws it, so the snapshot never replaces the log or becomes a backup.
     /// </exception>
     public static IStateMachineSnapshot Of<TState>(TState state)
         where TState : notnull
     {
-        var info = JsonContract.GetTypeInfo<TState>();
-        return PlainData.Copy(state) is { } copy ? new View<TState>(new(() => Serialize(copy))) : new(new(Serialize(state)));
+        CapturesOnThisThread++;
+        try
+        {
+            _ = JsonShape.Of<TState>();
+        }
+        catch (Exception cause) when (cause is NotSupportedException or InvalidOperationException)
+        {
+            throw Refuse(new RoundTripException(cause.Message, cause));
+        }
 
-        StreamSnapshot Serialize(object value) => new(stream => JsonSerializer.Serialize(stream, value, info));
+        if (ValueCopier.TryCopy(state) is { } copy)
+        {
+            // A hash needs no verification, and replicas that cannot take a snapshot should still be compared.
+            return new View<TState>(new(() => Serialize(copy, isVerified: true)), () => Serialize(copy, isVerified: false));
+        }
+
+        var json = Serialize(state, isVerified: true);
+        return new View<TState>(new(json), () => json);
+
+        static byte[] Serialize(object value, bool isVerified)
+        {
+            try
+            {
+                var contract = JsonContract.States;
+                return isVerified ? contract.WriteVerified(value, typeof(TState)).Json : contract.Write(value, typeof(TState));
+            }
+            catch (RoundTripException cause)
+            {
+                throw Refuse(cause);
+            }
+        }
+
+        static NotSupportedException Refuse(RoundTripException cause) => new(cause.StateMessage, cause);
     }
 
     /// <summary>
@@ -48,32 +82,30 @@ public static class JsonSnapshot
     /// <typeparam name="TState">The type of the state.</typeparam>
     /// <param name="install">A callback that installs the deserialized state in the state machine.</param>
     /// <returns>The object to return from <see cref="IStateMachine.BeginRestore"/>.</returns>
-    /// <exception cref="NotSupportedException">
-    /// The type does not round-trip through JSON. The message names the part that would be lost.
-    /// </exception>
+    /// <exception cref="NotSupportedException">No value of the type can be read from JSON; the message says why.</exception>
     public static IStateMachineRestore Restore<TState>(Action<TState> install)
         where TState : notnull
     {
-        var info = JsonContract.GetTypeInfo<TState>();
+        var shape = JsonShape.Of<TState>();
         return StreamRestore.Of(Read, install);
 
         TState Read(Stream stream)
         {
             ReadOnlySpan<byte> json = ((MemoryStream)stream).GetBuffer().AsSpan(0, (int)stream.Length);
-            var state = (TState?)JsonSerializer.Deserialize(json, info) ?? throw new JsonException("the state is null");
-            return JsonUsage.FindLost(json, JsonShape.Of<TState>()) is { } lost
+            var state = (TState)JsonContract.States.Read(json, typeof(TState));
+            return JsonUsage.FindLost(json, shape) is { } lost
                 ? throw new JsonException(lost.DescribeUnknown())
                 : state;
         }
     }
 
-    private sealed class View<TState>(Lazy<StreamSnapshot> json) : ICanonicalSnapshot
+    private sealed class View<TState>(Lazy<byte[]> verified, Func<byte[]> serialize) : ICanonicalSnapshot
     {
         public string Format => JsonDigest.FormatOf<TState>();
 
-        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => json.Value.Blocks();
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => StreamSnapshot.BlocksOf(verified.Value);
 
-        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => JsonDigest.BlocksOf<TState>(json.Value.Bytes);
+        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => JsonDigest.BlocksOf<TState>(serialize());
 
         public void Dispose()
         {

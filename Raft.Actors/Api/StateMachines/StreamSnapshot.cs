@@ -22,8 +22,6 @@ public sealed class StreamSnapshot : IStateMachineSnapshot
         _bytes = stream.ToArray();
     }
 
-    internal ReadOnlyMemory<byte> Bytes => _bytes;
-
     /// <summary>
     /// Serializes the state into an in-memory buffer, as a snapshot that enables consistency checks
     /// (docs/guide/low-level-state-machines.md).
@@ -40,18 +38,20 @@ public sealed class StreamSnapshot : IStateMachineSnapshot
         new CanonicalView(new StreamSnapshot(write), format);
 
     /// <inheritdoc />
-    public IEnumerable<ReadOnlyMemory<byte>> Blocks()
-    {
-        for (var from = 0; from < _bytes.Length; from += BlockLength)
-        {
-            yield return _bytes.AsMemory(from, Math.Min(BlockLength, _bytes.Length - from));
-        }
-    }
+    public IEnumerable<ReadOnlyMemory<byte>> Blocks() => BlocksOf(_bytes);
 
     /// <inheritdoc />
     public void Dispose()
     {
         // Nothing to release: the buffer is managed memory.
+    }
+
+    internal static IEnumerable<ReadOnlyMemory<byte>> BlocksOf(byte[] bytes)
+    {
+        for (var from = 0; from < bytes.Length; from += BlockLength)
+        {
+            yield return bytes.AsMemory(from, Math.Min(BlockLength, bytes.Length - from));
+        }
     }
 
     private sealed class CanonicalView(StreamSnapshot snapshot, string format) : ICanonicalSnapshot

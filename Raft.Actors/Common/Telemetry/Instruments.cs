@@ -88,7 +88,7 @@ internal static class Instruments
 
     public static ObservableGauge<int> IntegrityProblem { get; } = Gauge<int>(
         "raft.integrity.problem", null,
-        "1 if this server has detected damage or divergence that is not repaired yet, otherwise 0.",
+        "1 if this server has detected damage, divergence or a state that no snapshot can store, otherwise 0.",
         static server => server.Integrity.Problem is null ? 0 : 1);
 
     public static ObservableGauge<int> Isolated { get; } = Gauge<int>(

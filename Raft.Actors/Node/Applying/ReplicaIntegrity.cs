@@ -1,3 +1,4 @@
+using Akka.Event;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Integrity;
@@ -38,6 +39,9 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 
     /// <summary>Damage in a snapshot or a journal segment, which the server repairs from its own state; null if none.</summary>
     public string? StorageDamage { get; private set; }
+
+    /// <summary>Why no snapshot of the state can be taken, as of the last attempt; null if none is known.</summary>
+    public string? UnstorableState { get; private set; }
 
     /// <summary>
     /// Whether the state machine provides a canonical snapshot, which consistency checks can hash; null until that is known.
@@ -111,10 +115,21 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
         Problem = IsolationReason
             ?? (Damage is { } damage ? $"its state is damaged, and no other server has taken over: {damage}" : null)
             ?? StorageDamage
+            ?? UnstorableState
             ?? (LastCheck is { Outcome: CheckOutcome.Outvoted or CheckOutcome.NoMajority } failed ? failed.Summary : null),
         IsIsolated = IsIsolated,
         Repairs = History.Repairs,
     };
+
+    public void OnStateVerified(string? problem)
+    {
+        if (problem is not null && UnstorableState is null)
+        {
+            outbox.Logger.Error("{Server} keeps its whole log and cannot be backed up, because {Problem}", state.Name, problem);
+        }
+
+        UnstorableState = problem;
+    }
 
     private string? ExplainNoChecks()
     {

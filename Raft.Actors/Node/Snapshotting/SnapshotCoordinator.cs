@@ -355,6 +355,11 @@ internal sealed class SnapshotCoordinator(
         var index = snapshot.Index;
         var bytes = snapshot.Content.Bytes;
         PauseEarlySnapshots();
+        if (machine.Integrity.UnstorableState is not null)
+        {
+            outbox.Tell(outbox.Self, new StateVerified(Problem: null));
+        }
+
         outbox.Logger.Info("{Server} took a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
         observations.PublishSnapshotProgress(SnapshotActivity.Taken, default, index, bytes, bytes);
         RespondToWaiting(new SnapshotTaken(index, snapshot.Content.Term, bytes));

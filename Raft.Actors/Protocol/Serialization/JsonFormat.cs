@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using System.Text;
 using System.Text.Json;
@@ -8,63 +9,61 @@ namespace Raft.Actors.Protocol.Serialization;
 
 /// <summary>
 /// Serializes an object as its type name followed by JSON: <c>Bank.Deposit {"Account":"ann","Amount":5}</c>. Old and new
-/// releases can read each other's payloads (<see cref="JsonContract"/>). The name only selects among the listed types; no
-/// other type is ever loaded.
+/// releases can read each other's payloads (<see cref="JsonContract"/>). The name only selects among the listed types, and for
+/// a result among their collections and tuples; no other type is ever loaded.
 /// </summary>
 internal sealed class JsonFormat : IObjectFormat
 {
     private const byte NameSeparator = (byte)' ';
-    private const int MaxNameLength = 512;
+    private const int MaxNameLength = 2048;
 
+    private static readonly JsonContract Contract = JsonContract.Payloads;
+
+    private readonly Type[] _listedBases;
     private readonly FrozenDictionary<Type, JsonType> _byType;
     private readonly FrozenDictionary<JsonMember, CarriedType> _members;
     private readonly FrozenDictionary<string, JsonType>.AlternateLookup<ReadOnlySpan<char>> _byName;
 
+    // The types that objects of other classes are written as, and the collections and tuples that results have used.
+    private readonly ConcurrentDictionary<Type, JsonType?> _byListedBase = [];
+    private readonly ConcurrentDictionary<Type, JsonType?> _byComposite = [];
+    private readonly ConcurrentDictionary<string, JsonType> _compositesByName = new(StringComparer.Ordinal);
+
     /// <summary>Creates the format.</summary>
     /// <param name="listed">
-    /// The listed types. Their derived types (<c>JsonDerivedType</c>) are included automatically.
+    /// The listed types. Their derived types, and the parts of listed collections and tuples, are included automatically.
     /// </param>
     /// <exception cref="NotSupportedException">A type cannot be serialized; the message gives the reason.</exception>
     public JsonFormat(ImmutableArray<Type> listed)
     {
-        var contract = new JsonContract();
-        var elements = listed.Concat(listed.SelectMany(JsonContract.DerivedTypes)).Concat(JsonContract.SimpleTypes).Distinct();
-        var types = new List<JsonType>();
+        Type[] elements = [.. listed.SelectMany(TypesImpliedBy).Concat(JsonContract.SimpleTypes).Distinct()];
+        var types = new Dictionary<Type, JsonType>();
         var carried = new HashSet<CarriedType>();
         var shapes = new Dictionary<Type, JsonShape>();
         foreach (var element in elements)
         {
             // Simple types need no validation. Their metadata is created on first use, because it takes 400 JIT compilations.
             var isSimple = JsonContract.SimpleTypes.Contains(element);
-            if (!isSimple)
-            {
-                contract.Require(element);
-                JsonShape.Build(contract.GetTypeInfo(element), shapes);
-            }
-
-            var name = new CarriedType(NameOf(element));
-            var discriminators = isSimple ? [] : contract.DiscriminatorsIn(element);
+            var discriminators = isSimple ? [] : JsonShape.Build(Contract.Require(element), shapes).FindDiscriminators();
+            var name = new CarriedType(JsonContract.NameOf(element));
             carried.Add(name);
             carried.UnionWith(discriminators.Select(discriminator => Derived(name, discriminator)));
-            foreach (var type in new[] { element, element.MakeArrayType(), typeof(List<>).MakeGenericType(element) })
+            types.TryAdd(element, new JsonType(element, name, discriminators.Count > 0));
+
+            // A list is announced as its element even if it is listed itself, because another release may list only the element.
+            foreach (var list in new[] { element.MakeArrayType(), typeof(List<>).MakeGenericType(element) })
             {
-                types.Add(new JsonType(NameOf(type), name, type, contract, discriminators.Count > 0));
+                types[list] = new JsonType(list, name, discriminators.Count > 0);
             }
         }
 
-        if (types.GroupBy(static type => type.Name, StringComparer.Ordinal).FirstOrDefault(static group => group.Count() > 1)
-            is { } duplicates)
-        {
-            throw new NotSupportedException(
-                $"{string.Join(" and ", duplicates.Select(static type => type.Type.AssemblyQualifiedName))} have the same "
-                + $"name, '{duplicates.Key}'; rename one of them with [PayloadName]");
-        }
-
+        RequireUsableNames(types.Values);
         _members = shapes.Values.SelectMany(static shape => shape.Members).Distinct()
             .ToFrozenDictionary(static member => member, ToCarried);
         Types = [.. carried.Union(_members.Values)];
-        _byType = types.ToFrozenDictionary(static type => type.Type);
-        _byName = types.ToFrozenDictionary(static type => type.Name, StringComparer.Ordinal)
+        _listedBases = Array.FindAll(elements, static type => !type.IsSealed && IsWrittenAsDeclared(type));
+        _byType = types.ToFrozenDictionary();
+        _byName = types.Values.ToFrozenDictionary(static type => type.Name, StringComparer.Ordinal)
             .GetAlternateLookup<ReadOnlySpan<char>>();
     }
 
@@ -74,41 +73,57 @@ internal sealed class JsonFormat : IObjectFormat
     /// <inheritdoc />
     public byte[] Write(object value, int maxBytes)
     {
-        if (!_byType.TryGetValue(value.GetType(), out var type))
-        {
-            throw PayloadException.NotListed(value.GetType());
-        }
-
-        byte[] json;
+        var actual = value.GetType();
+        var type = FindListed(actual) ?? FindComposite(actual) ?? throw PayloadException.NotListed(actual);
         try
         {
-            json = JsonSerializer.SerializeToUtf8Bytes(value, type.Info);
+            return type.ToPayload(Contract.Write(value, type.Type), maxBytes);
         }
-        catch (Exception cause)
+        catch (RoundTripException cause)
         {
-            throw new PayloadException($"failed to serialize an object of type '{type.Type}': {cause.Message}", cause);
+            throw new PayloadException(cause.Message, cause);
         }
+    }
 
-        var size = (long)type.Prefix.Length + json.Length;
-        return size <= maxBytes ? [.. type.Prefix, .. json] : throw new PayloadException(size, maxBytes);
+    /// <summary>Serializes an object, and verifies that it is read back as it was written.</summary>
+    /// <param name="value">The object.</param>
+    /// <param name="maxBytes">The maximum size of the payload.</param>
+    /// <param name="isResult">Whether unlisted collections and tuples are allowed, and only the data must be kept.</param>
+    /// <returns>The payload, and the object that was read from it.</returns>
+    /// <exception cref="PayloadException">The object is not listed or too large, or would change.</exception>
+    public (byte[] Payload, object Copy) WriteVerified(object value, int maxBytes, bool isResult)
+    {
+        var actual = value.GetType();
+        var type = isResult && !_byType.ContainsKey(actual) && CompositeTypes.IsComposite(actual)
+            ? FindComposite(actual) ?? FindListed(actual)
+            : FindListed(actual) ?? (isResult ? FindComposite(actual) : null);
+        try
+        {
+            var (json, copy) = Contract.WriteVerified(value, type?.Type ?? throw PayloadException.NotListed(actual), isResult);
+            return (type.ToPayload(json, maxBytes), copy);
+        }
+        catch (RoundTripException cause)
+        {
+            throw new PayloadException(cause.Message, cause);
+        }
     }
 
     /// <inheritdoc />
     public object Read(ReadOnlyMemory<byte> bytes)
     {
         var name = NameIn(bytes.Span);
-        var type = Find(name) ?? throw PayloadException.NotListed(Text(name));
-        try
-        {
-            return JsonSerializer.Deserialize(bytes.Span[type.Prefix.Length..], type.Info)
-                ?? throw new PayloadException("the object is null");
-        }
-        catch (Exception cause) when (cause is not PayloadException)
-        {
-            var location = (cause as JsonException)?.Path is { Length: > 1 } path ? type.Name + path[1..] : type.Name;
-            throw new PayloadException(
-                $"{location} does not match its type in this release ({JsonContract.ReasonOf(cause)})", cause);
-        }
+        var type = Find(name) ?? FindComposite(Text(name)) ?? throw PayloadException.NotListed(Text(name));
+        return Read(bytes.Span, type);
+    }
+
+    /// <summary>Deserializes a command or a query, which must be listed and use nothing that this release lacks.</summary>
+    /// <exception cref="PayloadException">It is not, or the data is malformed.</exception>
+    public object ReadRequest(ReadOnlySpan<byte> bytes)
+    {
+        var name = NameIn(bytes);
+        var value = Read(bytes, Find(name) ?? throw PayloadException.NotListed(Text(name)));
+        RequireKnownMembers(bytes);
+        return value;
     }
 
     /// <inheritdoc />
@@ -153,28 +168,61 @@ internal sealed class JsonFormat : IObjectFormat
     }
 
     private static CarriedType ToCarried(JsonMember member) =>
-        new($"{NameOf(member.Owner)}{(member.Owner.IsEnum ? " = " : ".")}{member.Name}");
+        new($"{JsonContract.NameOf(member.Owner)}{(member.Owner.IsEnum ? " = " : ".")}{member.Name}");
 
-    /// <summary>Returns a type's payload name. It omits the assembly, so that the type can move to another one.</summary>
-    private static string NameOf(Type type)
+    private static IEnumerable<Type> TypesImpliedBy(Type type)
     {
-        if (type.IsSZArray)
+        // Listing object allows nothing more, because every value is written as one of the other types.
+        if (type == typeof(object))
         {
-            return NameOf(type.GetElementType()!) + "[]";
+            return [];
         }
 
-        if (type.IsGenericType)
+        if (Nullable.GetUnderlyingType(type) is { } underlying)
         {
-            return $"{type.GetGenericTypeDefinition().FullName}<{string.Join(',', type.GetGenericArguments().Select(NameOf))}>";
+            return TypesImpliedBy(underlying);
         }
 
-        var nameAttributes = type.GetCustomAttributes(typeof(PayloadNameAttribute), inherit: false).Cast<PayloadNameAttribute>();
-        var name = nameAttributes.FirstOrDefault()?.Name ?? type.FullName!;
-        return name.Length is > 0 and <= MaxNameLength / 2 && !name.Any(char.IsWhiteSpace)
-            ? name
-            : throw new NotSupportedException(
-                $"'{name}' is not a valid payload name for the type '{type}'; use [PayloadName] to give it a name without "
-                + $"spaces and of at most {MaxNameLength / 2} characters");
+        // A converter of the base type also writes the derived types.
+        var parts = PayloadConverters.Exists(type) ? [] : CompositeTypes.PartsOf(type).Concat(JsonContract.DerivedTypes(type));
+        return parts.Where(part => part != type).SelectMany(TypesImpliedBy).Prepend(type);
+    }
+
+    /// <summary>Returns whether a type's contract can write the instances of classes that it does not name.</summary>
+    private static bool IsWrittenAsDeclared(Type type) =>
+        JsonContract.IsFrameworkType(type) || Contract.GetTypeInfo(type).Kind == JsonTypeInfoKind.None;
+
+    private static void RequireUsableNames(IEnumerable<JsonType> types)
+    {
+        foreach (var named in types.GroupBy(static type => type.Name, StringComparer.Ordinal))
+        {
+            if (named.Count() > 1)
+            {
+                throw new NotSupportedException(
+                    $"{string.Join(" and ", named.Select(static type => type.Type.AssemblyQualifiedName))} have the same "
+                    + $"name, '{named.Key}'; rename one of them with [PayloadName]");
+            }
+
+            if (named.First().Prefix.Length > MaxNameLength)
+            {
+                throw new NotSupportedException(
+                    $"the name '{named.Key}' is longer than {MaxNameLength} bytes; shorten its parts with [PayloadName]");
+            }
+        }
+    }
+
+    private static object Read(ReadOnlySpan<byte> bytes, JsonType type)
+    {
+        try
+        {
+            return Contract.Read(bytes[type.Prefix.Length..], type.Type);
+        }
+        catch (Exception cause)
+        {
+            var location = (cause as JsonException)?.Path is { Length: > 1 } path ? type.Name + path[1..] : type.Name;
+            throw new PayloadException(
+                $"{location} does not match its type in this release ({JsonContract.ReasonOf(cause)})", cause);
+        }
     }
 
     private static CarriedType Derived(CarriedType element, string discriminator) => new($"{element.Name}:{discriminator}");
@@ -197,7 +245,7 @@ internal sealed class JsonFormat : IObjectFormat
             if (reader.TokenType == JsonTokenType.PropertyName && reader.ValueTextEquals(JsonContract.Discriminator)
                 && reader.Read() && reader.TokenType is JsonTokenType.String or JsonTokenType.Number)
             {
-                found.Add(Text(reader.ValueSpan));
+                found.Add(reader.TokenType == JsonTokenType.String ? reader.GetString()! : Text(reader.ValueSpan));
             }
         }
 
@@ -206,22 +254,61 @@ internal sealed class JsonFormat : IObjectFormat
 
     private JsonType? Find(ReadOnlySpan<byte> name)
     {
-        Span<char> characters = stackalloc char[MaxNameLength];
+        Span<char> characters = stackalloc char[name.Length];
         return _byName.TryGetValue(characters[..Encoding.UTF8.GetChars(name, characters)], out var type) ? type : null;
     }
 
-    /// <summary>The serialization metadata of one type.</summary>
-    /// <param name="Name">The type's name in payloads.</param>
-    /// <param name="Element">The type announced to peers: the type itself, or the element type of a list or array.</param>
-    /// <param name="Type">The type.</param>
-    /// <param name="Contract">The JSON serialization rules.</param>
-    /// <param name="HasDerived">Whether instances may contain a type discriminator.</param>
-    private sealed record JsonType(string Name, CarriedType Element, Type Type, JsonContract Contract, bool HasDerived)
+    private JsonType? FindListed(Type actual) => _byType.GetValueOrDefault(actual)
+        ?? _byListedBase.GetOrAdd(actual, static (actual, format) => format.FindListedBase(actual), this);
+
+    /// <summary>
+    /// Returns the listed type to write an instance of another class as, such as <c>IReadOnlyList&lt;Item&gt;</c> for
+    /// <c>[.. items]</c>. The receiver may expect any listed type that fits, so what it reads should fit them all.
+    /// </summary>
+    private JsonType? FindListedBase(Type actual)
     {
-        public JsonTypeInfo Info => field ??= Contract.GetTypeInfo(Type);
+        var fitting = Array.FindAll(_listedBases, actual.IsAssignableTo);
+        var best = fitting.MaxBy(one => fitting.Count((CollectionModel.Of(one)?.ImpliedType ?? one).IsAssignableTo));
+        return best is null ? null : _byType[best];
+    }
 
-        public byte[] Prefix { get; } = [.. Encoding.UTF8.GetBytes(Name), NameSeparator];
+    private JsonType? FindComposite(Type actual) => _byComposite.GetOrAdd(
+        actual,
+        static (actual, format) => CompositeTypes.StoredTypeOf(actual) is { } stored
+            && format.FindComposite(JsonContract.NameOf(stored)) is { } type && type.Type == stored
+                ? type
+                : null,
+        this);
 
-        public JsonShape Shape => field ??= JsonShape.Build(Info, []);
+    private JsonType? FindComposite(string name)
+    {
+        if (_compositesByName.TryGetValue(name, out var known))
+        {
+            return known;
+        }
+
+        var parsed = CompositeTypes.Parse(name, part => _byName.TryGetValue(part, out var listed) ? listed.Type : null);
+        var type = parsed is null ? null : new JsonType(parsed, new CarriedType(name), HasDerived: false);
+        return type is { Prefix.Length: <= MaxNameLength } ? _compositesByName.GetOrAdd(name, type) : null;
+    }
+
+    /// <summary>The serialization metadata of one type.</summary>
+    /// <param name="Type">The type.</param>
+    /// <param name="Element">The type announced to peers: the type itself, or the element type of a list or array.</param>
+    /// <param name="HasDerived">Whether instances may contain a type discriminator.</param>
+    private sealed record JsonType(Type Type, CarriedType Element, bool HasDerived)
+    {
+        /// <summary>The type's name in payloads.</summary>
+        public string Name { get; } = JsonContract.NameOf(Type);
+
+        public byte[] Prefix => field ??= [.. Encoding.UTF8.GetBytes(Name), NameSeparator];
+
+        public JsonShape Shape => field ??= JsonShape.Build(Contract.GetTypeInfo(Type), []);
+
+        public byte[] ToPayload(byte[] json, int maxBytes)
+        {
+            var size = (long)Prefix.Length + json.Length;
+            return size <= maxBytes ? [.. Prefix, .. json] : throw new PayloadException(size, maxBytes);
+        }
     }
 }

@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Raft.Actors.Api.Json;
 using Raft.Settings;
 
 namespace Raft.Actors.Protocol.Serialization;
@@ -9,7 +10,7 @@ namespace Raft.Actors.Protocol.Serialization;
 /// </summary>
 /// <remarks>
 /// Numbers, strings and booleans (<see cref="PlainValues"/>) are always allowed. Objects are serialized as JSON or by the
-/// Raft.Hyperion package. References are not preserved: an object that is referenced twice is duplicated, and cycles are not
+/// Raft.Hyperion package. An abstract type stands for the concrete types of its assembly that derive from it. Cycles are not
 /// supported.
 /// </remarks>
 internal sealed class PayloadCodec
@@ -115,7 +116,7 @@ internal sealed class PayloadCodec
         return types.ToImmutable();
     }
 
-    /// <summary>Encodes a command, a query or a result.</summary>
+    /// <summary>Encodes a command, a query or a result, without verifying that it is read back as it was written.</summary>
     /// <param name="value">
     /// Null, bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>, which are not copied and must not be modified
     /// afterwards), an <see cref="EncodedPayload"/> (returned unchanged), or an object of an allowed type.
@@ -137,16 +138,34 @@ internal sealed class PayloadCodec
     };
 
     /// <summary>
-    /// Encodes a locally submitted command or query and verifies that it can be decoded again. A constructor may reject
-    /// values that were set by a <c>with</c> expression, and a committed command that cannot be decoded would halt every
-    /// server. <inheritdoc cref="Encode" path="/param" />
+    /// Encodes an application's command or query, and verifies that it is read back as it was written. It must be called
+    /// wherever the original object is last seen. <inheritdoc cref="Encode" path="/param" />
+    /// </summary>
+    /// <exception cref="PayloadException">The value cannot be encoded, or would change; the message names the member.</exception>
+    public EncodedPayload EncodeRequest(object? value) => EncodeVerified(value, isResult: false).Payload;
+
+    /// <summary>
+    /// Encodes a result, and verifies that its data is read back. A comparer or the sharing of an object may be lost.
+    /// </summary>
+    /// <exception cref="PayloadException">The value cannot be encoded, or would change; the message names the member.</exception>
+    public EncodedPayload EncodeResult(object? value) => EncodeVerified(value, isResult: true).Payload;
+
+    /// <summary>
+    /// Encodes a command or query like <see cref="EncodeRequest"/>, and verifies that <see cref="Decode"/> accepts it, because a
+    /// committed command that cannot be decoded would halt every server. <inheritdoc cref="Encode" path="/param" />
     /// </summary>
     /// <returns>The payload, and the object that was decoded from it, if any.</returns>
-    /// <exception cref="PayloadException">The value cannot be encoded or decoded.</exception>
+    /// <exception cref="PayloadException">The value cannot be encoded or decoded, or would change.</exception>
     public (EncodedPayload Payload, object? Copy) EncodeReadable(object? value)
     {
-        var payload = Encode(value);
-        return (payload, payload.IsObject && value is not EncodedPayload ? Decode(payload) : null);
+        var (payload, copy) = EncodeVerified(value, isResult: false);
+        if (copy is null)
+        {
+            return (payload, payload.IsObject && value is not EncodedPayload ? Decode(payload) : null);
+        }
+
+        ((JsonFormat)_formats[0].Format).RequireKnownMembers(payload.Bytes.Span);
+        return (payload, copy);
     }
 
     /// <summary>
@@ -155,19 +174,12 @@ internal sealed class PayloadCodec
     /// <exception cref="PayloadException">
     /// The data is malformed, contains a type that is not listed, or uses a property or enum member that this release lacks.
     /// </exception>
-    public object? Decode(EncodedPayload payload)
-    {
-        var value = DecodeResult(payload);
-        if (payload.Format == PayloadFormat.Json)
-        {
-            ((JsonFormat)Find(payload.Format)!).RequireKnownMembers(payload.Bytes.Span);
-        }
-
-        return value;
-    }
+    public object? Decode(EncodedPayload payload) =>
+        Find(payload.Format) is JsonFormat json ? json.ReadRequest(payload.Bytes.Span) : DecodeResult(payload);
 
     /// <summary>
-    /// Decodes a result. Unlike <see cref="Decode"/>, it ignores what this release lacks, because the group keeps the data.
+    /// Decodes a result. Unlike <see cref="Decode"/>, it accepts unlisted collections and tuples of the listed types, and
+    /// ignores what this release lacks, because the group keeps the data.
     /// </summary>
     /// <exception cref="PayloadException">The data is malformed or contains a type that is not listed.</exception>
     public object? DecodeResult(EncodedPayload payload) => payload.Format switch
@@ -189,10 +201,28 @@ internal sealed class PayloadCodec
 
     private static IObjectFormat CreateFormat(PayloadFormat format, ImmutableArray<Type> types) => format == PayloadFormat.Json
         ? new JsonFormat(types)
-        : OptionalPackage.Require<IObjectFormats>(Package, "HyperionFormats", "raft.object-formats = 'hyperion'").Of(types);
+        : OptionalPackage.Require<IObjectFormats>(Package, "HyperionFormats", "raft.object-formats = 'hyperion'")
+            .Of([.. types.SelectMany(static type => JsonContract.DerivedTypes(type).Prepend(type)).Distinct()]);
 
     /// <summary>Returns a placeholder for all types of a format, used when the actual type cannot be determined.</summary>
     private static CarriedType AnyIn(PayloadFormat format) => new($"any type as {format}");
+
+    /// <summary>Returns the payload, and the copy if this call read one back. Hyperion verifies its objects by itself.</summary>
+    private (EncodedPayload Payload, object? Copy) EncodeVerified(object? value, bool isResult)
+    {
+        if (value is string text && !isResult && !JsonContract.IsWellFormed(text))
+        {
+            throw new PayloadException("the string contains half of a surrogate pair; cut strings only between characters");
+        }
+
+        if (!IsLiveObject(value) || _formats[0].Format is not JsonFormat json)
+        {
+            return (Encode(value), null);
+        }
+
+        var (bytes, copy) = json.WriteVerified(value!, MaxBytes, isResult);
+        return (new EncodedPayload(PayloadFormat.Json, bytes), copy);
+    }
 
     private IObjectFormat? Find(PayloadFormat name)
     {

@@ -239,7 +239,7 @@ internal static class ReplyFormat
         EncodedPayload payload;
         try
         {
-            payload = codec.Encode(result);
+            payload = codec.EncodeResult(result);
         }
         catch (PayloadException failure)
         {

@@ -101,7 +101,7 @@ internal static class RequestFormat
         EncodedPayload payload;
         try
         {
-            payload = codec.Encode(value);
+            payload = codec.EncodeRequest(value);
         }
         catch (PayloadException failure)
         {

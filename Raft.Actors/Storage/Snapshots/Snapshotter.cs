@@ -1,5 +1,6 @@
 using Akka.Event;
 using Akka.Persistence;
+using Raft.Actors.Api.Json;
 using Raft.Actors.Common.Dispatch;
 using Raft.Settings;
 
@@ -152,6 +153,11 @@ internal sealed class Snapshotter : UntypedActor
         {
             // This code enumerates the application's snapshot blocks. An exception from the application fails only this
             // snapshot.
+            if (RoundTripException.FindIn(exception) is { } refusal)
+            {
+                Context.Parent.Tell(new StateVerified(refusal.StateMessage));
+            }
+
             Fail(exception.Message);
         }
     }

@@ -100,6 +100,37 @@ public sealed class PersistenceHostingTests : IDisposable
     }
 
     [Fact]
+    public async Task Event_or_snapshot_that_would_be_recovered_with_other_values_is_rejected_in_tests()
+    {
+        using var host = await StartAsync(static raft => raft.UseTemporaryServer().AddPersistence());
+        var entity = await ApplicationOf(host).StartAsync("ann");
+        var deactivated = new UserChanged { IsActive = false };
+        await entity.WriteAsync([.. Enumerable.Repeat(new UserChanged { Manager = entity.Actor, Roles = ["admin"] }, 150)]);
+
+        var unsaved = await entity.RunAsync<SaveSnapshotFailure>(actor => actor.SaveSnapshot(deactivated));
+        var rejected = await entity.ExpectRejectedWriteAsync(deactivated);
+
+        Assert.Contains("UserChanged.IsActive' is read back with another value", rejected.Cause.Message);
+        Assert.Contains("UserChanged.IsActive' is read back with another value", unsaved.Cause.Message);
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task Event_that_would_be_recovered_with_other_values_is_stored_and_logged_in_production()
+    {
+        using var host = await StartAsync(
+            raft => raft.AddHocon(Server(_addresses[0])).AddPersistence(), hocon: "akka.loglevel = ERROR, akka.loggers = []");
+        var errors = new MessageInbox(ApplicationOf(host));
+        ApplicationOf(host).System.EventStream.Subscribe(errors.Actor, typeof(Akka.Event.Error));
+        var entity = await ApplicationOf(host).StartAsync("ann");
+
+        await entity.WriteAsync(new UserChanged { IsActive = false });
+
+        Assert.Contains("UserChanged.IsActive'", $"{(await errors.NextAsync<Akka.Event.Error>()).Message}");
+        await host.StopAsync();
+    }
+
+    [Fact]
     public async Task Emitted_metrics_match_the_documentation()
     {
         var measured = new ConcurrentQueue<string>();
@@ -118,6 +149,7 @@ public sealed class PersistenceHostingTests : IDisposable
 
         var (entity, duplicate) = (await ApplicationOf(host).StartAsync("ann"), await ApplicationOf(host).StartAsync("ann"));
         await entity.WriteAsync("a", "b");
+        await entity.RunAsync<SaveSnapshotFailure>(static actor => actor.SaveSnapshot(new UserChanged { IsActive = false }));
         await entity.ExpectRejectedWriteAsync(new byte[1 << 20]);
         await duplicate.ExpectFailedWriteAsync("c");
         await entity.RunAsync<LoadSnapshotFailed>(static actor => actor.LoadSnapshot("", SnapshotSelectionCriteria.Latest, 9));
@@ -225,4 +257,13 @@ public sealed class PersistenceHostingTests : IDisposable
 
     private string Server(params string[] addresses) =>
         $"raft {{ server-id = 0, servers = [{Servers(addresses)}], storage.directory = {HoconText.Quote(_directory.Path)} }}";
+
+    public sealed record UserChanged
+    {
+        public bool IsActive { get; init; } = true;
+
+        public IActorRef? Manager { get; init; }
+
+        public ImmutableHashSet<string> Roles { get; init; } = [];
+    }
 }

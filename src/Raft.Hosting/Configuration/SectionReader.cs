@@ -30,6 +30,7 @@ internal sealed partial class SectionReader(
     [
         "tls.default-role",
         "apply-on-follower", "object-formats", "remoting.transport", "tls.identities", "tls.clients", "discovery.join-as",
+        "snapshots.verify",
         "storage.provider",
     ];
 

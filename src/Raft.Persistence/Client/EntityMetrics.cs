@@ -34,6 +34,10 @@ internal sealed class EntityMetrics(string group)
         "raft.persistence.failures", "{failure}",
         "Failed operations other than writes, by activity: recovery, deletion or snapshot.");
 
+    private static readonly Counter<long> ChangedPayloads = Meter.CreateCounter<long>(
+        "raft.persistence.changed", "{payload}",
+        "Checked payloads that their serializer does not read back as they were written, by kind: event or snapshot.");
+
     private readonly KeyValuePair<string, object?> _group = new("group", group);
 
     public void RecordWrite(TimeSpan duration) => WriteDuration.Record(duration.TotalSeconds, _group);
@@ -45,6 +49,8 @@ internal sealed class EntityMetrics(string group)
     public void RecordCommand() => Commands.Add(1, _group);
 
     public void RecordRead(string source) => Reads.Add(1, _group, new("source", source));
+
+    public void RecordChangedPayload(string kind) => ChangedPayloads.Add(1, _group, new("kind", kind));
 
     public void RecordFailure(string activity) => Failures.Add(1, _group, new("activity", activity));
 }

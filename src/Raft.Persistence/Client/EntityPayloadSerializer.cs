@@ -13,7 +13,8 @@ namespace Raft.Persistence.Client;
 /// </summary>
 /// <param name="system">The application's actor system.</param>
 /// <param name="plugin">The plugin's configuration, which may name a serializer for types without a binding.</param>
-internal sealed class EntityPayloadSerializer(ActorSystem system, Config? plugin = null)
+/// <param name="check">Verifies what is written; null for data that is only copied.</param>
+internal sealed class EntityPayloadSerializer(ActorSystem system, Config? plugin = null, RoundTripCheck? check = null)
 {
     private readonly string? _fallbackSerializer = plugin?.GetString("serializer") is { Length: > 0 } name ? name : null;
 
@@ -33,7 +34,13 @@ internal sealed class EntityPayloadSerializer(ActorSystem system, Config? plugin
 
         // Akka's serializer for byte arrays returns the caller's own array, which a retry would read after it was reused.
         bytes = ReferenceEquals(bytes, payload) ? [.. bytes] : bytes;
-        return (serializer.Identifier, Serialization.ManifestFor(serializer, payload) ?? string.Empty, bytes);
+        var manifest = Serialization.ManifestFor(serializer, payload) ?? string.Empty;
+        if (check?.IsDue(payload.GetType()) == true)
+        {
+            check.Verify(payload, serializer, () => Read(serializer.Identifier, manifest, bytes));
+        }
+
+        return (serializer.Identifier, manifest, bytes);
     }
 
     /// <summary>Serializes an event after its write adapter has run. The timestamp is in UTC ticks.</summary>

@@ -28,6 +28,8 @@ internal sealed class EntitySettings
         ResendAfter = Duration("resend-after");
         MaxBatchesInFlight = Read("max-batches-in-flight", key => _section.GetInt(key));
         MaxCommandBytes = GroupSections.Read(config, Group, ReadMaxCommandBytes);
+        RejectsChangedPayloads = GroupSections.Read(
+            config, Group, static group => new SnapshotSettings(group.GetConfig("raft")).Verify == StateVerification.Always);
         MaxWaitingBytes = Bytes("max-waiting-bytes", MaxCommandBytes, 1 << 30);
         PageBytes = Bytes("page-bytes", 1 << 10, Math.Min(MaxCommandBytes / 2, Messages.EntityLimits.MaxPageBytes));
 
@@ -63,6 +65,9 @@ internal sealed class EntitySettings
 
     /// <summary>The maximum total size of the entity writes in one command, in bytes.</summary>
     public int MaxWriteBytes => MaxCommandBytes - Messages.EntityLimits.AppendOverhead;
+
+    /// <summary>Whether to check every event and snapshot, and to reject one that would be recovered with other values.</summary>
+    public bool RejectsChangedPayloads { get; }
 
     public int MaxWaitingBytes { get; }
 

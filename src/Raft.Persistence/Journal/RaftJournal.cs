@@ -28,7 +28,8 @@ internal sealed class RaftJournal : WriteJournalBase
     public RaftJournal(Config config)
     {
         var system = Context.System;
-        _payloads = new EntityPayloadSerializer(system, config);
+        _payloads = new EntityPayloadSerializer(
+            system, config, new RoundTripCheck(_groups, Context.GetLogger(), isSnapshot: false));
         _encode = written => _payloads.Write(AdaptToJournal(written), system.Scheduler.Now.UtcTicks);
         _writes = Context.ActorOf(
             Props.Create<WriteActor>(_groups).WithDeploy(Deploy.Local).WithDispatcher(WriteDispatcher), "writes");

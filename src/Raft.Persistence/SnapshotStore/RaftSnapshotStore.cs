@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
@@ -23,7 +24,8 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
     public RaftSnapshotStore(Config config)
     {
-        _payloads = new EntityPayloadSerializer(Context.System, config);
+        _payloads = new EntityPayloadSerializer(
+            Context.System, config, new RoundTripCheck(_groups, Context.GetLogger(), isSnapshot: true));
         _waiting = new WaitingBytes(_groups);
     }
 

@@ -1,3 +1,5 @@
+using Raft.Actors.Api.Json;
+
 namespace Raft.TestKit.Checking;
 
 /// <summary>Describes a rule violation that the test kit found in a state machine.</summary>
@@ -19,15 +21,31 @@ internal sealed record CheckFailure(
         """;
 
     /// <summary>Creates the failure for a state machine that threw where it must not.</summary>
-    public static CheckFailure FromException(IReadOnlyList<string> commands, ThrownByMachineException exception) => new(
+    public static CheckFailure FromException(IReadOnlyList<string> commands, ThrownByMachineException exception)
+    {
+        var location = exception.Index == 0 ? "At the beginning" : $"At {DescribeCommand(commands, exception.Index)}";
+        return RoundTripException.FindIn(exception) is { } refusal && !exception.IsFromApply
+            ? FromRefusal(location, refusal)
+            : FromException(location, exception);
+    }
+
+    /// <summary>Creates the failure for a state that a snapshot cannot store.</summary>
+    public static CheckFailure FromRefusal(string location, RoundTripException refusal) => new(
+        "its state would not be read back as it was written",
+        location,
+        [refusal.Message],
+        "A server with this state takes no snapshot and no backup, so it never compacts its log.",
+        refusal);
+
+    /// <summary>Describes a command by its one-based position and its text.</summary>
+    public static string DescribeCommand(IReadOnlyList<string> commands, int index) => $"command {index} ({commands[index - 1]})";
+
+    private static CheckFailure FromException(string location, ThrownByMachineException exception) => new(
         $"{exception.Operation} must not throw",
-        exception.Index == 0 ? "At the beginning" : $"At {DescribeCommand(commands, exception.Index)}",
+        location,
         [$"threw {exception.Message}"],
         exception.IsFromApply
             ? "Every server would stop at this command. To reject a command, return an error result instead."
             : "A server that cannot write or read its snapshots never compacts its log, or cannot start.",
         exception.InnerException);
-
-    /// <summary>Describes a command by its one-based position and its text.</summary>
-    public static string DescribeCommand(IReadOnlyList<string> commands, int index) => $"command {index} ({commands[index - 1]})";
 }

@@ -29,9 +29,14 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
         try
         {
             var first = subject.Start();
-            Reference = (
-                [.. commands.Select((command, index) => first.Apply(index + 1, command))],
-                first.Observe(commands.Count));
+            var results = new string[commands.Count];
+            for (var index = 1; index <= commands.Count; index++)
+            {
+                results[index - 1] = first.Apply(index, commands[index - 1]);
+                first.VerifyState(index);
+            }
+
+            Reference = (results, first.Observe(commands.Count));
             return CheckInForeignEnvironment(commands, names) ?? CheckSnapshots(commands, names)
                 ?? (first.Hash(commands.Count) is null ? null : CompareHashes(commands, names));
         }

@@ -14,19 +14,20 @@ internal sealed class JsonShapes
 {
     private const string Enumeration = "enum ";
 
-    private readonly JsonContract _contract = new();
+    private readonly JsonContract _contract = JsonContract.Payloads;
+    private readonly Dictionary<Type, JsonShape> _shapes = [];
 
     /// <summary>Creates an instance for the types of the current release.</summary>
     public JsonShapes(IEnumerable<Type> types)
     {
         foreach (var type in types)
         {
-            _contract.Require(type);
+            JsonShape.Build(_contract.Require(type), _shapes);
         }
     }
 
     /// <summary>The samples-file lines of all enums that are reachable from the sample types, one line per enum.</summary>
-    public IEnumerable<string> Enumerations => _contract.Types.Where(static type => type.IsEnum).Select(static type =>
+    public IEnumerable<string> Enumerations => _shapes.Keys.Where(static type => type.IsEnum).Select(static type =>
         $"{Enumeration}{type.FullName} {JsonSerializer.Serialize(NumbersOf(type))}");
 
     /// <summary>Returns whether a line describes an enum rather than an object.</summary>
@@ -113,7 +114,7 @@ internal sealed class JsonShapes
     public IEnumerable<string> FindEnumChanges(string line)
     {
         var (name, before) = Parse(line[Enumeration.Length..]);
-        if (_contract.Types.FirstOrDefault(type => type.IsEnum && type.FullName == name) is not { } type)
+        if (_shapes.Keys.FirstOrDefault(type => type.IsEnum && type.FullName == name) is not { } type)
         {
             yield break;
         }

@@ -1,4 +1,6 @@
 using System.Security.Cryptography;
+using Raft.Actors.StateMachine;
+using Raft.Settings;
 
 namespace Raft.TestKit.Checking;
 
@@ -11,6 +13,7 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     private readonly int _version = subject.Version ?? (machine as IVersionedStateMachine)?.SupportedVersion ?? 0;
+    private readonly StateVerifier _verifier = new(StateVerification.Always);
 
     /// <summary>The <see cref="Command.Version"/> of the commands applied to this instance.</summary>
     public int Version => _version;
@@ -54,6 +57,22 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
         }
 
         return Array.ConvertAll(results, ValueFormatter.Format);
+    }
+
+    /// <summary>Verifies that a snapshot could store the state after a command, as a server does in development.</summary>
+    public void VerifyState(int index)
+    {
+        try
+        {
+            if (_verifier.IsDueAfter(1, index) && _verifier.Verify(machine) is { } refusal)
+            {
+                throw refusal;
+            }
+        }
+        catch (Exception exception)
+        {
+            throw new ThrownByMachineException("reading its snapshot", index, exception);
+        }
     }
 
     /// <summary>Captures the observable state: query results, fields and a snapshot.</summary>

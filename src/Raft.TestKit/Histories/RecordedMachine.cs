@@ -1,3 +1,7 @@
+using Raft.Actors.StateMachine;
+using Raft.Settings;
+using Raft.TestKit.Checking;
+
 namespace Raft.TestKit.Histories;
 
 /// <summary>
@@ -6,6 +10,8 @@ namespace Raft.TestKit.Histories;
 internal sealed class RecordedMachine(string server, IStateMachine machine, AppliedLog log)
     : IStateMachine, IVersionedStateMachine, ITypedSource, IConfigurationObserver, IRestoreObserver
 {
+    private readonly StateVerifier _verifier = new(StateVerification.Always);
+
     /// <summary>The wrapped state machine.</summary>
     public IStateMachine Machine => machine;
 
@@ -14,12 +20,18 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
     public object? Apply(in Command command)
     {
         object? result = null;
-        log.Apply(server, machine, new ReadOnlySpan<Command>(in command), new Span<object?>(ref result));
+        ApplyBatch(new ReadOnlySpan<Command>(in command), new Span<object?>(ref result));
         return result;
     }
 
-    public void ApplyBatch(ReadOnlySpan<Command> commands, Span<object?> results) =>
+    public void ApplyBatch(ReadOnlySpan<Command> commands, Span<object?> results)
+    {
         log.Apply(server, machine, commands, results);
+        if (_verifier.IsDueAfter(commands.Length, commands[^1].Index) && _verifier.Verify(machine) is { } refusal)
+        {
+            log.Report(CheckFailure.FromRefusal($"At entry {commands[^1].Index} on {server}", refusal));
+        }
+    }
 
     public ITimerQueue? Timers => ITimerQueue.Of(machine);
 

@@ -56,6 +56,10 @@ internal sealed class SimulatedWorld
             var setup = ActorSystemSetup.Create(bootstrap, new WorldSetup(this));
             System = ActorSystem.Create("simulation", clients is null ? setup : setup.And(new ClientSetup(clients)));
         }
+        catch (Exception failure) when (RaftConfigurationException.FindIn(failure) is { } cause)
+        {
+            throw new RaftConfigurationException(cause.Message, failure);
+        }
         finally
         {
             _current = outer;

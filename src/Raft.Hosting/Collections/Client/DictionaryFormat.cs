@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using Raft.Actors.Api.Json;
 
 namespace Raft.Collections.Client;
@@ -25,7 +24,7 @@ internal sealed class DictionaryFormat<TKey, TValue>
 
     private readonly string _name;
     private readonly Func<string, object> _parseKey;
-    private readonly JsonTypeInfo? _json;
+    private readonly JsonShape? _json;
 
     public DictionaryFormat(string name)
     {
@@ -49,13 +48,14 @@ internal sealed class DictionaryFormat<TKey, TValue>
             _ => throw new NotSupportedException(
                 $"Dictionary '{name}' cannot have keys of type '{typeof(TKey)}'; use string, int, long or Guid."),
         };
-        _json = typeof(TValue) == typeof(string) || typeof(TValue) == typeof(byte[]) ? null : JsonContract.GetTypeInfo<TValue>();
+        _json = typeof(TValue) == typeof(string) || typeof(TValue) == typeof(byte[]) ? null : JsonShape.Of<TValue>();
     }
 
     public ReadOnlyMemory<byte> Prefix { get; }
 
     /// <summary>Whether values may contain records, to which another release may have added properties.</summary>
-    public bool MayHaveProperties => _json is { Kind: not JsonTypeInfoKind.None };
+    public bool MayHaveProperties =>
+        _json?.Kind is JsonShapeKind.Record or JsonShapeKind.Dictionary or JsonShapeKind.List or JsonShapeKind.Set;
 
     /// <summary>Whether this process has read a value of this type without a property that held data.</summary>
     public static bool HasReadIncompleteValue => _hasReadIncompleteValue;
@@ -65,7 +65,7 @@ internal sealed class DictionaryFormat<TKey, TValue>
     {
         try
         {
-            return MayHaveProperties ? JsonUsage.FindLost(value.Span, JsonShape.Of<TValue>()) : null;
+            return MayHaveProperties ? JsonUsage.FindLost(value.Span, _json!) : null;
         }
         catch (Exception cause) when (cause is JsonException or InvalidOperationException)
         {
@@ -88,8 +88,15 @@ internal sealed class DictionaryFormat<TKey, TValue>
             throw new RaftRequestException(new InvalidRequest($"the value was not written to '{_name}': {reason}"));
         }
 
-        return _json is not null ? JsonSerializer.SerializeToUtf8Bytes(value, _json)
-            : (value as byte[])?.ToArray() ?? Utf8.GetBytes((string)(object)value);
+        try
+        {
+            return _json is not null ? JsonContract.States.WriteVerified(value, typeof(TValue)).Json
+                : (value as byte[])?.ToArray() ?? Utf8.GetBytes((string)(object)value);
+        }
+        catch (RoundTripException cause)
+        {
+            throw new RaftRequestException(new InvalidRequest($"the value was not written to '{_name}': {cause.Message}"), cause);
+        }
     }
 
     /// <summary>Deserializes a key.</summary>
@@ -125,7 +132,7 @@ internal sealed class DictionaryFormat<TKey, TValue>
         try
         {
             return _json is not null
-                ? (TValue)(JsonSerializer.Deserialize(value.Span, _json) ?? throw new JsonException("The value is null."))
+                ? (TValue)JsonContract.States.Read(value.Span, typeof(TValue))
                 : (TValue)(typeof(TValue) == typeof(string) ? Utf8.GetString(value.Span) : (object)value.ToArray());
         }
         catch (Exception cause) when (cause is JsonException or NotSupportedException or DecoderFallbackException)

@@ -133,7 +133,7 @@ internal sealed partial class RouterActor(GroupAccess groups, PayloadCodec codec
             IRaftRequest wrapped = request.Request switch
             {
                 Apply { Session: null } apply => apply with { Extensions = SlotEnvelope.Wrap(slot, apply.Extensions.Span) },
-                Read read => read with { Query = SlotEnvelope.WrapQuery(slot, codec.Encode(read.Query)) },
+                Read read => read with { Query = SlotEnvelope.WrapQuery(slot, codec.EncodeRequest(read.Query)) },
                 ReadChanges watch => new Read(
                     PartitionJson.Write<PartitionQuery>(new ReadSlotChanges(slot, watch.From, watch.Prefix))),
                 var other => throw new PayloadException(

@@ -1,0 +1,120 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Raft.Actors.Api.Json;
+
+/// <summary>
+/// Keeps an object that several members refer to as one object, while this thread writes or reads one value. Every occurrence
+/// is written in full, with the same id, so that a release that removes one of the members can still read the others.
+/// </summary>
+/// <remarks>
+/// <c>ReferenceHandler.Preserve</c> supports neither constructor parameters, nor arrays, nor immutable collections.
+/// </remarks>
+internal sealed class SharedObjects : IDisposable
+{
+    [ThreadStatic]
+    private static SharedObjects? _current;
+
+    private readonly SharedObjects? _outer = _current;
+    private readonly HashSet<object>? _shared;
+    private readonly Dictionary<object, int> _ids = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<int, object?> _objects = [];
+
+    /// <summary>Begins a scope on this thread.</summary>
+    /// <param name="shared">The objects to write with an id; null for reading.</param>
+    public SharedObjects(HashSet<object>? shared)
+    {
+        _shared = shared;
+        _current = this;
+    }
+
+    private interface ISharingConverter;
+
+    /// <summary>A contract modifier that lets the properties of a type hold shared objects.</summary>
+    public static void AllowInProperties(JsonTypeInfo info)
+    {
+        foreach (var property in info.Properties)
+        {
+            if (property.CustomConverter is null && CanBeShared(property.PropertyType))
+            {
+                var converter = typeof(PropertyConverter<>).MakeGenericType(property.PropertyType);
+                property.CustomConverter = (JsonConverter)Activator.CreateInstance(converter, info.Options)!;
+            }
+        }
+    }
+
+    /// <summary>Returns the converter that the application gave a property, or null.</summary>
+    public static JsonConverter? OwnConverterOf(JsonPropertyInfo property) =>
+        property.CustomConverter is ISharingConverter ? null : property.CustomConverter;
+
+    public static void Write<T>(Utf8JsonWriter writer, T value, JsonTypeInfo<T> info)
+    {
+        if (_current is not { _shared: { } shared } scope || value is null || !shared.Contains(value) || !CanBeShared(typeof(T)))
+        {
+            JsonSerializer.Serialize(writer, value, info);
+            return;
+        }
+
+        scope._ids.TryAdd(value, scope._ids.Count + 1);
+        writer.WriteStartObject();
+        writer.WriteNumber(JsonEnvelope.Shared, scope._ids[value]);
+        writer.WritePropertyName(JsonEnvelope.Value);
+        JsonSerializer.Serialize(writer, value, info);
+        writer.WriteEndObject();
+    }
+
+    public static T Read<T>(ref Utf8JsonReader reader, JsonTypeInfo<T> info)
+    {
+        if (_current is not { } scope || !CanBeShared(typeof(T)) || !JsonEnvelope.TryOpen(ref reader, JsonEnvelope.Shared))
+        {
+            return ReadNested(ref reader, info);
+        }
+
+        var id = reader.GetInt32();
+        JsonEnvelope.MoveToValue(ref reader);
+        if (scope._objects.GetValueOrDefault(id) is T value)
+        {
+            reader.TrySkip();
+        }
+        else
+        {
+            value = ReadNested(ref reader, info);
+            scope._objects.TryAdd(id, value);
+        }
+
+        JsonEnvelope.Close(ref reader);
+        return value;
+    }
+
+    public void Dispose() => _current = _outer;
+
+    /// <summary>Arbitrary JSON is left alone, because it may look like an envelope.</summary>
+    private static bool CanBeShared(Type type) => !type.IsValueType && type != typeof(object) && !ValueModel.Of(type).IsScalar
+        && !CollectionConverters.MayBeExtensionData(type);
+
+    private static T ReadNested<T>(ref Utf8JsonReader reader, JsonTypeInfo<T> info)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(ref reader, info)!;
+        }
+        catch (JsonException cause)
+        {
+            // The path of a nested call starts at the nested value. Without a path, the outer call adds its own.
+            var member = cause.Path is { Length: > 2 } path ? $"{path[1..].TrimStart('.')}: " : null;
+            throw new JsonException(member + JsonContract.ReasonOf(cause), cause);
+        }
+    }
+
+    private sealed class PropertyConverter<T>(JsonSerializerOptions contract) : JsonConverter<T>, ISharingConverter
+    {
+        private JsonTypeInfo<T> Info => field ??= (JsonTypeInfo<T>)contract.GetTypeInfo(typeof(T));
+
+        public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            SharedObjects.Read(ref reader, Info);
+
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
+            SharedObjects.Write(writer, value, Info);
+    }
+}

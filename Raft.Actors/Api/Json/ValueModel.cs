@@ -1,0 +1,179 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+
+namespace Raft.Actors.Api.Json;
+
+/// <summary>A field of an application's type, with what its attributes and those of its property declare.</summary>
+/// <param name="Info">The field.</param>
+/// <param name="Name">The name of the property that the field backs, or else of the field.</param>
+/// <param name="IsIgnored">Whether the application has declared that the field need not be stored.</param>
+/// <param name="HasConverter">Whether the member has its own converter.</param>
+/// <param name="IsHidden">Whether the field is private and hand-written, so that it may be a cache.</param>
+/// <param name="IsMutable">Whether the field can change after its object has been constructed.</param>
+internal sealed record FieldModel(FieldInfo Info, string Name, bool IsIgnored, bool HasConverter, bool IsHidden, bool IsMutable);
+
+/// <summary>
+/// Describes what an instance of a type consists of, independently of any serializer: it is a scalar, or has fields, items or
+/// both. Thread-safe.
+/// </summary>
+internal sealed class ValueModel
+{
+    private const BindingFlags Declared =
+        BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+
+    private static readonly ConcurrentDictionary<Type, ValueModel> Models = [];
+
+    private static readonly Type[] ScalarBases =
+    [
+        typeof(Enum), typeof(JsonElement), typeof(JsonDocument), typeof(JsonNode), typeof(MemberInfo),
+        typeof(Akka.Util.ISurrogated),
+    ];
+
+    private readonly FieldInfo[] _constants;
+    private readonly Lazy<bool> _isImmutable;
+
+    private ValueModel(Type type)
+    {
+        Type = type;
+        IsFramework = type.IsArray || JsonContract.IsFrameworkType(type);
+        var equals = type.GetMethod(nameof(Equals), BindingFlags.Instance | BindingFlags.Public, [typeof(object)]);
+        var overridesEquals = equals?.DeclaringType is { } owner && owner != typeof(object) && owner != typeof(ValueType);
+        var isDelegate = type.IsAssignableTo(typeof(Delegate));
+        HasOwnEquals = overridesEquals && !equals!.IsDefined(typeof(CompilerGeneratedAttribute));
+        IsScalar = Array.Exists(ScalarBases, type.IsAssignableTo)
+            || (IsFramework && overridesEquals && !type.IsGenericType && !isDelegate);
+        Collection = IsScalar ? null : CollectionModel.Of(type);
+
+        // The items stand for the fields that a collection inherits from .NET.
+        Fields = IsScalar || isDelegate
+            ? []
+            : [.. LevelsOf(type).Where(level => Collection is null || !JsonContract.IsFrameworkType(level)).SelectMany(FieldsOf)];
+        var hasMutableField = Array.Exists(Fields, static field => field.IsMutable);
+        IsMutable = hasMutableField && !type.IsValueType && !JsonContract.IsFSharpType(type);
+        HasIdentity = IsMutable || !(type.IsValueType || IsFramework || overridesEquals || Collection is not null);
+        _constants = HasIdentity && !overridesEquals ? [.. LevelsOf(type).SelectMany(ConstantsOf)] : [];
+        HasConverter = PayloadConverters.Exists(type);
+        _isImmutable = new(() => IsDeeplyImmutable([]), LazyThreadSafetyMode.PublicationOnly);
+    }
+
+    public Type Type { get; }
+
+    public bool IsFramework { get; }
+
+    /// <summary>Whether instances are compared as a whole, because their fields are the private matter of a library.</summary>
+    public bool IsScalar { get; }
+
+    public CollectionModel? Collection { get; }
+
+    public FieldModel[] Fields { get; }
+
+    /// <summary>Whether one of the instance's own fields can change.</summary>
+    public bool IsMutable { get; }
+
+    /// <summary>Whether a program can tell one instance from two equal ones, by changing it or through <c>Equals</c>.</summary>
+    public bool HasIdentity { get; }
+
+    /// <summary>Whether the type has a hand-written <c>Equals</c>.</summary>
+    public bool HasOwnEquals { get; }
+
+    public bool HasConverter { get; }
+
+    /// <summary>Whether nothing that an instance refers to, at any depth, can change.</summary>
+    public bool IsImmutable => _isImmutable.Value;
+
+    public static ValueModel Of(Type type) => Models.GetOrAdd(type, static type => new ValueModel(type));
+
+    /// <summary>Returns the field that holds a property's value, judging by the names that compilers and people use.</summary>
+    public static FieldInfo? BackingFieldOf(PropertyInfo property) => Array.Find(
+        property.DeclaringType!.GetFields(Declared),
+        field => PropertyOf(field)?.Name == property.Name && property.PropertyType.IsAssignableFrom(field.FieldType));
+
+    /// <summary>Returns whether an attribute excludes a member from serialization, in System.Text.Json or Json.NET.</summary>
+    public static bool IsIgnored(MemberInfo member) => member.GetCustomAttributes().Any(static attribute =>
+        attribute is JsonIgnoreAttribute { Condition: JsonIgnoreCondition.Always } or NonSerializedAttribute
+            or Newtonsoft.Json.JsonIgnoreAttribute or System.Runtime.Serialization.IgnoreDataMemberAttribute);
+
+    /// <summary>
+    /// Returns whether every value that a member of a type can store is immutable. An instance of an undeclared derived type
+    /// cannot be stored.
+    /// </summary>
+    public static bool HoldsOnlyImmutable(Type declared) =>
+        declared.IsSealed ? Of(declared).IsImmutable : HoldsOnlyImmutable(declared, []);
+
+    /// <summary>
+    /// Returns whether a value is a member of a class that serves as an enum, which programs compare by reference. A single
+    /// static instance is usually just a default.
+    /// </summary>
+    public bool IsConstant(object value) =>
+        _constants.Length > 1 && _constants.Select(static constant => constant.GetValue(null)).Contains(value);
+
+    private static IEnumerable<FieldInfo> ConstantsOf(Type level) => level
+        .GetFields(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly)
+        .Where(field => field.IsInitOnly && field.FieldType.IsAssignableTo(level));
+
+    private static bool HoldsOnlyImmutable(Type declared, HashSet<Type> visited)
+    {
+        Type[] derived = [.. JsonContract.DerivedTypes(declared)];
+        var isOpen = declared == typeof(object) || declared.IsPointer || (declared.IsAbstract && derived is []);
+        return !isOpen && derived.Prepend(declared).All(type => Of(type).IsDeeplyImmutable(visited));
+    }
+
+    private static IEnumerable<Type> LevelsOf(Type type)
+    {
+        for (var level = type; level is not null; level = level.BaseType)
+        {
+            yield return level;
+        }
+    }
+
+    private static IEnumerable<FieldModel> FieldsOf(Type level) => level.GetFields(Declared).Select(static field =>
+    {
+        var property = field.IsPublic ? null : PropertyOf(field);
+        var isGenerated = field.IsDefined(typeof(CompilerGeneratedAttribute)) || field.Name.EndsWith('@');
+        var isIncluded = field.IsDefined(typeof(JsonIncludeAttribute));
+        return new FieldModel(
+            field,
+            property?.Name ?? (field.Name.StartsWith('<') ? BareNameOf(field) : field.Name),
+            IsIgnored: !isIncluded && (IsIgnored(field) || (property is not null && IsIgnored(property))),
+            HasConverter: field.IsDefined(typeof(JsonConverterAttribute))
+                || property?.IsDefined(typeof(JsonConverterAttribute)) == true,
+            IsHidden: !field.IsPublic && !isGenerated && !isIncluded,
+
+            // F# does not mark the fields of its immutable records as read-only.
+            IsMutable: !field.IsInitOnly && !(field.Name.EndsWith('@') && property is { CanWrite: false }));
+    });
+
+    private static PropertyInfo? PropertyOf(FieldInfo field)
+    {
+        var name = BareNameOf(field);
+        var properties = field.DeclaringType!.GetProperties(Declared);
+        return Array.Find(properties, property => property.Name == name)
+            ?? Array.Find(properties, property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+    }
+
+    /// <summary>C# writes <c>&lt;Name&gt;k__BackingField</c>, F# <c>Name@</c>, and Visual Basic <c>_Name</c>.</summary>
+    private static string BareNameOf(FieldInfo field) => field.Name.StartsWith('<')
+        ? field.Name[1..field.Name.LastIndexOf('>')]
+        : field.Name.TrimStart('_').TrimEnd('@');
+
+    /// <param name="visited">The types that are being examined. A recursive type is immutable if all else in it is.</param>
+    private bool IsDeeplyImmutable(HashSet<Type> visited)
+    {
+        if (IsScalar || !visited.Add(Type))
+        {
+            return !Type.IsAssignableTo(typeof(JsonNode)) && Type != typeof(JsonDocument);
+        }
+
+        if (Collection is not null && (IsFramework || Type.BaseType != typeof(object)))
+        {
+            return Collection.IsImmutable && HoldsOnlyImmutable(Collection.ItemType, visited);
+        }
+
+        return !IsMutable && !Type.IsAssignableTo(typeof(Delegate))
+            && Array.TrueForAll(Fields, field => HoldsOnlyImmutable(field.Info.FieldType, visited));
+    }
+}
