@@ -83,7 +83,7 @@ public sealed class TypedTimerTests
         Ask<RaftStatus>(new GetStatus());
         Ask<Applied>(new Apply(new Remind("later", 1.5 * Minute)));
         Ask<Applied>(new Apply(new Remind(Planner.Poison, TimeSpan.FromSeconds(1))));
-        var failure = Ask<RaftStatus>(new GetStatus()).StateMachineFailure!;
+        var failure = Ask<RaftStatus>(new GetStatus()).Failure!;
 
         Ask<EntrySkipped>(new SkipEntry(failure.Index, failure.Term));
         world.RunUntil(world.Elapsed + (2 * Minute));
