@@ -1,4 +1,7 @@
+using Raft.Actors.StateMachine.Outbox;
 using Raft.TestKit;
+using Raft.TestKit.Groups;
+using Raft.TestKit.World;
 using Raft.Tests.StateMachine.Typed;
 
 namespace Raft.Tests.StateMachine.Outbox;
@@ -23,16 +26,23 @@ public sealed class OutboxTests
     [Fact]
     public void Next_leader_repeats_an_unconfirmed_message_with_the_same_ID()
     {
-        var group = new RaftTestGroup(3, static () => new Planner());
-        var leader = group.Leader;
-        group.Apply(new Post("a"));
-        group.Isolate(leader);
-        group.Advance(TimeSpan.FromSeconds(10));
+        var ids = new List<string>();
+        var world = new SimulatedWorld(1, new Trace(false), new Planner().MessageTypes) { Logged = static (_, _) => { } };
+        var hanging = new OutboxTarget("test", (delivery, _) =>
+        {
+            ids.Add(delivery.Id);
+            return new TaskCompletionSource().Task;
+        });
+        var group = new SimulatedGroup(world, new GroupPlan { Servers = 3, Outbox = hanging }, static _ => new Planner());
+        world.RunUntil(TimeSpan.FromSeconds(10));
+        group.Ask(group.Leader!, new Apply(new Post("a")), static _ => { });
+        world.RunUntil(TimeSpan.FromSeconds(11));
+        var first = Assert.Single(ids);
 
-        var deliveries = group.GetDelivered<Letter>();
+        group.Kill(group.Leader!);
+        world.RunUntil(TimeSpan.FromSeconds(20));
 
-        Assert.Equal(2, deliveries.Count);
-        Assert.Equal(deliveries[0].Id, deliveries[1].Id);
+        Assert.Equal([first, first], ids);
     }
 
     [Fact]

@@ -23,6 +23,22 @@ public sealed class TypedWatchTests
     }
 
     [Fact]
+    public async Task Watch_from_before_a_restored_snapshot_ends_instead_of_skipping_changes()
+    {
+        var group = new RaftTestGroup(1, static () => new Planner());
+        var revision = group.Apply(new Announce("a", 1));
+        group.Apply(new Announce("a", 2));
+        group.TakeSnapshot("n1");
+        group.Restart("n1");
+        group.Apply(new Announce("a", 3));
+
+        var failure = await Assert.ThrowsAsync<RaftRequestException>(
+            () => TakeAsync(group.Client().WatchAsync<int>("a", revision), 1));
+
+        Assert.IsType<ChangesCompacted>(failure.Failure);
+    }
+
+    [Fact]
     public async Task Value_of_another_type_ends_the_watch()
     {
         var revision = _group.Apply(new Announce("a", 1));

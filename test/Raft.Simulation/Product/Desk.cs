@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Raft.Simulation.Product;
 
 /// <summary>Appends a number to a key's list.</summary>
@@ -116,11 +114,11 @@ internal static class FirstRelease
 internal static class SecondRelease
 {
     [PayloadName("Notice")]
-    internal sealed record Bulletin(string Key, [property: JsonPropertyName("List")] long[] Writes, int Version = 0);
+    internal sealed record Bulletin(string Key, [PayloadName("List")] long[] Writes, int Version = 0);
 
     [PayloadName("Ring")]
     internal sealed record Alarm(
-        [property: JsonPropertyName("Key")] string Name, long Write, TimeSpan LogTime, DateTimeOffset Time, bool IsLoud = false)
+        [PayloadName("Key")] string Name, long Write, TimeSpan LogTime, DateTimeOffset Time, bool IsLoud = false)
         : ICommand;
 
     internal sealed class Page : Folder
