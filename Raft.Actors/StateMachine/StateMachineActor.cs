@@ -117,7 +117,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         // The open transaction may hold a partially applied command.
         _state.CancelCommit();
         _applier.DiscardBatch();
-        Timers.Cancel(ReplicaTick.CommandDue);
+        _timedCommands.Schedule();
         StopReaders();
         _senders.StopAll();
         Context.Parent.Tell(isolation);

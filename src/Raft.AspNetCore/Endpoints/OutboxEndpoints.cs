@@ -13,7 +13,7 @@ namespace Raft.AspNetCore.Endpoints;
 /// <param name="runtime">The builder's groups; null if the application has no builder.</param>
 /// <param name="only">The group that the request's path names, if any.</param>
 /// <param name="settings">The HTTP settings.</param>
-internal sealed class OutboxEndpoints(RaftRuntime? runtime, string? only, EndpointSettings settings)
+internal sealed partial class OutboxEndpoints(RaftRuntime? runtime, string? only, EndpointSettings settings)
 {
     private IEnumerable<GroupDefinition> Groups =>
         runtime?.Builder.Groups.Where(group => group.NewTypedMachine is not null && (only ?? group.Name) == group.Name) ?? [];
@@ -25,6 +25,9 @@ internal sealed class OutboxEndpoints(RaftRuntime? runtime, string? only, Endpoi
         operated.MapGet("/outbox", context => resolve(context).ListAsync(context));
         operated.MapDelete("/outbox/{id}", context => resolve(context).DropAsync(context));
     }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "An operator dropped the undelivered outbox message {Id}")]
+    private static partial void LogDropped(ILogger logger, string id);
 
     private Task ListAsync(HttpContext context) => RespondAsync(context, ListGroupsAsync);
 
@@ -76,6 +79,7 @@ internal sealed class OutboxEndpoints(RaftRuntime? runtime, string? only, Endpoi
                 : runtime!.GetClient(group.Name);
             if (await client.DropOutboxMessageAsync(text, context.RequestAborted))
             {
+                LogDropped(context.RequestServices.GetRequiredService<ILogger<OutboxEndpoints>>(), text);
                 return new { Outcome = JsonResponse.Text(Outcome.Done), Dropped = text };
             }
         }
