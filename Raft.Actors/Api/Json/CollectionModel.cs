@@ -311,8 +311,16 @@ internal abstract class CollectionModel
                 _ => false,
             };
 
-        public override IEnumerable CopyItems(object collection, ValueCopier copier) =>
-            ((IEnumerable<T>)ItemsOf(collection)).Select(item => CopyItem(item, copier)).ToList();
+        public override IEnumerable CopyItems(object collection, ValueCopier copier)
+        {
+            var items = ((IEnumerable<T>)ItemsOf(collection)).ToArray();
+            for (var index = 0; index < items.Length; index++)
+            {
+                items[index] = CopyItem(items[index], copier);
+            }
+
+            return items;
+        }
 
         protected virtual T CopyItem(T item, ValueCopier copier) => copier.Copy(item);
 

@@ -244,7 +244,7 @@ internal sealed class ValueComparer
     {
         // A type that needs a converter is often a library's, whose caches the application cannot mark as ignored.
         var skipsHidden = isConverted && model is { HasOwnEquals: true, IsFramework: false } && written.Equals(read);
-        foreach (var field in model.Fields)
+        foreach (var field in model.HaveEqualPrimitives(written, read) ? model.ComplexFields : model.Fields)
         {
             if (field.IsIgnored || (skipsHidden && field.IsHidden))
             {

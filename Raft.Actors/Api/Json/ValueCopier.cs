@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Reflection;
 
 namespace Raft.Actors.Api.Json;
@@ -83,7 +84,14 @@ internal sealed class ValueCopier
             return _copies[value] = Activator.CreateInstance(collection.Type, Copy(collection.Unwrap(value)))!;
         }
 
-        var items = IsAlwaysImmutable(collection.ItemType) ? collection.ItemsOf(value) : collection.CopyItems(value, this);
+        var sharesItems = ValueModel.IsAlwaysImmutable(collection.ItemType);
+        if (!sharesItems && value is ICollection { Count: var count } && count > _copies.Capacity)
+        {
+            // Growing step by step would take longer than the copying.
+            _copies.EnsureCapacity(_copies.Count + count + 1);
+        }
+
+        var items = sharesItems ? collection.ItemsOf(value) : collection.CopyItems(value, this);
         var copy = collection.Build(items, collection.ComparerOf(value));
         return value is ValueType ? copy : _copies[value] = copy;
     }
@@ -96,9 +104,9 @@ internal sealed class ValueCopier
             _copies[value] = copy;
         }
 
-        foreach (var field in model.Fields)
+        foreach (var field in model.FieldsToCopy)
         {
-            if (!IsAlwaysImmutable(field.Info.FieldType) && field.Info.GetValue(value) is { } part)
+            if (field.Info.GetValue(value) is { } part)
             {
                 field.Info.SetValue(copy, CopyObject(part));
             }
@@ -107,10 +115,8 @@ internal sealed class ValueCopier
         return copy;
     }
 
-    private static bool IsAlwaysImmutable(Type declared) => declared.IsSealed && ValueModel.Of(declared).IsImmutable;
-
     private static class OfType<T>
     {
-        public static readonly bool IsAlwaysImmutable = ValueCopier.IsAlwaysImmutable(typeof(T));
+        public static readonly bool IsAlwaysImmutable = ValueModel.IsAlwaysImmutable(typeof(T));
     }
 }

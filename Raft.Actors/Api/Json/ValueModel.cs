@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Linq.Expressions;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -71,6 +72,15 @@ internal sealed class ValueModel
 
     public FieldModel[] Fields { get; }
 
+    /// <summary>The fields that <see cref="HaveEqualPrimitives"/> does not compare.</summary>
+    public FieldModel[] ComplexFields => field ??= Array.FindAll(Fields, static one => !IsPrimitive(one.Info.FieldType));
+
+    /// <summary>The fields whose values a copy of the instance must not share with it.</summary>
+    public FieldModel[] FieldsToCopy => field ??= Array.FindAll(Fields, static one => !IsAlwaysImmutable(one.Info.FieldType));
+
+    /// <summary>Compares the numbers, strings and enums in two instances' fields at once, and without boxing.</summary>
+    public Func<object, object, bool> HaveEqualPrimitives => field ??= CompilePrimitiveComparison();
+
     /// <summary>Whether one of the instance's own fields can change.</summary>
     public bool IsMutable { get; }
 
@@ -86,6 +96,9 @@ internal sealed class ValueModel
     public bool IsImmutable => _isImmutable.Value;
 
     public static ValueModel Of(Type type) => Models.GetOrAdd(type, static type => new ValueModel(type));
+
+    /// <summary>Returns whether a type has no derived types, and its instances are immutable.</summary>
+    public static bool IsAlwaysImmutable(Type declared) => declared.IsSealed && Of(declared).IsImmutable;
 
     /// <summary>Returns the field that holds a property's value, judging by the names that compilers and people use.</summary>
     public static FieldInfo? BackingFieldOf(PropertyInfo property) => Array.Find(
@@ -121,6 +134,10 @@ internal sealed class ValueModel
         var isOpen = declared == typeof(object) || declared.IsPointer || (declared.IsAbstract && derived is []);
         return !isOpen && derived.Prepend(declared).All(type => Of(type).IsDeeplyImmutable(visited));
     }
+
+    private static bool IsPrimitive(Type type) =>
+        (type.IsPrimitive && type != typeof(nint) && type != typeof(nuint)) || type.IsEnum
+        || type == typeof(string) || type == typeof(decimal) || type == typeof(Guid);
 
     private static IEnumerable<Type> LevelsOf(Type type)
     {
@@ -159,6 +176,19 @@ internal sealed class ValueModel
     private static string BareNameOf(FieldInfo field) => field.Name.StartsWith('<')
         ? field.Name[1..field.Name.LastIndexOf('>')]
         : field.Name.TrimStart('_').TrimEnd('@');
+
+    /// <summary>NaN differs from itself here, which only makes the caller compare field by field.</summary>
+    private Func<object, object, bool> CompilePrimitiveComparison()
+    {
+        var left = Expression.Parameter(typeof(object));
+        var right = Expression.Parameter(typeof(object));
+        var body = Fields.Where(static one => !one.IsIgnored && IsPrimitive(one.Info.FieldType))
+            .Select(one => Expression.Equal(Read(left, one.Info), Read(right, one.Info)))
+            .Aggregate<Expression, Expression>(Expression.Constant(true), Expression.AndAlso);
+        return Expression.Lambda<Func<object, object, bool>>(body, left, right).Compile();
+
+        Expression Read(Expression instance, FieldInfo info) => Expression.Field(Expression.Convert(instance, Type), info);
+    }
 
     /// <param name="visited">The types that are being examined. A recursive type is immutable if all else in it is.</param>
     private bool IsDeeplyImmutable(HashSet<Type> visited)
