@@ -6,7 +6,6 @@ using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.Replication.Quiescence;
-using Raft.Actors.StateMachine;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 
