@@ -4,6 +4,8 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 [ -x bin/Release/net10.0/seats ] || dotnet build -c Release
+[ -x bin/tools/raftctl ] || dotnet tool install Raft.Tool --version 0.3.0 --tool-path bin/tools > /dev/null
+export RAFT_URL=http://127.0.0.1:5071/raft
 
 # The next release calls the customer's property Email, and keeps its stored name.
 if [ ! -x bin/renamed/out/seats ]; then
@@ -43,7 +45,7 @@ customer() {
     done
 }
 await_sales() {
-    local count=$(($(wc -l < "$work/sold") + 10))
+    local server count=$(($(wc -l < "$work/sold") + 10))
     for server in 1 2 3; do call "$server" raft/health/ready > /dev/null; done
     until [ "$(wc -l < "$work/sold")" -ge "$count" ]; do sleep 0.1; done
 }
@@ -58,7 +60,7 @@ for server in 1 2 3; do customer "$server" & customers+=($!); done
 
 for _ in 1 2; do
     await_sales
-    leader=$(call 1 raft/status | sed -nE 's/.*"leaderId": "n([123])".*/\1/p')
+    leader=$(call 1 raft/status | sed -nE 's/.*"leader": "n([123])".*/\1/p')
     echo "Killing the leader, n$leader."
     stop KILL "$leader"
     start bin/Release/net10.0 "$leader"
@@ -78,7 +80,7 @@ touch "$work/mail" 2> /dev/null || true
 await_sales
 touch "$work/closed"
 wait "${customers[@]}"
-call 1 raft/backup -X POST -o "$work/seats.raftbackup"
+bin/tools/raftctl backup create "$work/seats.raftbackup" > /dev/null
 
 echo "Losing all servers, and restoring into new ones."
 for server in 1 2 3; do stop KILL "$server"; done
@@ -86,7 +88,7 @@ rm -r "$work/data"
 [ -d "$work/mail" ] || rm "$work/mail"
 for server in 1 2 3; do start bin/renamed/out "$server"; done
 call 1 raft/health/ready > /dev/null
-call 1 raft/restore --data-binary "@$work/seats.raftbackup" > /dev/null
+bin/tools/raftctl backup restore "$work/seats.raftbackup" --yes > /dev/null
 await_mail
 
 twice=$(cut -d ' ' -f 1 "$work/sold" | sort | uniq -d)
