@@ -74,6 +74,25 @@ public sealed class ClientGroupTests(ITestOutputHelper output) : GroupTest(outpu
     }
 
     [Fact]
+    public async Task Pipelined_commands_are_applied_in_order_by_an_overloaded_leader()
+    {
+        for (var number = 1; number <= 3; number++)
+        {
+            var settings = SettingsOf(number, 3);
+            StartServer(settings with { Admission = settings.Admission with { MaxCommandsInFlight = 16 } });
+        }
+
+        var client = StartClient();
+        var commands = Enumerable.Range(0, 900).Select(static number => $"c{number}").ToArray();
+        var applied = await Task.WhenAll(commands.Select(command => client.ApplyAsync(Bytes(command), TimeSpan.FromSeconds(60))));
+
+        Assert.Equal(commands, (await AwaitConvergence()).Where(static command => command[0] == 'c'));
+
+        // A command that is refused for its order costs a log entry, so the client must slow down.
+        Assert.InRange(applied[^1].Index, commands.Length, 2 * commands.Length);
+    }
+
+    [Fact]
     public async Task Client_reads_gets_the_leader_and_throws_for_a_rejected_command()
     {
         StartGroup(3);
