@@ -46,7 +46,7 @@ public sealed class ApplicationClusterTests(ITestOutputHelper output) : Akka.Tes
             await CheckOwnActorAsync(here, there, probe);
             await CheckSingletonAsync(second, ports[0]);
             await CheckPublishAsync(here, there);
-            await CheckDistributedDataAsync(here);
+            await CheckDistributedDataAsync(here, there);
             Assert.Equal(6L, (await counter.ApplyAsync(BitConverter.GetBytes(3), Timeout)).Result);
             Assert.False(probe.HasMessages);
         }
@@ -96,10 +96,15 @@ public sealed class ApplicationClusterTests(ITestOutputHelper output) : Akka.Tes
         await probe.ExpectTerminatedAsync(own, Timeout);
     }
 
-    private static async Task CheckDistributedDataAsync(ActorSystem system)
+    private Task CheckDistributedDataAsync(ActorSystem here, ActorSystem there)
     {
-        var update = Dsl.Update(new FlagKey("flag"), Flag.False, new WriteAll(Timeout), static flag => flag.SwitchOn());
-        Assert.IsType<UpdateSuccess>(await DistributedData.Get(system).Replicator.Ask<object>(update, Timeout));
+        var key = new FlagKey("flag");
+        var update = Dsl.Update(key, Flag.False, WriteLocal.Instance, static flag => flag.SwitchOn());
+        DistributedData.Get(here).Replicator.Tell(update, ActorRefs.Nobody);
+        var replicator = DistributedData.Get(there).Replicator;
+        return AwaitAssertAsync(
+            async () => Assert.IsType<GetSuccess>(await replicator.Ask<object>(Dsl.Get(key, ReadLocal.Instance), AttemptTimeout)),
+            Timeout);
     }
 
     private Task CheckShardingAsync(IHost host, int[] ports) => AwaitAssertAsync(
