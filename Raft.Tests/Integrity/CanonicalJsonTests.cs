@@ -81,6 +81,7 @@ public sealed class CanonicalJsonTests
         AssertSameHash(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.ToOffset(TimeSpan.FromHours(9)));
         AssertSameHash(DateTime.UnixEpoch, DateTime.SpecifyKind(DateTime.UnixEpoch, DateTimeKind.Unspecified));
         Assert.Equal(HashOfJson<string>("\"\\u00e4+\""), HashOfJson<string>("\"ä\\u002B\""));
+        Assert.Equal(HashOfJson<int[][]>("[[1]]"), HashOfJson<int[][]>("""[{"@shared":1,"@value":[1]}]"""));
         Assert.Equal(HashOfJson<double>("1E+21"), HashOfJson<double>("1000000000000000000000"));
         Assert.Equal(HashOfJson<(int, int)>("""{"Item1":1,"Item2":2}"""), HashOfJson<(int, int)>("""{"Item2":2,"Item1":1}"""));
     }

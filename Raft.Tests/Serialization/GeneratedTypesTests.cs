@@ -31,7 +31,8 @@ public sealed class GeneratedTypesTests(ITestOutputHelper output)
     {
         var restored = default(T);
         CanonicalHash.Restore(JsonSnapshot.Of(state), JsonSnapshot.Restore<T>(read => restored = read));
-        Assert.Equal(CanonicalHash.Of(JsonSnapshot.Of(state)), CanonicalHash.Of(JsonSnapshot.Of(restored!)));
+        var hasSameHash = CanonicalHash.Of(JsonSnapshot.Of(state)) == CanonicalHash.Of(JsonSnapshot.Of(restored!));
+        Assert.True(hasSameHash, $"the hash of a {typeof(T)} changed:\n{Behavior.Of(state)}\n{Behavior.Of(restored)}");
         return restored!;
     }
 

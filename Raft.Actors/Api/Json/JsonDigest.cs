@@ -157,10 +157,14 @@ internal sealed class JsonDigest
 
     private void OnName(ref Utf8JsonReader reader)
     {
-        // The id of a shared object depends on the order of dictionaries.
-        if (_current.IsEnvelope && (reader.ValueTextEquals(JsonEnvelope.Shared) || reader.ValueTextEquals(JsonEnvelope.Comparer)))
+        // Only the value of an envelope counts. The id of a shared object depends on the order of dictionaries.
+        if (_current.IsEnvelope)
         {
-            reader.Skip();
+            if (!reader.ValueTextEquals(JsonEnvelope.Value))
+            {
+                reader.Skip();
+            }
+
             return;
         }
 

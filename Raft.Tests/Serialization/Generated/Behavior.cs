@@ -45,14 +45,16 @@ internal sealed class Behavior
     private static object? Property(object value, string name) => value.GetType().GetProperties()
         .FirstOrDefault(property => property.Name == name && property.GetIndexParameters() is [])?.GetValue(value);
 
+    private static bool IsSorted(object collection) => collection is not Array && collection.GetType().Name.Contains("Sorted");
+
     private static string ProbeComparer(object collection) =>
         (Property(collection, "KeyComparer") ?? Property(collection, "Comparer")) switch
         {
-            IComparer<string> order when collection.GetType().Name.Contains("Sorted") || collection is not IEnumerable =>
+            IComparer<string> order when IsSorted(collection) || collection is not IEnumerable =>
                 $"{Math.Sign(order.Compare("a", "A"))}{Math.Sign(order.Compare("a", "B"))}{Math.Sign(order.Compare("b", "aa"))}",
             IEqualityComparer<string> equality => $"{equality.Equals("a", "A")}{equality.Equals("a", "b")}",
             IComparer<int> order => $"{Math.Sign(order.Compare(1, 2))}",
-            _ => collection.GetType().Name.Contains("Sorted") ? "sorted" : string.Empty,
+            _ => IsSorted(collection) ? "sorted" : string.Empty,
         };
 
     private void CountReferences(object? value)
