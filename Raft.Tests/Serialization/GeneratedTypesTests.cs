@@ -3,7 +3,6 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Integrity;
 using Raft.Tests.Serialization.Generated;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Serialization;
 

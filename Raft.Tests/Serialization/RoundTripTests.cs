@@ -288,7 +288,7 @@ public sealed class RoundTripTests
         return restored!;
     }
 
-    private static object Secret()
+    private static Boxed<Secretive<int>> Secret()
     {
         var secretive = new Secretive<int>(1);
         secretive.Keep(7);
@@ -314,7 +314,7 @@ public sealed class RoundTripTests
         return (items, (IEnumerable<int>)items.Keys);
     }
 
-    private static object ChangedKey()
+    private static Boxed<HashSet<Counter>> ChangedKey()
     {
         var key = new Counter { Count = 1 };
         HashSet<Counter> set = [new Counter(), key];
