@@ -3,7 +3,6 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Integrity;
 using Raft.Tests.Serialization.Generated;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Serialization;
 
@@ -31,7 +30,8 @@ public sealed class GeneratedTypesTests(ITestOutputHelper output)
     {
         var restored = default(T);
         CanonicalHash.Restore(JsonSnapshot.Of(state), JsonSnapshot.Restore<T>(read => restored = read));
-        Assert.Equal(CanonicalHash.Of(JsonSnapshot.Of(state)), CanonicalHash.Of(JsonSnapshot.Of(restored!)));
+        var hasSameHash = CanonicalHash.Of(JsonSnapshot.Of(state)) == CanonicalHash.Of(JsonSnapshot.Of(restored!));
+        Assert.True(hasSameHash, $"the hash of a {typeof(T)} changed:\n{Behavior.Of(state)}\n{Behavior.Of(restored)}");
         return restored!;
     }
 
