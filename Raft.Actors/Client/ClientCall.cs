@@ -92,6 +92,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <summary>The failure, if the call waits for a retry because the group does not support its command yet.</summary>
     public CommandNotSupported? Unsupported => IsBackingOff ? _lastFailure as CommandNotSupported : null;
 
+    /// <summary>The failure of the latest attempt that has explained itself; null if there is none.</summary>
+    public RaftFailure? LastFailure => _lastFailure;
+
     /// <summary>The request to send, with the current session numbers.</summary>
     public IRaftRequest Request => Session is null ? _request : (Apply)_request with { Session = Session };
 
@@ -176,13 +179,14 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
             : failure;
 
     /// <summary>Creates the failure to report when the deadline has passed.</summary>
-    public DeadlineExceeded CreateDeadlineFailure()
+    /// <param name="registrationFailure">Why the client has no session; null if it has one, or does not know.</param>
+    public DeadlineExceeded CreateDeadlineFailure(RaftFailure? registrationFailure = null)
     {
-        var reason = _lastFailure?.Message ?? DescribeSilence();
+        var reason = _lastFailure?.Message ?? DescribeSilence(registrationFailure);
         return new DeadlineExceeded(MayHaveBeenApplied ? Outcome.Unknown : Outcome.NotDone, Attempts, reason);
     }
 
-    private string DescribeSilence()
+    private string DescribeSilence(RaftFailure? registrationFailure)
     {
         if (Attempts > 0)
         {
@@ -191,7 +195,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
 
         if (mode == SendMode.InSession)
         {
-            return "no session was available, or earlier commands of the session were still pending";
+            return registrationFailure is null
+                ? "no session was available, or earlier commands of the session were still pending"
+                : $"no session was available: {registrationFailure.Message}";
         }
 
         return "too many earlier requests were in flight";

@@ -15,6 +15,9 @@ internal sealed partial class RaftClientActor
     private readonly SortedSet<ClientCall> _waitingForSession = new(ArrivalOrder);
     private readonly ClientSessionState _session = new();
     private bool _isRegistering;
+    private ClientCall? _registration;
+
+    private RaftFailure? RegistrationFailure => _session.Id == 0 ? _registration?.LastFailure : null;
 
     /// <summary>Sends a new command, or queues it until the session can take it.</summary>
     private void StartCommand(ClientCall call)
@@ -76,7 +79,7 @@ internal sealed partial class RaftClientActor
         if (_session.Id == 0 && _session.Oldest is null && _waitingForSession.Count > 0 && !_isRegistering)
         {
             _isRegistering = true;
-            Start(new RegisterSession(), SendMode.Immediate, _settings.Timeout, null);
+            _registration = Start(new RegisterSession(), SendMode.Immediate, _settings.Timeout, null);
         }
 
         if (_session.HasResultsToRelease)

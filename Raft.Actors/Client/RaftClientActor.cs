@@ -178,7 +178,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     /// <param name="timeout">The time limit, including retries.</param>
     /// <param name="caller">The actor that receives the response; null for this actor's own requests.</param>
     /// <param name="poll">Set if the request belongs to a watch.</param>
-    private void Start(IRaftRequest request, SendMode mode, TimeSpan timeout, IActorRef? caller, WatchPoll? poll = null)
+    private ClientCall Start(IRaftRequest request, SendMode mode, TimeSpan timeout, IActorRef? caller, WatchPoll? poll = null)
     {
         var call = new ClientCall(++_lastNumber, request, mode, caller, Now + timeout) { Poll = poll };
         if (call.CommandBytes > _frameBytes)
@@ -186,12 +186,13 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             // Reject the command here: Akka.Remote would silently drop every oversized attempt, and the outcome would be
             // unknown.
             caller?.Tell(new TooLarge(call.CommandBytes, _frameBytes), Self);
-            return;
+            return call;
         }
 
         // The response to a poll must pass through this actor, which checks its source.
         call.ReplyTo = new ResponseRef(Self, call, _clientPath, poll is null ? caller as ResponseTask : null);
         Send(call);
+        return call;
     }
 
     /// <summary>Sends a call's next attempt, or queues the call if its in-flight limit is reached.</summary>
@@ -294,7 +295,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 // The call may have timed out before the periodic check noticed that it was overdue, so mark the view as
                 // stale here.
                 _isViewSuspect |= call.IsAwaitingResponse;
-                Finish(call, call.CreateDeadlineFailure());
+                Finish(call, call.CreateDeadlineFailure(RegistrationFailure));
             }
             else if (call.IsBackingOff)
             {

@@ -40,7 +40,9 @@ internal static class TypedResults
         }
         catch (PayloadException cause)
         {
-            var actual = $"value of another type at the key '{key}' ({cause.Message})";
+            var actual = cause.UnlistedName is { } name
+                ? $"{name} at the key '{key}'"
+                : $"value at the key '{key}' that cannot be read ({cause.Message})";
             throw new RaftRequestException(new WrongResultType(typeof(T).ToString(), actual, Outcome.NotDone), cause);
         }
     }

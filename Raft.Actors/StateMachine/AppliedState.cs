@@ -195,5 +195,5 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     public void PublishDispute() => replica.Node.Tell(new DisputeChanged(Sessions.Dispute?.Check, Sessions.ConfirmedBuild));
 
     private static IStateMachine NewMachine(ReplicaContext replica) =>
-        TypedStateMachine.Attach(replica.Factory(), replica.Changes, replica.Settings.Admission.MaxCommandBytes);
+        TypedStateMachine.Attach(replica.Factory(), replica.Changes, replica.Settings);
 }

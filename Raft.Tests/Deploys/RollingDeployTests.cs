@@ -53,7 +53,7 @@ public sealed class RollingDeployTests
         Assert.IsType<Applied>(deployment.Write(Release.Second, Order.Plain("plain")));
         foreach (var (uses, change) in Changes)
         {
-            var refused = Assert.IsType<Unavailable>(deployment.Write(Release.Second, change(Order.Plain(uses))));
+            var refused = Assert.IsType<CommandNotSupported>(deployment.Write(Release.Second, change(Order.Plain(uses))));
             Assert.Equal(Outcome.NotDone, refused.Outcome);
             Assert.Contains($"'{uses}'", refused.Message, StringComparison.Ordinal);
         }

@@ -48,8 +48,9 @@ public sealed class HealthCheckTests
         Assert.Equal(
             [
                 ("backup", HealthStatus.Degraded), ("disk", HealthStatus.Degraded), ("integrity", HealthStatus.Healthy),
-                ("live", HealthStatus.Healthy), ("members", HealthStatus.Degraded), ("quota", HealthStatus.Healthy),
-                ("ready", HealthStatus.Unhealthy), ("replication", HealthStatus.Healthy), ("snapshots", HealthStatus.Healthy),
+                ("live", HealthStatus.Healthy), ("members", HealthStatus.Degraded), ("outbox", HealthStatus.Healthy),
+                ("quota", HealthStatus.Healthy), ("ready", HealthStatus.Unhealthy), ("replication", HealthStatus.Healthy),
+                ("snapshots", HealthStatus.Healthy),
             ],
             withoutQuorum.Entries.Select(static entry => (entry.Key["raft-counter-".Length..], entry.Value.Status)).Order());
 

@@ -102,6 +102,9 @@ public sealed class RaftTestGroup
     /// <summary>The virtual time elapsed since the group was created.</summary>
     public TimeSpan Time => _world.Elapsed;
 
+    /// <summary>The servers' wall clock. It starts at 2026-01-01 00:00 UTC, and advances with virtual time.</summary>
+    public DateTimeOffset UtcNow => SimulatedScheduler.Epoch + _world.Elapsed;
+
     /// <summary>Replicates a command and returns the state machine's result.</summary>
     /// <param name="command">Raw bytes, or an object of a type passed to the constructor.</param>
     /// <returns>The state machine's result: null, a <c>ReadOnlyMemory&lt;byte&gt;</c>, or an object.</returns>
@@ -191,7 +194,28 @@ public sealed class RaftTestGroup
 
     /// <summary>Runs the group until every running, connected server has applied every command.</summary>
     /// <exception cref="TimeoutException">The servers did not catch up within 60 seconds of virtual time.</exception>
-    public void WaitForAgreement() => RunUntil(() => _group.HasConverged, "the servers did not converge to the same state");
+    /// <exception cref="InvalidOperationException">The states of a <see cref="StateMachine{TState}"/> then differ.</exception>
+    public void WaitForAgreement()
+    {
+        RunUntil(() => _group.HasConverged, "the servers did not converge to the same state");
+        RunLocked(() =>
+        {
+            var byHash = _group.Connected.Where(static server => server.StateMachine is TypedStateMachine).ToLookup(HashOf);
+            if (byHash.Count > 1)
+            {
+                var parties = byHash.Select(static servers => string.Join(", ", servers.Select(static server => server.Id)));
+                throw new InvalidOperationException(
+                    $"The servers have applied the same commands, but their states differ: {string.Join(" against ", parties)}. "
+                    + "A handler is not deterministic; StateMachineCheck finds the command.");
+            }
+        });
+
+        static string HashOf(SimulatedServer server)
+        {
+            using var snapshot = server.StateMachine!.TakeSnapshot();
+            return TypedStateMachine.HashOf((ICanonicalSnapshot)snapshot);
+        }
+    }
 
     /// <summary>Runs the group for the given amount of virtual time.</summary>
     public void Advance(TimeSpan time) => RunLocked(() => _world.RunUntil(_world.Elapsed + time));

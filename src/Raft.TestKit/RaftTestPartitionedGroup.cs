@@ -90,6 +90,9 @@ public sealed class RaftTestPartitionedGroup
     /// <summary>The newest partition map that any server has applied.</summary>
     public PartitionMap Map => _state.Map;
 
+    /// <inheritdoc cref="RaftTestGroup.UtcNow"/>
+    public DateTimeOffset UtcNow => SimulatedScheduler.Epoch + _world.Elapsed;
+
     /// <summary>
     /// Replicates a command to the state machine of the slot that a key hashes to, as a client from
     /// <see cref="PartitionClient.For"/> does.

@@ -86,7 +86,8 @@ internal sealed class StateMachineProxy(
         ? fault.Description + (fault.IsUnreadable
             ? ". Start this server with the previous release, or with one that can read the entry "
                 + "(docs/guide/serialization.md, Evolving commands and state)"
-            : ". Fix the state machine, or skip the entry (docs/operations/troubleshooting.md, Poison command)")
+            : ". Fix the state machine, which must return a refusal as a result, or skip the entry "
+                + "(docs/operations/troubleshooting.md, Poison command)")
         : null;
 
     /// <summary>The reason why a leader must reject commands and reads; null if it can accept them.</summary>

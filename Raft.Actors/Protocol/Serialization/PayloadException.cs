@@ -41,15 +41,28 @@ internal sealed class PayloadException : SerializationException
     /// </summary>
     /// <param name="type">The object's type.</param>
     /// <returns>An exception whose message gives the entry to add.</returns>
-    public static PayloadException NotListed(Type type) => new(
-        $"the type '{type}' is not listed; add '{type.FullName}, {type.Assembly.GetName().Name}' to raft.types on every server "
-        + "and client");
+    public static PayloadException NotListed(Type type)
+    {
+        var listing = $"add '{type.FullName}, {type.Assembly.GetName().Name}' to raft.types on every server and client";
+        var isRequest = type.IsAssignableTo(typeof(ICommand))
+            || type.GetInterfaces().Any(static one => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(IQuery<>));
+        return new(isRequest
+            ? $"the type '{type}' is not listed; add a handler for it to the state machine, or, if this process does not know "
+                + $"the state machine's class, {listing}"
+            : $"the type '{type}' is not listed; {listing}");
+    }
 
     /// <summary>Creates the exception for a received object whose type is not listed in <c>raft.types</c>.</summary>
     /// <param name="name">The type's name in the payload.</param>
     /// <returns>An exception whose message names the type.</returns>
     public static PayloadException NotListed(string name) => new(
-        $"the type '{name}' is not listed in raft.types; if it was renamed, specify its old name with [PayloadName]");
+        $"the type '{name}' is not listed in raft.types; if it was renamed, specify its old name with [PayloadName]")
+    {
+        UnlistedName = name,
+    };
+
+    /// <summary>The name in a received payload, if its type is not listed; otherwise <see langword="null"/>.</summary>
+    public string? UnlistedName { get; private init; }
 
     /// <summary>The encoded size in bytes if the object was too large; otherwise <see langword="null"/>.</summary>
     public long? Size { get; }

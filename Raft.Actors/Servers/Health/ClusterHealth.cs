@@ -11,6 +11,12 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
     public const string Degraded = "degraded";
     public const string Unavailable = "unavailable";
 
+    /// <summary>
+    /// A sentence about a stuck outbox; null if there is none. It does not change the state, because a rolling deploy waits for
+    /// a healthy state, and may be what fixes the handler.
+    /// </summary>
+    public string? OutboxProblem { get; init; }
+
     /// <summary>The group that tolerates the fewest failures.</summary>
     public GroupHealth Weakest => Groups.MinBy(static group => (group.Tolerance, group.Problem is null))!;
 
@@ -39,9 +45,10 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
                 1 => $"1 more server may fail (limited by {Weakest.Name})",
                 var several => $"{several} more servers may fail (limited by {Weakest.Name})",
             };
-            return Troubled is { } group
+            var verdict = Troubled is { } group
                 ? $"{State}: {tolerance}. In {group.Name}, {(group with { Recovery = ChooseRecovery() }).Problem}."
                 : $"{State}: {tolerance}.";
+            return OutboxProblem is null ? verdict : $"{verdict} {OutboxProblem}";
         }
     }
 

@@ -113,7 +113,10 @@ public sealed class OutboxHandlers
         }
         catch (PayloadException unreadable)
         {
-            throw new InvalidOperationException($"no handler can read the message; {Remedy} ({unreadable.Message})", unreadable);
+            var problem = unreadable.UnlistedName is { } name
+                ? $"a message of type {name} has no handler; {Remedy}"
+                : $"the message cannot be read: {unreadable.Message}";
+            throw new InvalidOperationException(problem, unreadable);
         }
 
         foreach (var handler in _handlers)

@@ -54,9 +54,9 @@ public abstract class StateMachine<TState> : TypedStateMachine
 
     internal override object BoxedState => _state;
 
-    private protected override IStateMachineSnapshot TakeStateSnapshot() => JsonSnapshot.Of(_state);
+    internal override ICanonicalSnapshot TakeStateSnapshot() => (ICanonicalSnapshot)JsonSnapshot.Of(_state);
 
-    private protected override IStateMachineRestore BeginStateRestore() => JsonSnapshot.Restore<TState>(state => _state = state);
+    internal override IStateMachineRestore BeginStateRestore() => JsonSnapshot.Restore<TState>(state => _state = state);
 
     private static TState CreateState() => typeof(TState).IsValueType || typeof(TState).GetConstructor([]) is not null
         ? Activator.CreateInstance<TState>()

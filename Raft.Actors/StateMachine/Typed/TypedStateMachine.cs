@@ -1,7 +1,9 @@
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Typed;
+using Raft.Settings;
 
 namespace Raft;
 
@@ -13,6 +15,7 @@ public abstract class TypedStateMachine
 {
     private ChangeFeed? _feed;
     private long _maxPublishedBytes;
+    private QueryVerifier? _queryVerifier;
 
     private protected TypedStateMachine()
     {
@@ -83,11 +86,11 @@ public abstract class TypedStateMachine
         }
 
         var handler = Handlers.FindQuery(query) ?? throw new InvalidOperationException(Handlers.DescribeMissing("query", query));
-        return handler(query);
+        return _queryVerifier is null ? handler(query) : _queryVerifier.Run(this, handler, query);
     }
 
     IStateMachineSnapshot IStateMachine.TakeSnapshot() =>
-        new TypedSnapshot((ICanonicalSnapshot)TakeStateSnapshot(), Timers.ToArray(), Outbox.ToArray());
+        new TypedSnapshot(TakeStateSnapshot(), Timers.ToArray(), Outbox.ToArray());
 
     IStateMachineRestore IStateMachine.BeginRestore() =>
         new TypedSnapshot.Reader(BeginStateRestore(), Handlers, (timers, outbox) =>
@@ -119,17 +122,41 @@ public abstract class TypedStateMachine
     /// <summary>Connects a typed state machine to the feed of its server or slot. Other state machines are left alone.</summary>
     /// <param name="machine">A new state machine.</param>
     /// <param name="feed">The feed; null if the group cannot be watched.</param>
-    /// <param name="maxBytes">The size of one command's changes that is known to fit into a response.</param>
-    internal static IStateMachine Attach(IStateMachine machine, ChangeFeed? feed, long maxBytes)
+    /// <param name="settings">The group's settings.</param>
+    internal static IStateMachine Attach(IStateMachine machine, ChangeFeed? feed, RaftSettings settings)
     {
         if (machine is TypedStateMachine typed)
         {
             typed._feed = feed;
-            typed._maxPublishedBytes = maxBytes;
+
+            // A response is known to have room for as much as a command.
+            typed._maxPublishedBytes = settings.Admission.MaxCommandBytes;
+            if (settings.Snapshots.Verify == StateVerification.Always)
+            {
+                typed.VerifyQueries();
+            }
         }
 
         return machine;
     }
+
+    internal static string HashOf(ICanonicalSnapshot snapshot)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        foreach (var block in snapshot.CanonicalBlocks())
+        {
+            hash.AppendData(block.Span);
+        }
+
+        return Convert.ToHexStringLower(hash.GetHashAndReset(), 0, 8);
+    }
+
+    /// <summary>Lets a query that changes the state fail from now on.</summary>
+    internal void VerifyQueries() => _queryVerifier = new QueryVerifier();
+
+    internal abstract ICanonicalSnapshot TakeStateSnapshot();
+
+    internal abstract IStateMachineRestore BeginStateRestore();
 
     /// <summary>Refuses a state machine whose initial state cannot be stored, before it has accepted a command.</summary>
     /// <exception cref="RaftConfigurationException">The state cannot be serialized.</exception>
@@ -201,8 +228,8 @@ public abstract class TypedStateMachine
     /// <typeparam name="TQuery">The query's type. An abstract type covers the types that derive from it.</typeparam>
     /// <typeparam name="TResult">The result's type, as the query declares it.</typeparam>
     /// <param name="handler">
-    /// Reads the state, and must not change it. An exception fails only this query. The result may be part of the state, because
-    /// it is copied.
+    /// Reads the state, and must not change it; in development and tests, a change is undone and fails the query. An exception
+    /// fails only this query. The result may be part of the state, because it is copied.
     /// </param>
     /// <exception cref="RaftConfigurationException">Another handler already covers such queries.</exception>
     protected void Query<TQuery, TResult>(Func<TQuery, TResult> handler)
@@ -227,10 +254,6 @@ public abstract class TypedStateMachine
     /// </summary>
     /// <param name="command">The command.</param>
     protected virtual bool MayUseDiskReserve(ICommand command) => false;
-
-    private protected abstract IStateMachineSnapshot TakeStateSnapshot();
-
-    private protected abstract IStateMachineRestore BeginStateRestore();
 
     private HandlerTable NewHandlers => IsStarted
         ? throw new InvalidOperationException($"{GetType().Name} adds a handler after it has started; add it in the constructor.")

@@ -36,6 +36,7 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
         var listed = JsonNode.Parse((await HostCommands.RunAsync(["outbox", "list", .. url])).Output)!;
         var id = (string)listed["groups"]![0]!["next"]![0]!["id"]!;
         Assert.Contains($"raftctl outbox drop {id}", problem, StringComparison.Ordinal);
+        Assert.Contains($"outbox drop {id}", (await HostCommands.RunAsync(["status", .. url])).Output, StringComparison.Ordinal);
         Assert.Equal(0, (await HostCommands.RunAsync(["outbox", "drop", id, .. url])).Code);
 
         Assert.Equal("behind", (await NextAsync()).Body.Text);

@@ -94,6 +94,49 @@ public sealed class TypedStateMachineTests
         await host.StopAsync();
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Query_that_changes_the_state_fails_and_is_undone(bool thenThrows)
+    {
+        var group = new RaftTestGroup(3, static () => new Careless());
+        var slots = new RaftTestPartitionedGroup(1, 1, static () => new Careless());
+        group.Apply(new Post("a"));
+        slots.Apply("key", new Post("a"));
+        var check = new StateMachineCheck(static () => new Careless()) { Queries = [new Pop(thenThrows)] };
+
+        Action[] attempts =
+        [
+            () => group.Read(new Pop(thenThrows)),
+            () => slots.Read("key", new Pop(thenThrows)),
+            () => check.Run(static _ => new Post("a")),
+        ];
+
+        Assert.All(attempts, static attempt => Assert.Contains(
+            "the query Pop has changed the state", Assert.ThrowsAny<Exception>(attempt).Message, StringComparison.Ordinal));
+        group.WaitForAgreement();
+    }
+
+    [Fact]
+    public void Replicas_that_differ_have_no_agreement()
+    {
+        var group = new RaftTestGroup(3, static () => new Careless());
+        group.Apply(new Post("random"));
+
+        Assert.Contains("states differ", Assert.Throws<InvalidOperationException>(group.WaitForAgreement).Message);
+    }
+
+    private sealed record Pop(bool ThenThrows) : IQuery<bool>;
+
+    private sealed class Careless : StateMachine<Queue<string>>
+    {
+        public Careless()
+        {
+            Command<Post>(post => State.Enqueue(post.Text == "random" ? $"{Guid.NewGuid()}" : post.Text));
+            Query<Pop, bool>(pop => State.TryDequeue(out _) && pop.ThenThrows ? throw new FormatException() : true);
+        }
+    }
+
     private sealed record Greet : ICommand<byte[]>;
 
     private sealed class Greeter : StateMachine<int>

@@ -32,7 +32,7 @@ internal static class ClusterEndpoints
             ClusterHealth.SurveyAsync(server.System, server.Settings.Group, StatusTimeout, context.RequestAborted)));
         var groups = surveys.SelectMany(survey =>
             survey.Groups.Where(group => only is null || group.Name == only || survey.Groups[0].Name == only));
-        var cluster = new ClusterHealth([.. groups]);
+        var cluster = new ClusterHealth([.. groups]) { OutboxProblem = await FindOutboxProblemAsync(servers, only) };
         if (cluster.Groups.IsEmpty)
         {
             throw new RequestRefusedException(
@@ -51,6 +51,20 @@ internal static class ClusterEndpoints
             NeededBy = cluster.Groups.Where(group => group.Needs(self)).Select(static group => group.Name),
             Groups = cluster.Groups.Select(Show),
         });
+    }
+
+    private static async Task<string?> FindOutboxProblemAsync(IReadOnlyList<StartedServer> servers, string? only)
+    {
+        foreach (var server in servers.Where(server => only is null || server.Settings.Group == only))
+        {
+            var health = new ServerHealth(server.System, server.Settings.Group, HealthLimits.Default);
+            if (await health.FindProblemAsync(HealthCheckKind.Outbox, StatusTimeout, CancellationToken.None) is { } problem)
+            {
+                return $"But the outbox of {health.Group} is stuck: {problem}.";
+            }
+        }
+
+        return null;
     }
 
     private static object Show(GroupHealth group) => new

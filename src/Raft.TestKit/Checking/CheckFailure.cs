@@ -1,4 +1,5 @@
 using Raft.Actors.Api.Json;
+using Raft.Actors.StateMachine.Typed;
 
 namespace Raft.TestKit.Checking;
 
@@ -24,6 +25,11 @@ internal sealed record CheckFailure(
     public static CheckFailure FromException(IReadOnlyList<string> commands, ThrownByMachineException exception)
     {
         var location = exception.Index == 0 ? "At the beginning" : $"At {DescribeCommand(commands, exception.Index)}";
+        if (exception.InnerException is QueryChangedStateException changed)
+        {
+            return new("a query changes its state", location, [changed.Message], "That replica would diverge.", changed);
+        }
+
         return RoundTripException.FindIn(exception) is { } refusal && !exception.IsFromApply
             ? FromRefusal(location, refusal)
             : FromException(location, exception);

@@ -227,8 +227,8 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
         differences,
         """
         The second instance ran slightly later, on another thread with another culture, and received the commands in batches.
-        Apply may depend only on the command and the state: no clock (use Command.Timestamp or LogTime), no Random,
-        no Guid.NewGuid, no culture, no order of a HashSet or Dictionary.
+        Apply may depend only on the command and the state: no clock (use the Timestamp or LogTime of the command's context),
+        no Random, no Guid.NewGuid, no culture, no order of a HashSet or Dictionary.
         """);
 
     private static CheckFailure IncompleteSnapshotFailure(string location, IReadOnlyList<string> differences) => new(

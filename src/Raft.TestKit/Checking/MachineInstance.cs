@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Typed;
 using Raft.Settings;
 
 namespace Raft.TestKit.Checking;
@@ -79,7 +80,8 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     /// <param name="index">The index of the last applied command.</param>
     public StateObservation Observe(int index)
     {
-        var queryResults = subject.Queries.Select(query => ($"result of {ValueFormatter.Format(query)}", Query(query)));
+        (machine as TypedStateMachine)?.VerifyQueries();
+        var queryResults = subject.Queries.Select(query => ($"result of {ValueFormatter.Format(query)}", Query(query, index)));
         var fields = FormatState().Select(static field => ($"field {field.Name}", field.Text));
         return new StateObservation([.. queryResults, .. fields], TakeSnapshot(index, static () => { }));
     }
@@ -181,11 +183,17 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     }
 
     /// <summary>Runs a query, and returns the formatted result or exception.</summary>
-    public string Query(object query)
+    /// <param name="query">The query.</param>
+    /// <param name="index">The index of the last applied command.</param>
+    public string Query(object query, int index = 0)
     {
         try
         {
             return ValueFormatter.Format(machine.Query(query is byte[] bytes ? new ReadOnlyMemory<byte>(bytes) : query));
+        }
+        catch (QueryChangedStateException exception)
+        {
+            throw new ThrownByMachineException("Query", index, exception);
         }
         catch (Exception exception)
         {

@@ -83,8 +83,10 @@ internal sealed class SimulatedGroup
 
     /// <summary>Whether the leader has committed its whole log, and every running, connected server has applied it.</summary>
     public bool HasConverged => Leader?.Observe() is { InFlight: 0 } leader && leader.CommitIndex == leader.Log.LastIndex
-        && Servers.TrueForAll(server =>
-            !server.IsUp || _isolated.Contains(server) || server.Observe()?.LastApplied == leader.CommitIndex);
+        && Connected.All(server => server.Observe()?.LastApplied == leader.CommitIndex);
+
+    /// <summary>The servers that are running and not isolated.</summary>
+    public IEnumerable<SimulatedServer> Connected => Servers.Where(server => server.IsUp && !_isolated.Contains(server));
 
     /// <summary>Starts a stopped server from the contents of its disk.</summary>
     public void Start(SimulatedServer server)

@@ -411,7 +411,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "            case Tick.Refresh:\n                Refresh();\n", "            case Tick.Refresh:\n")
             with { Needs = "ledger" },
         ForProduct("liveness: a new leader restarts a timer", "StateMachine/TimedCommands.cs",
-            ": replica.Settings.LogTimeInterval;", ": TimeSpan.FromMilliseconds(next.LogTime - state.Sessions.Time);")
+            ": replica.Settings.LogTimeInterval);", ": TimeSpan.FromMilliseconds(due - state.Sessions.Time));")
             with { Needs = "ledger" },
         ForProduct("integrity: a minority outvotes a replica", "StateMachine/Integrity/CheckRules.cs",
             "Witnesses(state) >= Quorum.SizeOf(voters) && 2 * state.Count() > compared", "Witnesses(state) >= 1")

@@ -115,7 +115,7 @@ internal sealed class PartitionedServer
         Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched, RaftSettings settings, PayloadCodec codec,
         string? directory)
     {
-        var feeds = new SlotFeeds(stateMachine, settings.Watch.MaxBytes, settings.Admission.MaxCommandBytes);
+        var feeds = new SlotFeeds(stateMachine, settings);
         var watched = isWatched ? feeds : null;
         return (
             () => new PartitionMachine(feeds.CreateMachine, codec) { Feeds = watched, SpoolDirectory = directory },

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Raft.Partitions.Messages;
+using Raft.Settings;
 
 namespace Raft.Partitions.StateMachine;
 
@@ -9,11 +10,10 @@ namespace Raft.Partitions.StateMachine;
 /// instead of polling.
 /// </summary>
 /// <param name="factory">Creates a slot's state machine with its feed.</param>
-/// <param name="maxBytes">
-/// The value of <c>raft.watch.max-bytes</c>. Each feed gets a sixteenth of it, because there may be a thousand feeds.
+/// <param name="settings">
+/// The group's settings. Each feed gets a sixteenth of <c>raft.watch.max-bytes</c>, because there may be a thousand feeds.
 /// </param>
-/// <param name="maxCommandBytes">The value of <c>raft.admission.max-command-bytes</c>.</param>
-internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long maxBytes, long maxCommandBytes)
+internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, RaftSettings settings)
 {
     private const int FeedSizeDivisor = 16;
     private const int MaxResponseBytes = 64 * 1024;
@@ -24,12 +24,12 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long ma
     /// The feed that reports which slot received a command. Each key is a <see cref="SlotEnvelope"/> with the slot number,
     /// and the indexes are the partition's log indexes.
     /// </summary>
-    public ChangeFeed Signals { get; } = new(maxBytes / FeedSizeDivisor);
+    public ChangeFeed Signals { get; } = new(settings.Watch.MaxBytes / FeedSizeDivisor);
 
     public IStateMachine CreateMachine()
     {
-        var feed = new ChangeFeed(maxBytes / FeedSizeDivisor);
-        var machine = TypedStateMachine.Attach(factory(feed), feed, maxCommandBytes);
+        var feed = new ChangeFeed(settings.Watch.MaxBytes / FeedSizeDivisor);
+        var machine = TypedStateMachine.Attach(factory(feed), feed, settings);
         _feeds.AddOrUpdate(machine, feed);
         return machine;
     }
