@@ -42,7 +42,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
     /// Copies or serializes a result at once. It may be part of the state, which the next command changes, and which its
     /// receiver must not be able to change.
     /// </summary>
-    /// <returns>A copy, an <see cref="EncodedPayload"/>, or the <see cref="PayloadException"/> that prevents both.</returns>
+    /// <returns>A copy, a <see cref="CapturedObject"/>, or the <see cref="PayloadException"/> that prevents both.</returns>
     public object? CaptureResult(object? result)
     {
         if (result is CommandRejected || !PayloadCodec.IsLiveObject(result))
@@ -52,7 +52,8 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
 
         try
         {
-            return codec.EncodeResult(result);
+            var (payload, copy) = codec.EncodeResult(result);
+            return new CapturedObject(payload) { Copy = copy };
         }
         catch (PayloadException failure)
         {
@@ -72,7 +73,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
     {
         try
         {
-            return response is Applied { Result: EncodedPayload or PayloadException } applied
+            return response is Applied { Result: CapturedObject or EncodedPayload or PayloadException } applied
                 ? applied with { Result = DecodeResult(applied.Result) }
                 : response;
         }
@@ -88,6 +89,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
 
     private object? DecodeResult(object? captured) => captured switch
     {
+        CapturedObject fresh => fresh.Copy ?? codec.DecodeResult(fresh.Payload),
         EncodedPayload encoded => codec.DecodeResult(encoded),
         PayloadException cause =>
             throw new PayloadException($"the server failed to serialize the result: {cause.Message}", cause),

@@ -237,7 +237,7 @@ public sealed class RoundTripTests
         Assert.Contains(Items[0], (IReadOnlySet<Item>)Returned(Items.ToFrozenSet()));
         Assert.Throws<PayloadException>(() => codec.EncodeResult((1, new Cell())));
         Assert.Throws<PayloadException>(() => codec.EncodeReadable(nested));
-        Assert.Throws<PayloadException>(() => codec.Decode(codec.EncodeResult(nested)));
+        Assert.Throws<PayloadException>(() => codec.Decode(codec.EncodeResult(nested).Payload));
     }
 
     [Theory]
@@ -274,7 +274,7 @@ public sealed class RoundTripTests
     }
 
     private static T Returned<T>(T result) =>
-        (T)new PayloadCodec([typeof(Item)]).DecodeResult(new PayloadCodec([typeof(Item)]).EncodeResult(result))!;
+        (T)new PayloadCodec([typeof(Item)]).DecodeResult(new PayloadCodec([typeof(Item)]).EncodeResult(result).Payload)!;
 
     private static T Restored<T>(T state)
         where T : notnull => Restored<T, T>(state);

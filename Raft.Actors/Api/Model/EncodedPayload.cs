@@ -37,7 +37,11 @@ internal readonly record struct EncodedPayload(PayloadFormat Format, ReadOnlyMem
 }
 
 /// <summary>
-/// A command or query that was serialized when its caller submitted it, so that the caller may change the object afterwards.
+/// A command, query or result that was serialized when it was handed over, so that its owner may change it afterwards.
 /// Unlike a bare <see cref="EncodedPayload"/> in a request, it has not been shown to be readable.
 /// </summary>
-internal sealed record CapturedObject(EncodedPayload Payload);
+internal sealed record CapturedObject(EncodedPayload Payload)
+{
+    /// <summary>For a result, the object that its verification read back, which its one receiver may keep; else null.</summary>
+    public object? Copy { get; init; }
+}

@@ -147,8 +147,9 @@ internal sealed class PayloadCodec
     /// <summary>
     /// Encodes a result, and verifies that its data is read back. A comparer or the sharing of an object may be lost.
     /// </summary>
+    /// <returns>The payload, and the object that was decoded from it, if any.</returns>
     /// <exception cref="PayloadException">The value cannot be encoded, or would change; the message names the member.</exception>
-    public EncodedPayload EncodeResult(object? value) => EncodeVerified(value, isResult: true).Payload;
+    public (EncodedPayload Payload, object? Copy) EncodeResult(object? value) => EncodeVerified(value, isResult: true);
 
     /// <summary>
     /// Encodes a command or query like <see cref="EncodeRequest"/>, and verifies that <see cref="Decode"/> accepts it, because a

@@ -239,7 +239,7 @@ internal static class ReplyFormat
         EncodedPayload payload;
         try
         {
-            payload = codec.EncodeResult(result);
+            payload = codec.EncodeResult(result).Payload;
         }
         catch (PayloadException failure)
         {

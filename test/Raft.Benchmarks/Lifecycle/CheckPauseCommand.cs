@@ -8,7 +8,7 @@ namespace Raft.Benchmarks.Lifecycle;
 
 /// <summary>
 /// The longest write during a consistency check of a 26 MB <see cref="JsonSnapshot"/> on one server: when the state is copied,
-/// and when it is declared as an interface, so that it has to be serialized at once.
+/// and when it holds a lazy sequence, so that it has to be serialized at once.
 /// </summary>
 internal static class CheckPauseCommand
 {
@@ -68,7 +68,7 @@ internal static class CheckPauseCommand
         public object? Query(object query) => null;
 
         public IStateMachineSnapshot TakeSnapshot() =>
-            isCopied ? JsonSnapshot.Of(_accounts) : JsonSnapshot.Of<IReadOnlyDictionary<string, Account>>(_accounts);
+            isCopied ? JsonSnapshot.Of(_accounts) : JsonSnapshot.Of(_accounts.Select(static account => account));
 
         public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<Dictionary<string, Account>>(all => _accounts = all);
     }
