@@ -2,6 +2,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Raft.Hosting;
 using Raft.TestKit;
 using Raft.Tests.Hosting;
@@ -18,8 +19,13 @@ public sealed class UnstorableStateTests : IDisposable
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     private readonly TemporaryDirectory _directory = new();
+    private readonly AwaitedLog _log = new(Member, Timeout);
 
-    public void Dispose() => _directory.Dispose();
+    public void Dispose()
+    {
+        _log.Dispose();
+        _directory.Dispose();
+    }
 
     [Fact]
     public void Test_group_fails_the_command_that_spoils_the_state()
@@ -70,15 +76,16 @@ public sealed class UnstorableStateTests : IDisposable
     [Theory]
     [InlineData("Development", false)]
     [InlineData("Production", true)]
-    public async Task Host_in_development_or_with_a_temporary_server_fails_the_command(string environment, bool isTemporary)
+    public async Task Host_in_development_or_with_a_temporary_server_stops_at_the_command(string environment, bool isTemporary)
     {
         using var host = await StartAsync(environment, isTemporary);
         var client = host.Services.GetRequiredService<RaftClient>();
         await client.ApplyAsync(0, Timeout);
 
-        var refusal = await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync(1, Timeout));
+        // The client retries until its timeout, as after any fault of the state machine.
+        await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync(1, TimeSpan.FromSeconds(2)));
 
-        Assert.Contains(Member, refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("the state machine threw", await _log.NextAsync(), StringComparison.Ordinal);
         await host.StopAsync();
     }
 
@@ -127,6 +134,7 @@ public sealed class UnstorableStateTests : IDisposable
     private async Task<IHost> StartAsync(string environment, bool isTemporary = false, params string[] settings)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = environment });
+        builder.Logging.AddProvider(_log);
         var port = HostGroup.FreePorts(1)[0];
         builder.Configuration.AddConfiguration(RaftConfigurationTests.Of(
             [$"Servers:n1=127.0.0.1:{port}", "ServerId=n1", $"Storage:Directory={_directory["data"]}", .. settings]));
