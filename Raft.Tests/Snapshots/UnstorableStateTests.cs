@@ -111,7 +111,8 @@ public sealed class UnstorableStateTests : IDisposable
         Assert.Null(await FindProblemAsync(host));
 
         var refused = await runtime.GetServer("tally").Ask<SnapshotNotTaken>(new TakeSnapshot(), Timeout);
-        var backup = await Assert.ThrowsAnyAsync<Exception>(() => runtime.Backups.WriteAsync(_directory["tally.raftbackup"]));
+        var backup = await Assert.ThrowsAnyAsync<Exception>(
+            () => runtime.Backups.WriteAsync(_directory["tally.raftbackup"], new() { RetryTimeout = TimeSpan.FromSeconds(1) }));
 
         Assert.Contains(Member, refused.Message, StringComparison.Ordinal);
         Assert.Contains(Member, backup.Message, StringComparison.Ordinal);
