@@ -76,6 +76,9 @@ public sealed class CommandContext
     /// <typeparam name="T">The value's type. Watchers name it, or one of its base types.</typeparam>
     /// <param name="key">The key, such as <c>seat/12</c>. Watchers select keys by their prefix.</param>
     /// <param name="value">The new value. Null is the same as <see cref="PublishRemoval"/>.</param>
+    /// <exception cref="System.Runtime.Serialization.SerializationException">
+    /// The value would not be read back equal (docs/guide/serialization.md). Unless it is caught, that stops the group.
+    /// </exception>
     public void Publish<T>(string key, T value)
     {
         if (value is null)
@@ -103,6 +106,9 @@ public sealed class CommandContext
     /// Messages with the same key are delivered one at a time, in the order sent, so one that fails delays those behind it.
     /// By default all messages share one key. Pass a customer's ID, for example, to deliver those of others concurrently.
     /// </param>
+    /// <exception cref="System.Runtime.Serialization.SerializationException">
+    /// The message would not be read back equal (docs/guide/serialization.md). Unless it is caught, that stops the group.
+    /// </exception>
     public void Send<T>(T message, string orderingKey = "")
         where T : notnull
     {
