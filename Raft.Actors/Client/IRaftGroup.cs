@@ -45,7 +45,7 @@ public interface IRaftGroup
     /// <summary>
     /// Streams what commands publish (<see cref="CommandContext.Publish"/>), in order and without gaps, even if servers fail.
     /// </summary>
-    /// <typeparam name="TValue">The type of the values under the prefix, or one of their base types.</typeparam>
+    /// <typeparam name="TValue">The type of the values under the prefix, or an abstract type that they derive from.</typeparam>
     /// <param name="prefix">The start of the keys to watch. An empty string matches all.</param>
     /// <param name="after">
     /// A revision from <see cref="ReadWithRevisionAsync"/> or <see cref="Change{TValue}.ResumeAfter"/>. By default the watch

@@ -29,8 +29,8 @@ public sealed record OutboxSettings
     public long MaxBytes { get; init; }
 
     /// <summary>
-    /// The number of messages that a leader delivers at the same time (<c>max-concurrency</c>). Must be positive. The default is
-    /// 16.
+    /// The number of messages of one type that a leader delivers at the same time (<c>max-concurrency</c>). Must be positive. The
+    /// default is 16.
     /// </summary>
     public int MaxConcurrency { get; init; }
 

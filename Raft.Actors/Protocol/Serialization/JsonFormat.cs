@@ -70,6 +70,11 @@ internal sealed class JsonFormat : IObjectFormat
     /// <inheritdoc />
     public IEnumerable<CarriedType> Types { get; }
 
+    public static string TypeNameIn(ReadOnlySpan<byte> bytes) => Text(NameIn(bytes));
+
+    /// <summary>Returns whether the instances of a class are written as one of the listed types.</summary>
+    public bool IsListed(Type actual) => FindListed(actual) is not null;
+
     /// <inheritdoc />
     public byte[] Write(object value, int maxBytes)
     {

@@ -116,6 +116,9 @@ internal sealed class PayloadCodec
         return types.ToImmutable();
     }
 
+    /// <summary>Returns whether JSON is the preferred format, and can write the instances of a class.</summary>
+    public bool IsListed(Type actual) => _formats[0].Format is JsonFormat json && json.IsListed(actual);
+
     /// <summary>Encodes a command, a query or a result, without verifying that it is read back as it was written.</summary>
     /// <param name="value">
     /// Null, bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>, which are not copied and must not be modified

@@ -22,9 +22,27 @@ internal static class TypedPayloads
     /// <summary>Returns whether a type must be listed. Bytes pass through a codec unchanged.</summary>
     public static bool IsObjectType(Type type) => type != typeof(byte[]) && type != typeof(ReadOnlyMemory<byte>);
 
-    /// <summary>Serializes a copy of a value.</summary>
-    /// <exception cref="PayloadException">The value would not read back equal.</exception>
-    public static EncodedPayload Encode<T>(T value) => Cache<T>.Codec.EncodeReadable(OwnedBytes.TryCopy(value) ?? value).Payload;
+    /// <summary>
+    /// Serializes a copy of a value by the rules for results. Those for commands refuse more, and a refusal here stops the group.
+    /// </summary>
+    /// <exception cref="PayloadException">The value's data would not be read back.</exception>
+    public static EncodedPayload Encode<T>(T value)
+    {
+        var owned = OwnedBytes.TryCopy(value) ?? value!;
+        if (!PayloadCodec.IsLiveObject(owned))
+        {
+            return Cache<T>.Codec.EncodeRequest(owned);
+        }
+
+        // The declared type may be object, or a base type that does not stand for this class.
+        var actual = owned.GetType();
+        var codec = Cache<T>.Codec.IsListed(actual) ? Cache<T>.Codec : CodecOf([CompositeTypes.StoredTypeOf(actual) ?? actual]);
+        return codec.EncodeResult(owned).Payload;
+    }
+
+    /// <summary>Returns the stored name of a payload's type, or its format if it has none.</summary>
+    public static string TypeNameIn(EncodedPayload payload) =>
+        payload.Format == PayloadFormat.Json ? JsonFormat.TypeNameIn(payload.Bytes.Span) : payload.Format.ToString();
 
     /// <summary>Deserializes a value, and ignores the properties that this release lacks.</summary>
     /// <exception cref="PayloadException">The value is not a <typeparamref name="T"/>.</exception>

@@ -101,6 +101,20 @@ public sealed class OutboxHandlers
 
     internal OutboxTarget ForGroup(string group) => new(group, DeliverAsync);
 
+    private object Decode(EncodedPayload payload)
+    {
+        try
+        {
+            // A message with a property that this release lacks must wait for a leader that has it.
+            return Codec.Decode(payload)!;
+        }
+        catch (PayloadException unlisted) when (unlisted.UnlistedName is not null)
+        {
+            // A collection is stored as its own class, while its handler may declare an interface.
+            return Codec.DecodeResult(payload)!;
+        }
+    }
+
     private async Task DeliverAsync(OutboxDelivery delivery, CancellationToken cancellationToken)
     {
         // The caller is the state machine's thread, which a handler must not block.
@@ -109,7 +123,7 @@ public sealed class OutboxHandlers
         object decoded;
         try
         {
-            decoded = Codec.Decode(delivery.Payload)!;
+            decoded = Decode(delivery.Payload);
         }
         catch (PayloadException unreadable)
         {

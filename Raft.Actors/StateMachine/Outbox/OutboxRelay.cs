@@ -2,6 +2,7 @@ using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Settings;
 
 namespace Raft.Actors.StateMachine.Outbox;
@@ -33,20 +34,20 @@ internal sealed class OutboxRelay(
     // Bounds the size of a removal, and the number of messages that a crash repeats.
     private const int MaxUnconfirmed = 256;
 
-    // Bounds the work per command while a handler fails for very many ordering keys.
-    private const int MaxStarted = 1024;
+    // An outbox with more ordering keys is not scanned after every command, but after a pause that grows with their number.
+    private const int MaxKeysWithoutPause = 256;
 
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RemovalRetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ScanPausePerKey = TimeSpan.FromMicroseconds(10);
     private static readonly Tick RetryRemoval = new(null);
+    private static readonly ScanDue Scan = new();
 
     private readonly Dictionary<OutboxId, Progress> _started = [];
     private readonly List<OutboxId> _delivered = [];
-    private readonly Queue<Progress> _retries = [];
+    private readonly SortedDictionary<string, Bulkhead> _bulkheads = new(StringComparer.Ordinal);
     private readonly LogRateLimiter _logLimiter = new();
 
-    // Includes attempts that ignore their cancellation, so that a hanging handler cannot accumulate tasks.
-    private int _running;
     private long _removals;
     private (OutboxId? Id, TimeSpan Since) _oldest;
 
@@ -64,7 +65,8 @@ internal sealed class OutboxRelay(
         else
         {
             RemoveDelivered(outbox);
-            StartDeliveries(outbox);
+            FindDeliverable(outbox);
+            StartAttempts(outbox);
         }
 
         PublishStatus(outbox);
@@ -90,6 +92,12 @@ internal sealed class OutboxRelay(
     /// <summary>Cancels all attempts. The next leader delivers whatever is still in the outbox.</summary>
     public void Stop()
     {
+        // A follower gets here after every command.
+        if (_started.Count == 0)
+        {
+            return;
+        }
+
         foreach (var (id, progress) in _started)
         {
             timers.Cancel(new Tick(id));
@@ -98,7 +106,10 @@ internal sealed class OutboxRelay(
 
         _started.Clear();
         _delivered.Clear();
-        _retries.Clear();
+        foreach (var bulkhead in _bulkheads.Values)
+        {
+            bulkhead.Waiting.Clear();
+        }
     }
 
     private void RemoveDelivered(IOutboxQueue outbox)
@@ -122,40 +133,36 @@ internal sealed class OutboxRelay(
         timers.StartSingleTimer(RetryRemoval, RetryRemoval, RemovalRetryInterval);
     }
 
-    private void StartDeliveries(IOutboxQueue outbox)
+    private void FindDeliverable(IOutboxQueue outbox)
     {
-        while (_running < settings.Outbox.MaxConcurrency && _retries.TryDequeue(out var retry))
+        if (timers.IsTimerActive(Scan))
         {
-            if (outbox.Contains(retry.Message.Id))
-            {
-                StartAttempt(retry);
-            }
-            else
-            {
-                // An operator has dropped the message, or its slot has moved.
-                _started.Remove(retry.Message.Id);
-            }
+            return;
         }
 
+        var keys = 0;
         foreach (var sequence in outbox.Sequences)
         {
-            if (_running >= settings.Outbox.MaxConcurrency || _delivered.Count >= MaxUnconfirmed || _started.Count >= MaxStarted)
-            {
-                return;
-            }
+            EnqueueNext(sequence);
+            keys++;
+        }
 
-            StartNext(sequence);
+        if (keys > MaxKeysWithoutPause)
+        {
+            timers.StartSingleTimer(Scan, Scan, keys * ScanPausePerKey);
         }
     }
 
-    /// <summary>Starts the first undelivered message with one ordering key, unless it has been started.</summary>
-    private void StartNext(IEnumerable<PendingMessage> sequence)
+    /// <summary>Queues the first undelivered message with one ordering key, unless it has been started.</summary>
+    private void EnqueueNext(IEnumerable<PendingMessage> sequence)
     {
         foreach (var message in sequence)
         {
             if (!_started.TryGetValue(message.Id, out var progress))
             {
-                StartAttempt(_started[message.Id] = new Progress(message));
+                progress = new Progress(message, BulkheadOf(message));
+                _started.Add(message.Id, progress);
+                progress.Bulkhead.Waiting.Enqueue(progress);
                 return;
             }
 
@@ -166,19 +173,55 @@ internal sealed class OutboxRelay(
         }
     }
 
+    private Bulkhead BulkheadOf(PendingMessage message)
+    {
+        var type = TypedPayloads.TypeNameIn(message.Payload);
+        if (!_bulkheads.TryGetValue(type, out var bulkhead))
+        {
+            bulkhead = new Bulkhead();
+            _bulkheads.Add(type, bulkhead);
+        }
+
+        return bulkhead;
+    }
+
+    private void StartAttempts(IOutboxQueue outbox)
+    {
+        if (_started.Count == 0 || _delivered.Count >= MaxUnconfirmed)
+        {
+            return;
+        }
+
+        foreach (var bulkhead in _bulkheads.Values)
+        {
+            while (bulkhead.Running < settings.Outbox.MaxConcurrency && bulkhead.Waiting.TryDequeue(out var next))
+            {
+                if (outbox.Contains(next.Message.Id))
+                {
+                    StartAttempt(next);
+                }
+                else
+                {
+                    // An operator has dropped the message, or its slot has moved.
+                    _started.Remove(next.Message.Id);
+                }
+            }
+        }
+    }
+
     private void StartAttempt(Progress progress)
     {
         var message = progress.Message;
         var cancellation = new CancellationTokenSource();
         progress.Attempts++;
         progress.Cancellation = cancellation;
-        _running++;
+        progress.Bulkhead.Running++;
         timers.StartSingleTimer(new Tick(message.Id), new Tick(message.Id), settings.Outbox.Timeout);
 
         var self = actor.Self;
         var delivery = new OutboxDelivery(message.Id.Format(target.Group), message.Payload, progress.Attempts);
         _ = target.DeliverAsync(delivery, cancellation.Token).ContinueWith(
-            attempt => self.Tell(new AttemptEnded(message.Id, cancellation, FailureOf(attempt)), ActorRefs.NoSender),
+            attempt => self.Tell(new AttemptEnded(progress, cancellation, FailureOf(attempt)), ActorRefs.NoSender),
             CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
 
         static Exception? FailureOf(Task attempt) =>
@@ -187,8 +230,9 @@ internal sealed class OutboxRelay(
 
     private void OnAttemptEnded(AttemptEnded ended)
     {
-        _running--;
-        if (!_started.TryGetValue(ended.Id, out var progress) || progress.Cancellation != ended.Cancellation)
+        var progress = ended.Progress;
+        progress.Bulkhead.Running--;
+        if (progress.Cancellation != ended.Cancellation)
         {
             return;
         }
@@ -200,16 +244,16 @@ internal sealed class OutboxRelay(
             return;
         }
 
-        timers.Cancel(new Tick(ended.Id));
+        timers.Cancel(new Tick(progress.Message.Id));
         progress.IsDelivered = true;
-        _delivered.Add(ended.Id);
+        _delivered.Add(progress.Message.Id);
     }
 
     private void OnTick(Progress progress)
     {
         if (progress.Cancellation is null)
         {
-            _retries.Enqueue(progress);
+            progress.Bulkhead.Waiting.Enqueue(progress);
             return;
         }
 
@@ -252,9 +296,23 @@ internal sealed class OutboxRelay(
         metrics.Outbox = new OutboxStatus(level.Count, level.Bytes, oldest.Format(target.Group), _oldest.Since, failure);
     }
 
-    private sealed class Progress(PendingMessage message)
+    /// <summary>The attempts for one type of message. Types do not share places, so a slow service delays no other.</summary>
+    private sealed class Bulkhead
+    {
+        /// <summary>First attempts and retries take turns in one queue, so that neither starves the other.</summary>
+        public Queue<Progress> Waiting { get; } = [];
+
+        /// <summary>
+        /// Includes attempts that ignore their cancellation, so that a hanging handler cannot accumulate tasks.
+        /// </summary>
+        public int Running { get; set; }
+    }
+
+    private sealed class Progress(PendingMessage message, Bulkhead bulkhead)
     {
         public PendingMessage Message => message;
+
+        public Bulkhead Bulkhead => bulkhead;
 
         public bool IsDelivered { get; set; }
 
@@ -276,9 +334,12 @@ internal sealed class OutboxRelay(
     /// <summary>The end of a message's timeout or backoff, or of the wait for a removal if it names no message.</summary>
     private sealed record Tick(OutboxId? Id) : RelayMessage;
 
-    private sealed record AttemptEnded(OutboxId Id, CancellationTokenSource Cancellation, Exception? Failure) : RelayMessage;
+    private sealed record AttemptEnded(Progress Progress, CancellationTokenSource Cancellation, Exception? Failure)
+        : RelayMessage;
 
     private sealed record RemovalApplied(long Number) : RelayMessage;
+
+    private sealed record ScanDue : RelayMessage;
 
     private sealed record RemovalRefused : RelayMessage;
 }

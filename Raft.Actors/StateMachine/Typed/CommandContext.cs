@@ -51,9 +51,11 @@ public sealed class CommandContext
     /// <param name="name">The timer's name, such as <c>hold/12</c>.</param>
     /// <param name="delay">
     /// The delay in <see cref="LogTime"/>, which pauses while the group has no leader. Zero or less means as soon as possible.
+    /// That includes <see cref="Timeout.InfiniteTimeSpan"/>, which is also what a deadline 1 ms ago yields.
     /// </param>
     /// <param name="command">The command. It is applied exactly once and never early, and its result is discarded.</param>
     /// <exception cref="InvalidOperationException">The state machine has no handler for the command.</exception>
+    /// <exception cref="ArgumentException">The command would not be read back equal (docs/guide/serialization.md).</exception>
     public void Schedule(string name, TimeSpan delay, ICommand command) =>
         Schedule(name, _command.LogTime + ToMilliseconds(delay), isWallClock: false, command);
 
@@ -64,8 +66,19 @@ public sealed class CommandContext
     /// </param>
     /// <param name="command">The command. It is applied exactly once and never early, and its result is discarded.</param>
     /// <exception cref="InvalidOperationException">The state machine has no handler for the command.</exception>
+    /// <exception cref="ArgumentException">The command would not be read back equal (docs/guide/serialization.md).</exception>
     public void Schedule(string name, DateTimeOffset time, ICommand command) =>
         Schedule(name, _command.Timestamp + ToMilliseconds(time - Timestamp), isWallClock: true, command);
+
+    /// <summary>
+    /// Schedules a command at a wall-clock time. A time of an unspecified kind is UTC, because the servers' zones may differ.
+    /// </summary>
+    /// <inheritdoc cref="Schedule(string, DateTimeOffset, ICommand)" path="/param|/exception"/>
+    public void Schedule(string name, DateTime time, ICommand command)
+    {
+        var utc = time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time;
+        Schedule(name, new DateTimeOffset(utc, TimeSpan.Zero), command);
+    }
 
     /// <summary>Cancels a timer. Its command is then certainly not applied, even if it is already due.</summary>
     /// <param name="name">The timer's name.</param>
@@ -73,11 +86,11 @@ public sealed class CommandContext
     public bool Cancel(string name) => Machine.Timers.Remove(name);
 
     /// <summary>Publishes a key's new value to watchers (<see cref="IRaftGroup.WatchAsync"/>).</summary>
-    /// <typeparam name="T">The value's type. Watchers name it, or one of its base types.</typeparam>
+    /// <typeparam name="T">The value's type. Watchers name it, or an abstract type that it derives from.</typeparam>
     /// <param name="key">The key, such as <c>seat/12</c>. Watchers select keys by their prefix.</param>
     /// <param name="value">The new value. Null is the same as <see cref="PublishRemoval"/>.</param>
-    /// <exception cref="System.Runtime.Serialization.SerializationException">
-    /// The value would not be read back equal (docs/guide/serialization.md). Unless it is caught, that stops the group.
+    /// <exception cref="ArgumentException">
+    /// The value would lose data in JSON (docs/guide/serialization.md). Unless it is caught, that stops the group.
     /// </exception>
     public void Publish<T>(string key, T value)
     {
@@ -87,7 +100,7 @@ public sealed class CommandContext
             return;
         }
 
-        var payload = TypedPayloads.Encode(value);
+        var payload = Store("value", value, TypedPayloads.Encode);
         byte[] bytes = [(byte)payload.Format, .. payload.Bytes.Span];
         AddChange(key, bytes);
     }
@@ -106,8 +119,8 @@ public sealed class CommandContext
     /// Messages with the same key are delivered one at a time, in the order sent, so one that fails delays those behind it.
     /// By default all messages share one key. Pass a customer's ID, for example, to deliver those of others concurrently.
     /// </param>
-    /// <exception cref="System.Runtime.Serialization.SerializationException">
-    /// The message would not be read back equal (docs/guide/serialization.md). Unless it is caught, that stops the group.
+    /// <exception cref="ArgumentException">
+    /// The message would lose data in JSON (docs/guide/serialization.md). Unless it is caught, that stops the group.
     /// </exception>
     public void Send<T>(T message, string orderingKey = "")
         where T : notnull
@@ -115,7 +128,7 @@ public sealed class CommandContext
         ArgumentNullException.ThrowIfNull(message);
         ArgumentNullException.ThrowIfNull(orderingKey);
         var id = new OutboxId(Revision, _messages++, _command.Timestamp);
-        Machine.Outbox.Add(new PendingMessage(id, orderingKey, TypedPayloads.Encode(message)));
+        Machine.Outbox.Add(new PendingMessage(id, orderingKey, Store("message", message, TypedPayloads.Encode)));
     }
 
     internal bool HasSent => _messages > 0;
@@ -133,12 +146,26 @@ public sealed class CommandContext
 
     private static long ToMilliseconds(TimeSpan delay) => (long)Math.Ceiling(Math.Max(0, delay.TotalMilliseconds));
 
+    private static EncodedPayload Store<T>(string kind, T value, Func<T, EncodedPayload> encode)
+    {
+        try
+        {
+            return encode(value);
+        }
+        catch (PayloadException cause)
+        {
+            // A PayloadException would tell the operator that this release cannot read the log, and to roll back.
+            throw new ArgumentException($"the {kind} cannot be stored: {cause.Message}", cause);
+        }
+    }
+
     private void Schedule(string name, long due, bool isWallClock, ICommand command)
     {
         ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(command);
         var id = new TimerId(Revision, _timers++);
-        Machine.Timers.Set(new PendingTimer(id, name, due, isWallClock, Machine.Handlers.EncodeTimerCommand(command)));
+        var payload = Store("timer's command", command, Machine.Handlers.EncodeTimerCommand);
+        Machine.Timers.Set(new PendingTimer(id, name, due, isWallClock, payload));
     }
 
     private void AddChange(string key, ReadOnlyMemory<byte>? value)

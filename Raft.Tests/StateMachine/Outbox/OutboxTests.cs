@@ -45,6 +45,57 @@ public sealed class OutboxTests
         Assert.Equal([first, first], ids);
     }
 
+    /// <summary>The failing messages have one key each. Handlers that hang have another type than the last message.</summary>
+    [Theory]
+    [InlineData(40, true)]
+    [InlineData(1100, false)]
+    public void Failing_keys_do_not_starve_another(int failing, bool hangs)
+    {
+        var delivered = 0;
+        var world = new SimulatedWorld(1, new Trace(false), new Sender().MessageTypes) { Logged = static (_, _) => { } };
+        var target = new OutboxTarget("test", (delivery, cancellationToken) =>
+        {
+            if (delivery.Payload.Bytes.Span.IndexOf("sound"u8) < 0)
+            {
+                return hangs ? new TaskCompletionSource().Task : Task.FromException(new IOException());
+            }
+
+            delivered++;
+            return Task.CompletedTask;
+        });
+        var group = new SimulatedGroup(world, new GroupPlan { Servers = 1, Outbox = target }, static _ => new Sender());
+        world.RunUntil(TimeSpan.FromSeconds(10));
+        group.Ask(group.Leader!, new Apply(new SendMany(failing, hangs)), static _ => { });
+        world.RunUntil(TimeSpan.FromSeconds(11));
+
+        group.Ask(group.Leader!, new Apply(new Post("sound")), static _ => { });
+        group.Ask(group.Leader!, new Apply(new Post("sound too")), static _ => { });
+        world.RunUntil(TimeSpan.FromSeconds(12));
+
+        Assert.Equal(2, delivered);
+    }
+
+    [Fact]
+    public void Message_is_stored_as_its_own_type_and_like_a_result()
+    {
+        var group = new RaftTestGroup(1, static () => new Sender());
+
+        group.Apply(new Forget("any"));
+
+        Assert.Equal(["object", "", "published"], group.GetDelivered<Letter>().Select(static message => message.Body.Text));
+    }
+
+    [Fact]
+    public void Value_that_cannot_be_stored_is_reported_as_an_exception_of_its_handler()
+    {
+        var group = new RaftTestGroup(1, static () => new Sender());
+
+        var failure = Assert.ThrowsAny<Exception>(() => group.Apply(new Remind("null")));
+
+        Assert.Contains("'Ring.Name' is null", failure.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("cannot be decoded", failure.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Messages_of_different_slots_have_different_IDs()
     {
@@ -58,5 +109,36 @@ public sealed class OutboxTests
 
         Assert.Equal(12, deliveries.DistinctBy(static message => message.Body).Count());
         Assert.Equal(12, deliveries.DistinctBy(static message => message.Id).Count());
+    }
+
+    private sealed record SendMany(int Count, bool HasOtherType) : ICommand;
+
+    private sealed class Sender : StateMachine<int>
+    {
+        public Sender()
+        {
+            Command<Post>(static (post, context) => context.Send(new Letter(post.Text)));
+            Command<SendMany>(static (many, context) =>
+            {
+                for (var key = 0; key < many.Count; key++)
+                {
+                    context.Send<object>(many.HasOtherType ? new Ring("slow") : new Letter("bad"), $"{key}");
+                }
+            });
+            Command<Forget, bool>(static (_, context) =>
+            {
+                context.Send<object>(new Letter("object"));
+                context.Send(new Letter(null!));
+                context.Publish("key", new Letter(null!));
+                context.Send(new Letter("published"));
+                return true;
+            });
+            Command<Ring>(static _ => { });
+            Command<Remind, DateTimeOffset>(static (remind, context) =>
+            {
+                context.Schedule(remind.Name, TimeSpan.Zero, new Ring(null!));
+                return context.Timestamp;
+            });
+        }
     }
 }
