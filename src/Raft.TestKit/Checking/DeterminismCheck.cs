@@ -227,7 +227,7 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
         differences,
         """
         The second instance ran slightly later, on another thread with another culture, and received the commands in batches.
-        Apply may depend only on the command and the state: no clock (use the Timestamp or LogTime of the command's context),
+        Apply may depend only on the command and the state: no clock (use Command.Timestamp or CommandContext.Timestamp),
         no Random, no Guid.NewGuid, no culture, no order of a HashSet or Dictionary.
         """);
 
