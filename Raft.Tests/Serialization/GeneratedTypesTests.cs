@@ -25,6 +25,15 @@ public sealed class GeneratedTypesTests(ITestOutputHelper output)
     [Trait("Category", "Slow")]
     public void Values_of_2000_random_types_are_read_back_equal_or_refused_and_no_sound_one_is_refused() => Run(types: 2000);
 
+    /// <summary>Found by the seed 139815450.</summary>
+    [Fact]
+    public void Numbers_that_are_not_finite_are_kept_in_a_nullable_collection()
+    {
+        var readings = new Readings([double.NaN], [float.NegativeInfinity, null], [[double.NaN]], new([double.NaN]), default);
+
+        Assert.Equal(Behavior.Of(readings), Behavior.Of(Restore(readings)));
+    }
+
     private static object Restore<T>(T state)
         where T : notnull
     {
@@ -94,4 +103,11 @@ public sealed class GeneratedTypesTests(ITestOutputHelper output)
             _failures.Add($"{verdict}: {value.GetType()}\n  {before}\n  {detail}");
         }
     }
+
+    private sealed record Readings(
+        ImmutableArray<double>? Doubles,
+        ImmutableArray<float?>? Floats,
+        ImmutableArray<List<double>>? Lists,
+        ReadOnlyMemory<double>? Memory,
+        ImmutableArray<double> Unset);
 }

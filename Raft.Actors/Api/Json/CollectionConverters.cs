@@ -36,7 +36,7 @@ internal sealed class CollectionConverters(bool includesLists) : JsonConverterFa
         var isBase64 = model.ItemType == typeof(byte)
             && (typeToConvert.IsArray || model.Definition == typeof(Memory<>) || model.Definition == typeof(ReadOnlyMemory<>));
         return model.MayHaveComparer || model.IsView || Unsupported.Contains(CollectionModel.Of(model.ImpliedType)!.Definition!)
-            || (includesLists && !isBase64);
+            || (includesLists && !isBase64) || IsStructOfFloats(typeToConvert, model.ItemType);
     }
 
     public override JsonConverter CreateConverter(Type typeToConvert, JsonSerializerOptions options)
@@ -46,6 +46,13 @@ internal sealed class CollectionConverters(bool includesLists) : JsonConverterFa
             ? typeof(DictionaryConverter<,,>).MakeGenericType([typeToConvert, .. model.ItemType.GenericTypeArguments])
             : typeof(SequenceConverter<,>).MakeGenericType(typeToConvert, model.ItemType);
         return (JsonConverter)Activator.CreateInstance(converter, options)!;
+    }
+
+    /// <summary>Inside a nullable struct, the built-in converter writes NaN and infinities, but cannot read them back.</summary>
+    private static bool IsStructOfFloats(Type collection, Type itemType)
+    {
+        var item = Nullable.GetUnderlyingType(itemType) ?? itemType;
+        return collection.IsValueType && (item == typeof(double) || item == typeof(float) || item == typeof(Half));
     }
 
     private class SequenceConverter<TCollection, T>(JsonSerializerOptions contract)
