@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Raft.Actors.StateMachine;
 using Raft.Actors.StateMachine.Typed;
 using Raft.Settings;
@@ -132,13 +131,7 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
             }
 
             beforeReading?.Invoke();
-            using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-            foreach (var block in canonical.CanonicalBlocks())
-            {
-                hash.AppendData(block.Span);
-            }
-
-            return new CanonicalHash(canonical.Format, Convert.ToHexStringLower(hash.GetHashAndReset(), 0, 8));
+            return new CanonicalHash(canonical.Format, TypedStateMachine.HashOf(canonical));
         }
         catch (Exception exception) when (exception is not ThrownByMachineException)
         {
