@@ -3,6 +3,7 @@ using System.Collections.ObjectModel;
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Raft;
 using Raft.Actors.Protocol.Serialization;
@@ -39,6 +40,11 @@ public sealed class RoundTripTests
         ["cycle"] = (Cycle, "it has a cycle or more than 64 levels at $.Next.Next"),
         ["view of a member"] = (View, ".Item2' is shared with another member"),
         ["keys of a member"] = (Keys, ".Item2' is shared with another member"),
+        ["slice after its array"] = (static () => Sliced(static all => (all, all.AsMemory(1))), ".Item2' is shared with"),
+        ["slice before its array"] = (static () => Sliced(static all => (all.AsMemory(1), all)), ".Item2' is shared with"),
+        ["names in any case"] = (
+            static () => Box(new JsonArray(new JsonObject(new JsonNodeOptions { PropertyNameCaseInsensitive = true }))),
+            ".Value' ignores the case of names"),
         ["changed key"] = (ChangedKey, ".Value' has 2 items, but is read back with 1"),
     };
 
@@ -307,6 +313,8 @@ public sealed class RoundTripTests
         List<int> items = [1];
         return (items, new ReadOnlyCollection<int>(items));
     }
+
+    private static object Sliced<T>(Func<byte[], T> both) => Box(both([1, 2, 3]));
 
     private static object Keys()
     {

@@ -133,12 +133,12 @@ internal abstract class CollectionModel
     public object Unwrap(object collection) => _underlying?.GetValue(collection) ?? collection;
 
     /// <summary>
-    /// Returns the mutable collection whose changes an instance shows, or null. Views, a dictionary's keys and LINQ queries
-    /// have one.
+    /// Returns the mutable collection whose changes an instance shows, or null. Views, slices of an array, a dictionary's keys
+    /// and LINQ queries have one.
     /// </summary>
     public object? FindMutableSource(object collection)
     {
-        var source = IsView ? Unwrap(collection) : _source?.GetValue(collection);
+        var source = IsView ? Unwrap(collection) : _source?.GetValue(collection) ?? ArrayBehind(collection);
         if (source is null || Of(source.GetType()) is not { } model)
         {
             return null;
@@ -146,6 +146,9 @@ internal abstract class CollectionModel
 
         return model.IsMutable(source) ? source : model.FindMutableSource(source);
     }
+
+    /// <summary>Returns the array of which an instance is a slice, or null.</summary>
+    public abstract Array? ArrayBehind(object collection);
 
     /// <summary>Returns whether an instance is an immutable dictionary with a comparer for its values.</summary>
     public bool HasValueComparer(object collection) => _valueComparer?.GetValue(collection) is { } comparer
@@ -294,6 +297,14 @@ internal abstract class CollectionModel
             Memory<T> memory => MemoryMarshal.ToEnumerable<T>(memory),
             ReadOnlyMemory<T> memory => MemoryMarshal.ToEnumerable(memory),
             _ => (IEnumerable)collection,
+        };
+
+        public override Array? ArrayBehind(object collection) => collection switch
+        {
+            ArraySegment<T> segment => segment.Array,
+            Memory<T> memory when MemoryMarshal.TryGetArray<T>(memory, out var segment) => segment.Array,
+            ReadOnlyMemory<T> memory when MemoryMarshal.TryGetArray(memory, out var segment) => segment.Array,
+            _ => null,
         };
 
         public override bool IsMutable(object collection) => collection switch

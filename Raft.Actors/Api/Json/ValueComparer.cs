@@ -67,7 +67,7 @@ internal sealed class ValueComparer
             (JsonElement one, JsonElement other) => one.ValueKind == other.ValueKind
                 && (one.ValueKind == JsonValueKind.Undefined || JsonElement.DeepEquals(one, other)),
             (JsonDocument one, JsonDocument other) => JsonElement.DeepEquals(one.RootElement, other.RootElement),
-            (JsonNode one, JsonNode other) => JsonNode.DeepEquals(one, other),
+            (JsonNode one, JsonNode other) => JsonNode.DeepEquals(one, other) && (comparesOnlyData || !IgnoresCase(one)),
             (IActorRef one, IActorRef other) => one.Path.Elements.SequenceEqual(other.Path.Elements),
             _ => written.Equals(read),
         };
@@ -75,11 +75,20 @@ internal sealed class ValueComparer
         {
             _ when written.GetType() != read.GetType() => TypeChanged(written, read),
             DateTime { Kind: DateTimeKind.Local } => new(string.Empty, "is a local time", "use UTC or a DateTimeOffset"),
+            JsonNode node when IgnoresCase(node) =>
+                new(string.Empty, "ignores the case of names, but is read back without that", "use default JsonNodeOptions"),
             string text when !JsonContract.IsWellFormed(text) =>
                 new(string.Empty, "contains half of a surrogate pair", "cut strings only between characters, or use bytes"),
             _ => new(string.Empty, "is read back with another value", StoreIt),
         };
     }
+
+    private static bool IgnoresCase(JsonNode? node) => node switch
+    {
+        JsonObject members => members.Options?.PropertyNameCaseInsensitive == true || members.Any(one => IgnoresCase(one.Value)),
+        JsonArray items => items.Any(IgnoresCase),
+        _ => false,
+    };
 
     private static ValueDifference TypeChanged(object written, object read) => new(
         string.Empty,

@@ -14,6 +14,7 @@ internal sealed class ValueCopier
         .CreateDelegate<Func<object, object>>();
 
     private readonly Dictionary<object, object> _copies = new(ReferenceEqualityComparer.Instance);
+    private readonly HashSet<object> _sliced = new(ReferenceEqualityComparer.Instance);
     private int _depth;
     private bool _hasFailed;
 
@@ -84,6 +85,14 @@ internal sealed class ValueCopier
             return _copies[value] = Activator.CreateInstance(collection.Type, Copy(collection.Unwrap(value)))!;
         }
 
+        // A copy of a slice would hide that the state also holds its array. Without a copy, the original is verified.
+        if (collection.ArrayBehind(value) is { Length: > 0 } array)
+        {
+            _hasFailed |= _copies.ContainsKey(array);
+            _sliced.Add(array);
+        }
+
+        _hasFailed |= _sliced.Contains(value);
         var sharesItems = ValueModel.IsAlwaysImmutable(collection.ItemType);
         if (!sharesItems && value is ICollection { Count: var count } && count > _copies.Capacity)
         {

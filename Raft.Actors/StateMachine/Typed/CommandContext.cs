@@ -1,4 +1,5 @@
 using System.Text;
+using Raft.Actors.Api.Json;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Typed;
 
@@ -90,7 +91,7 @@ public sealed class CommandContext
     /// <param name="key">The key, such as <c>seat/12</c>. Watchers select keys by their prefix.</param>
     /// <param name="value">The new value. Null is the same as <see cref="PublishRemoval"/>.</param>
     /// <exception cref="ArgumentException">
-    /// The value would lose data in JSON (docs/guide/serialization.md). Unless it is caught, that stops the group.
+    /// The key or the value would lose data (docs/guide/serialization.md). Unless it is caught, that stops the group.
     /// </exception>
     public void Publish<T>(string key, T value)
     {
@@ -107,6 +108,7 @@ public sealed class CommandContext
 
     /// <summary>Tells watchers that a key was removed.</summary>
     /// <param name="key">The key.</param>
+    /// <exception cref="ArgumentException">The key contains half of a surrogate pair.</exception>
     public void PublishRemoval(string key) => AddChange(key, value: null);
 
     /// <summary>
@@ -171,6 +173,14 @@ public sealed class CommandContext
     private void AddChange(string key, ReadOnlyMemory<byte>? value)
     {
         _ = Machine;
+        ArgumentNullException.ThrowIfNull(key);
+        if (!JsonContract.IsWellFormed(key))
+        {
+            throw new ArgumentException(
+                "the key contains half of a surrogate pair, so watchers would get another; cut strings only between characters",
+                nameof(key));
+        }
+
         (_changes ??= []).Add(new KeyChange(Revision, Encoding.UTF8.GetBytes(key), value));
     }
 }

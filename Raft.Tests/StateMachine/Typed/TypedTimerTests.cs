@@ -50,6 +50,20 @@ public sealed class TypedTimerTests
         Assert.Equal(["at a time", "delayed"], Rung);
     }
 
+    [Theory]
+    [InlineData(DateTimeKind.Unspecified)]
+    [InlineData(DateTimeKind.Utc)]
+    [InlineData(DateTimeKind.Local)]
+    public void Timer_at_a_DateTime_of_any_kind_fires_at_that_instant(DateTimeKind kind)
+    {
+        var group = new RaftTestGroup(1, () => new AlarmClock(kind));
+        var due = group.Apply(new Remind("due", Minute));
+
+        group.Advance(2 * Minute);
+
+        Assert.InRange((Assert.Single(group.Read(new GetRung())).Timestamp - due).TotalSeconds, 0, 1);
+    }
+
     [Fact]
     public void Timer_fires_while_commands_arrive_without_a_pause()
     {
@@ -127,5 +141,21 @@ public sealed class TypedTimerTests
             () => check.Run([new Remind(Planner.Poison, TimeSpan.FromSeconds(1)), new Forget("a"), new Forget("b")]));
 
         Assert.Contains("a poison timer", failure.Message, StringComparison.Ordinal);
+    }
+
+    private sealed class AlarmClock : StateMachine<List<Rung>>
+    {
+        public AlarmClock(DateTimeKind kind)
+        {
+            Command<Remind, DateTimeOffset>((remind, context) =>
+            {
+                var due = context.Timestamp + remind.Delay!.Value;
+                var time = kind == DateTimeKind.Local ? due.LocalDateTime : DateTime.SpecifyKind(due.UtcDateTime, kind);
+                context.Schedule(remind.Name, time, new Ring(remind.Name));
+                return due;
+            });
+            Command<Ring>((ring, context) => State.Add(new Rung(ring.Name, context.Revision, context.Timestamp)));
+            Query<GetRung, IReadOnlyList<Rung>>(_ => State);
+        }
     }
 }

@@ -39,6 +39,15 @@ public sealed class TypedWatchTests
     }
 
     [Fact]
+    public void Key_that_watchers_would_get_changed_is_refused()
+    {
+        IStateMachine machine = new Planner();
+
+        Assert.Throws<ArgumentException>(
+            "key", () => machine.Apply(new Command(1, 1, default, new Announce("a\uD83D", 1), default, 0)));
+    }
+
+    [Fact]
     public async Task Value_of_another_type_ends_the_watch()
     {
         var revision = _group.Apply(new Announce("a", 1));
