@@ -180,7 +180,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
 
     /// <summary>Creates the failure to report when the deadline has passed.</summary>
     /// <param name="registrationFailure">Why the client has no session; null if it has one, or does not know.</param>
-    public DeadlineExceeded CreateDeadlineFailure(RaftFailure? registrationFailure = null)
+    public DeadlineExceeded CreateDeadlineFailure(RaftFailure? registrationFailure)
     {
         var reason = _lastFailure?.Message ?? DescribeSilence(registrationFailure);
         return new DeadlineExceeded(MayHaveBeenApplied ? Outcome.Unknown : Outcome.NotDone, Attempts, reason);

@@ -1,4 +1,3 @@
-using System.Text;
 
 namespace Raft.Actors.Protocol.Serialization;
 
@@ -58,7 +57,7 @@ internal static class EffectFormat
         {
             Write(writer, message.Id);
             WriteString(writer, message.Key[..Math.Min(message.Key.Length, MaxListedKeyLength)]);
-            WriteString(writer, TypeOf(message.Payload));
+            WriteString(writer, TypedPayloads.TypeNameIn(message.Payload));
         });
     });
 
@@ -117,10 +116,6 @@ internal static class EffectFormat
 
     private static OutboxListEntry ReadListEntry(BinaryReader reader) =>
         new(ReadOutboxId(reader), ReadString(reader), ReadString(reader));
-
-    private static string TypeOf(EncodedPayload payload) => payload.Format == PayloadFormat.Json
-        ? Encoding.UTF8.GetString(payload.Bytes.Span[..payload.Bytes.Span.IndexOf((byte)' ')])
-        : payload.Format.ToString();
 
     private static byte[] Write(byte tag, Action<BinaryWriter> write)
     {

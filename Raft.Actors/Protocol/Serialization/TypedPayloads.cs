@@ -9,6 +9,7 @@ namespace Raft.Actors.Protocol.Serialization;
 internal static class TypedPayloads
 {
     private static readonly ConcurrentDictionary<string, PayloadCodec> Codecs = new(StringComparer.Ordinal);
+    private static readonly ConcurrentDictionary<Type, PayloadCodec> CodecsByClass = [];
 
     /// <summary>Returns the shared codec of some types.</summary>
     /// <exception cref="RaftConfigurationException">A type cannot be serialized.</exception>
@@ -36,7 +37,9 @@ internal static class TypedPayloads
 
         // The declared type may be object, or a base type that does not stand for this class.
         var actual = owned.GetType();
-        var codec = Cache<T>.Codec.IsListed(actual) ? Cache<T>.Codec : CodecOf([CompositeTypes.StoredTypeOf(actual) ?? actual]);
+        var codec = Cache<T>.Codec.IsListed(actual)
+            ? Cache<T>.Codec
+            : CodecsByClass.GetOrAdd(actual, static type => CodecOf([CompositeTypes.StoredTypeOf(type) ?? type]));
         return codec.EncodeResult(owned).Payload;
     }
 
