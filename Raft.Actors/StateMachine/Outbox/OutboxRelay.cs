@@ -206,7 +206,31 @@ internal sealed class OutboxRelay(
                     _started.Remove(next.Message.Id);
                 }
             }
+
+            if (bulkhead.Waiting.Count >= bulkhead.PruneAt)
+            {
+                Prune(bulkhead, outbox);
+            }
         }
+    }
+
+    /// <summary>Forgets the messages that have left the outbox. A queue whose handlers all hang is never drained.</summary>
+    private void Prune(Bulkhead bulkhead, IOutboxQueue outbox)
+    {
+        for (var remaining = bulkhead.Waiting.Count; remaining > 0; remaining--)
+        {
+            var waiting = bulkhead.Waiting.Dequeue();
+            if (outbox.Contains(waiting.Message.Id))
+            {
+                bulkhead.Waiting.Enqueue(waiting);
+            }
+            else
+            {
+                _started.Remove(waiting.Message.Id);
+            }
+        }
+
+        bulkhead.PruneAt = Math.Max(Bulkhead.MinPruneAt, 2 * bulkhead.Waiting.Count);
     }
 
     private void StartAttempt(Progress progress)
@@ -299,6 +323,8 @@ internal sealed class OutboxRelay(
     /// <summary>The attempts for one type of message. Types do not share places, so a slow service delays no other.</summary>
     private sealed class Bulkhead
     {
+        public const int MinPruneAt = 64;
+
         /// <summary>First attempts and retries take turns in one queue, so that neither starves the other.</summary>
         public Queue<Progress> Waiting { get; } = [];
 
@@ -306,6 +332,9 @@ internal sealed class OutboxRelay(
         /// Includes attempts that ignore their cancellation, so that a hanging handler cannot accumulate tasks.
         /// </summary>
         public int Running { get; set; }
+
+        /// <summary>The length at which the queue is pruned. It doubles, so the cost per message is constant.</summary>
+        public int PruneAt { get; set; } = MinPruneAt;
     }
 
     private sealed class Progress(PendingMessage message, Bulkhead bulkhead)

@@ -76,6 +76,36 @@ public sealed class OutboxTests
     }
 
     [Fact]
+    public void Dropped_messages_are_released_although_all_handlers_hang()
+    {
+        var world = new SimulatedWorld(1, new Trace(false), new Sender().MessageTypes) { Logged = static (_, _) => { } };
+        var hanging = new OutboxTarget("test", static (_, _) => new TaskCompletionSource().Task);
+        var group = new SimulatedGroup(world, new GroupPlan { Servers = 1, Outbox = hanging }, static _ => new Sender());
+        var dropped = new List<WeakReference>();
+        for (var round = 1; round <= 10; round++)
+        {
+            world.RunUntil(TimeSpan.FromSeconds(10 * round));
+            group.Ask(group.Leader!, new Apply(new SendMany(100, HasOtherType: false)), static _ => { });
+            world.RunUntil(TimeSpan.FromSeconds((10 * round) + 5));
+            DropAll(group, dropped);
+        }
+
+        GC.Collect();
+
+        Assert.Equal(1000, dropped.Count);
+        Assert.InRange(dropped.Count(static message => message.IsAlive), 0, 500);
+        GC.KeepAlive(group);
+
+        static void DropAll(SimulatedGroup group, List<WeakReference> dropped)
+        {
+            var outbox = ((TypedStateMachine)group.Leader!.StateMachine!).Outbox;
+            dropped.AddRange(outbox.ToArray().Select(static message => new WeakReference(message)));
+            var removal = outbox.CreateRemovals(outbox.ToArray().Select(static message => message.Id)).Single();
+            group.Ask(group.Leader, removal, static _ => { });
+        }
+    }
+
+    [Fact]
     public void Message_is_stored_as_its_own_type_and_like_a_result()
     {
         var group = new RaftTestGroup(1, static () => new Sender());
