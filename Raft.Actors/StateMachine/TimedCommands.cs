@@ -36,6 +36,7 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
         if (Timers is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
         {
             _proposed = null;
+            replica.Metrics.TimerFailure = null;
             replica.Timers.Cancel(ReplicaTick.CommandDue);
             return;
         }
@@ -51,6 +52,8 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
             Propose(timers, due);
             return;
         }
+
+        replica.Metrics.TimerFailure = null;
 
         // Log time advances only when an entry is applied, so the wait is measured from the last applied entry.
         Wait(IsWithinInterval(due) ? TimeSpan.FromMilliseconds(due - state.Sessions.Time) : replica.Settings.LogTimeInterval);
@@ -88,13 +91,14 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
         switch (ended.Response)
         {
             case RaftFailure { IsPermanent: true } failure:
-                Warn(failure.Message);
+                ReportFailure(failure.Message);
                 break;
             case Applied when wasOverdue && IsNext(command, due):
-                Warn("it was applied, but is still the next one; handle it in Apply, and then change Next");
+                ReportFailure("it was applied, but is still the next one; handle it in Apply, and then change Next");
                 break;
             case Applied:
                 _proposed = null;
+                replica.Metrics.TimerFailure = null;
                 Schedule();
                 break;
         }
@@ -140,8 +144,9 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
 
     private void Wait(TimeSpan time) => replica.Timers.StartSingleTimer(ReplicaTick.CommandDue, ReplicaTick.CommandDue, time);
 
-    private void Warn(string reason)
+    private void ReportFailure(string reason)
     {
+        replica.Metrics.TimerFailure = reason;
         if (_logLimiter.ShouldLog(replica.Clock.HighResMonotonicClock, out _))
         {
             replica.Log.Warning(

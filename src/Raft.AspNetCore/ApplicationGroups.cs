@@ -80,8 +80,7 @@ internal sealed class ApplicationGroups
 
     /// <summary>
     /// Returns the servers of the builder, those started with <c>RaftExtension.Start</c> in the application's actor
-    /// system,
-    /// and those registered as services. The default group is first.
+    /// system, and those registered as services. The default group is first.
     /// </summary>
     public static StartedServer[] ServersOf(IServiceProvider services) =>
     [
@@ -133,7 +132,22 @@ internal sealed class ApplicationGroups
     public OutboxEndpoints OutboxOf(HttpContext context)
     {
         var named = context.Request.RouteValues.ContainsKey(Parameter) ? GroupOf(context).Gateway.Group : null;
-        return _started.IsCancellationRequested ? new(RuntimeOf(_services), named, _settings) : throw Starting();
+        var runtime = RuntimeOf(_services);
+        var others = StartedWithout(runtime).ToList();
+        if (others.Exists(static group => group.Server.StateMachineType() is null))
+        {
+            throw Starting();
+        }
+
+        var built = from definition in runtime?.Builder.Groups ?? []
+                    where definition.NewTypedMachine is not null
+                    select definition.IsPartitioned
+                        ? OutboxGroup.Of(definition.Name, runtime!.GetPartitionClient(definition.Name))
+                        : OutboxGroup.Of(definition.Name, runtime!.GetClient(definition.Name));
+        var started = from other in others
+                      where other.Server.StateMachineType()!.IsAssignableTo(typeof(TypedStateMachine))
+                      select OutboxGroup.Of(other.Server.Settings.Group, other.Client.Value);
+        return new([.. built.Concat(started).Where(group => named is null || group.Name == named)], _settings);
     }
 
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;
@@ -211,11 +225,13 @@ internal sealed class ApplicationGroups
     /// <summary>Creates a client for the builder's groups, and for those that were started without the builder.</summary>
     private BackupClient CreateBackupClient(RaftRuntime? runtime)
     {
-        var others = All.Select(static group => group.Server)
-            .Where(server => runtime?.Builder.FindGroup(server.Settings.Group) is null)
-            .Select(UnpartitionedBackup.Of);
+        var others = StartedWithout(runtime).Select(static group =>
+            new UnpartitionedBackup(group.Server.System, group.Server.Settings.Group, () => group.Client.Value));
         return new BackupClient([.. runtime?.Backups.Groups ?? [], .. others]);
     }
+
+    private IEnumerable<Group> StartedWithout(RaftRuntime? runtime) =>
+        All.Where(group => runtime?.Builder.FindGroup(group.Server.Settings.Group) is null);
 
     private Group GroupOf(HttpContext context) => context.Request.RouteValues[Parameter] is string name
         ? context.Features.Get<Group>()
@@ -268,6 +284,14 @@ internal sealed class ApplicationGroups
         GroupEndpoints Endpoints,
         LockEndpoints Locks)
     {
+        /// <summary>A client for a group that was started without the builder, which would otherwise provide one.</summary>
+        public Lazy<RaftClient> Client { get; } = new(() =>
+        {
+            var address = ((ExtendedActorSystem)Server.System).Provider.DefaultAddress.ToString();
+            var settings = new RaftClientSettings { Group = Server.Settings.Group, Contacts = [address] };
+            return RaftClient.Start(Server.System, settings, $"operator-client-{Guid.NewGuid():N}");
+        });
+
         public PartitionClient? Partitions { get; init; }
 
         public bool HasPartitionedLocks { get; init; }

@@ -69,6 +69,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>How long the oldest undelivered message has waited.</summary>
     public TimeSpan? OutboxAge => Outbox?.AgeAt(Now);
 
+    /// <summary>Why this leader fails to fire a timed command; null if it does not.</summary>
+    public string? TimerFailure { get; set; }
+
     /// <summary>The result of the last replica consistency check, and any unrepaired damage or divergence.</summary>
     public IntegrityStatus Integrity { get; private set; } = new();
 

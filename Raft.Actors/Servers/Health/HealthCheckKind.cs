@@ -26,7 +26,7 @@ internal enum HealthCheckKind
     /// <summary>The group's keys or locks are well below their quota. A group without a quota always passes.</summary>
     Quota,
 
-    /// <summary>Outbox messages are delivered in time. A group without an outbox always passes.</summary>
+    /// <summary>Outbox messages are delivered in time, and timers fire. A group with neither always passes.</summary>
     Outbox,
 
     /// <summary>Backups are scheduled, and succeed. Only the server that writes them knows of a failure.</summary>

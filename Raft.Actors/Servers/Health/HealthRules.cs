@@ -54,6 +54,10 @@ internal static class HealthRules
             + $"with 'raftctl outbox drop {outbox.OldestId}'";
     }
 
+    /// <summary>Reports a timed command that the leader repeats in vain.</summary>
+    public static string? FindTimerProblem(string? failure) =>
+        failure is null ? null : $"a timed command fails to fire, and delays all later ones: {failure}";
+
     /// <summary>Reports an overdue snapshot.</summary>
     /// <param name="status">The server's status.</param>
     /// <param name="age">The age of the newest snapshot; null if there is none.</param>

@@ -39,7 +39,8 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         if (kind == HealthCheckKind.Outbox)
         {
             return Extension?.MetricsOf(group)
-                .Select(replica => HealthRules.FindOutboxProblem(replica.Outbox, replica.OutboxAge, _settings.Value.Outbox))
+                .Select(replica => HealthRules.FindOutboxProblem(replica.Outbox, replica.OutboxAge, _settings.Value.Outbox)
+                    ?? HealthRules.FindTimerProblem(replica.TimerFailure))
                 .FirstOrDefault(static problem => problem is not null);
         }
 

@@ -6,7 +6,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
 using Raft.Tests.StateMachine.Typed;
 
 namespace Raft.Tests.StateMachine.Outbox;
@@ -110,6 +112,54 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
         await app.StopAsync();
     }
 
+    [Fact]
+    public async Task Timed_command_that_never_takes_effect_shows_in_health_until_it_is_gone()
+    {
+        await using var app = await StartAsync(
+            string.Empty, isPartitioned: false, static raft => raft.AddGroup<Snooze>("snooze", typeof(Ring)));
+        var group = app.Services.GetRequiredKeyedService<RaftClient>("snooze");
+
+        await group.ApplyAsync("start", Timeout);
+
+        await AwaitHealthAsync(app, "a timed command fails to fire", "snooze");
+        await group.ApplyAsync("stop", Timeout);
+        await AwaitHealthAsync(app, problem: null, "snooze");
+        await app.StopAsync();
+    }
+
+    [Fact]
+    public async Task Outbox_of_a_group_that_was_started_without_the_builder_is_listed_and_can_be_dropped()
+    {
+        using var directory = new TemporaryDirectory();
+        var port = HostGroup.FreePorts(1)[0];
+        var address = $"akka.tcp://raft@127.0.0.1:{port}";
+        var system = RaftSystem.Create<Planner>("raft", $$"""
+            raft.group = mail
+            raft.server-id = n1
+            raft.servers = [{ id = n1, address = "{{address}}" }]
+            raft.storage.directory = {{HoconText.Quote(directory.Path)}}
+            akka.loglevel = OFF
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
+            """);
+        system.StartRaft(static () => new Planner());
+        var builder = WebApplication.CreateBuilder(["--environment=Development", "--urls=http://127.0.0.1:0"]);
+        builder.Logging.ClearProviders();
+        builder.Services.AddSingleton(system);
+        await using var app = builder.Build();
+        app.MapRaft();
+        await app.StartAsync();
+        var client = RaftClient.Start(system, new RaftClientSettings { Group = "mail", Contacts = [address] });
+        await client.ApplyAsync(new Post("a"), Timeout);
+        string[] url = ["--url", $"{app.Urls.First()}/raft"];
+
+        var listed = JsonNode.Parse((await HostCommands.RunAsync(["outbox", "list", .. url])).Output)!;
+
+        var id = (string)Assert.Single(listed["groups"]!.AsArray())!["next"]![0]!["id"]!;
+        Assert.Equal(0, (await HostCommands.RunAsync(["outbox", "drop", id, .. url])).Code);
+        await app.StopAsync();
+        await system.Terminate();
+    }
+
     private static RaftClient ClientOf(WebApplication app, bool isPartitioned) => isPartitioned
         ? app.Services.GetRequiredService<Raft.Partitions.PartitionClient>().For("key")
         : app.Services.GetRequiredService<RaftClient>();
@@ -135,19 +185,36 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
 
     private Task<OutboxMessage<Letter>> NextAsync() => _delivered.Reader.ReadAsync().AsTask().WaitAsync(Timeout);
 
-    private async Task<string> AwaitHealthAsync(WebApplication app, string? problem)
+    private async Task<string> AwaitHealthAsync(WebApplication app, string? problem, string group = "mail-box")
     {
         var description = string.Empty;
         await AwaitAssertAsync(
             async () =>
             {
                 var report = await app.Services.GetRequiredService<HealthCheckService>()
-                    .CheckHealthAsync(static check => check.Tags.Contains("outbox"));
+                    .CheckHealthAsync(check => check.Tags.Contains("outbox")
+                        && check.Name.Contains(group, StringComparison.Ordinal));
                 description = Assert.Single(report.Entries).Value.Description ?? string.Empty;
                 Assert.Equal(problem is null ? HealthStatus.Healthy : HealthStatus.Degraded, report.Status);
                 Assert.Contains(problem ?? string.Empty, description, StringComparison.Ordinal);
             },
             Timeout);
         return description;
+    }
+
+    /// <summary>Keeps its timed command due, although that is applied, until it is stopped.</summary>
+    private sealed class Snooze : IStateMachine, ITimedStateMachine
+    {
+        private bool _isDue;
+
+        public TimedCommand? Next => _isDue ? new(0, new Ring("again")) : null;
+
+        public object? Apply(in Command command) => _isDue = command.Value is Ring ? _isDue : command.Value is "start";
+
+        public object? Query(object query) => _isDue;
+
+        public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(_isDue);
+
+        public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<bool>(isDue => _isDue = isDue);
     }
 }

@@ -60,7 +60,7 @@ internal static class ClusterEndpoints
             var health = new ServerHealth(server.System, server.Settings.Group, HealthLimits.Default);
             if (await health.FindProblemAsync(HealthCheckKind.Outbox, StatusTimeout, CancellationToken.None) is { } problem)
             {
-                return $"But the outbox of {health.Group} is stuck: {problem}.";
+                return $"But in {health.Group}, {problem}.";
             }
         }
 

@@ -1,23 +1,29 @@
+using Raft.Actors.Protocol.Serialization;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
-using Raft.Hosting;
 using Raft.Messages;
 using Raft.Partitions;
 
 namespace Raft.AspNetCore.Endpoints;
 
+/// <summary>A group with an outbox, whether it is partitioned or not.</summary>
+internal sealed record OutboxGroup(
+    string Name, Func<CancellationToken, Task<(int Count, List<OutboxListEntry> First)>> ListAsync,
+    Func<int, RaftClient> ClientOfSlot)
+{
+    public static OutboxGroup Of(string name, RaftClient client) => new(name, client.ListOutboxAsync, _ => client);
+
+    public static OutboxGroup Of(string name, PartitionClient client) => new(name, client.ListOutboxAsync, client.ForSlot);
+}
+
 /// <summary>
 /// <c>GET /outbox</c> lists the undelivered messages of all groups, and <c>DELETE /outbox/{id}</c> drops one. The ID names its
 /// group.
 /// </summary>
-/// <param name="runtime">The builder's groups; null if the application has no builder.</param>
-/// <param name="only">The group that the request's path names, if any.</param>
+/// <param name="groups">The groups with an outbox, or the one that the request's path names.</param>
 /// <param name="settings">The HTTP settings.</param>
-internal sealed partial class OutboxEndpoints(RaftRuntime? runtime, string? only, EndpointSettings settings)
+internal sealed partial class OutboxEndpoints(IReadOnlyList<OutboxGroup> groups, EndpointSettings settings)
 {
-    private IEnumerable<GroupDefinition> Groups =>
-        runtime?.Builder.Groups.Where(group => group.NewTypedMachine is not null && (only ?? group.Name) == group.Name) ?? [];
-
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, OutboxEndpoints> resolve)
     {
         // An ordering key is the application's data, such as a customer's name, so even the list is for operators.
@@ -48,12 +54,10 @@ internal sealed partial class OutboxEndpoints(RaftRuntime? runtime, string? only
 
     private async Task<object> ListGroupsAsync(HttpContext context)
     {
-        var groups = new List<object>();
-        foreach (var group in Groups)
+        var listed = new List<object>();
+        foreach (var group in groups)
         {
-            var (count, first) = group.IsPartitioned
-                ? await runtime!.GetPartitionClient(group.Name).ListOutboxAsync(context.RequestAborted)
-                : await runtime!.GetClient(group.Name).ListOutboxAsync(context.RequestAborted);
+            var (count, first) = await group.ListAsync(context.RequestAborted);
             var next = first.Select(message => new
             {
                 Id = message.Id.Format(group.Name),
@@ -61,27 +65,21 @@ internal sealed partial class OutboxEndpoints(RaftRuntime? runtime, string? only
                 message.Type,
                 OrderingKey = message.Key,
             });
-            groups.Add(new { group.Name, Undelivered = count, Next = next });
+            listed.Add(new { group.Name, Undelivered = count, Next = next });
         }
 
-        return new { Groups = groups };
+        return new { Groups = listed };
     }
 
     private async Task<object> DropMessageAsync(HttpContext context)
     {
         var text = (string)context.Request.RouteValues["id"]!;
         var id = RaftClient.ParseOutboxId(text);
-        var group = Groups.FirstOrDefault(group => id.Format(group.Name) == text && Slots.Exists(id.Slot));
-        if (group is not null)
+        var group = groups.FirstOrDefault(group => id.Format(group.Name) == text && Slots.Exists(id.Slot));
+        if (group is not null && await group.ClientOfSlot(id.Slot).DropOutboxMessageAsync(text, context.RequestAborted))
         {
-            var client = group.IsPartitioned
-                ? runtime!.GetPartitionClient(group.Name).ForSlot(id.Slot)
-                : runtime!.GetClient(group.Name);
-            if (await client.DropOutboxMessageAsync(text, context.RequestAborted))
-            {
-                LogDropped(context.RequestServices.GetRequiredService<ILogger<OutboxEndpoints>>(), text);
-                return new { Outcome = JsonResponse.Text(Outcome.Done), Dropped = text };
-            }
+            LogDropped(context.RequestServices.GetRequiredService<ILogger<OutboxEndpoints>>(), text);
+            return new { Outcome = JsonResponse.Text(Outcome.Done), Dropped = text };
         }
 
         throw new RequestRefusedException(

@@ -1,5 +1,3 @@
-using Raft.Actors.Servers;
-
 namespace Raft.Backups;
 
 /// <summary>Backs up and restores an unpartitioned group with in-memory state, as one part: its snapshot.</summary>
@@ -7,20 +5,6 @@ internal sealed class UnpartitionedBackup(ActorSystem system, string name, Func<
     : GroupBackup(name, BackupGroupKind.Unpartitioned)
 {
     public override RaftClient Client => client();
-
-    /// <summary>Creates the backup of a group that has a server in this process, but no client.</summary>
-    public static UnpartitionedBackup Of(StartedServer server)
-    {
-        var system = server.System;
-        var group = server.Settings.Group;
-        var settings = new RaftClientSettings
-        {
-            Group = group,
-            Contacts = [((ExtendedActorSystem)system).Provider.DefaultAddress.ToString()],
-        };
-        var client = new Lazy<RaftClient>(() => RaftClient.Start(system, settings, $"backup-client-{Guid.NewGuid():N}"));
-        return new(system, group, () => client.Value);
-    }
 
     public override Task WriteAsync(BackupRun run) => run.RetryAsync(async attempt =>
     {
