@@ -93,13 +93,13 @@ public sealed class OutboxTests
         GC.Collect();
 
         Assert.Equal(1000, dropped.Count);
-        Assert.InRange(dropped.Count(static message => message.IsAlive), 0, 500);
+        Assert.InRange(dropped.Count(static key => key.IsAlive), 0, 500);
         GC.KeepAlive(group);
 
         static void DropAll(SimulatedGroup group, List<WeakReference> dropped)
         {
             var outbox = ((TypedStateMachine)group.Leader!.StateMachine!).Outbox;
-            dropped.AddRange(outbox.ToArray().Select(static message => new WeakReference(message)));
+            dropped.AddRange(outbox.ToArray().Select(static message => new WeakReference(message.Key)));
             var removal = outbox.CreateRemovals(outbox.ToArray().Select(static message => message.Id)).Single();
             group.Ask(group.Leader, removal, static _ => { });
         }
