@@ -161,12 +161,12 @@ public sealed class ConfigurationRulesTests
         var demoted = ConfigurationRules.DemoteAfterJournalLoss(Identified, Id(2))!;
         Assert.Equal(
             (Suffrage.Nonvoter, true, default, Group),
-            (demoted.Find(Id(2))!.Suffrage, demoted.Find(Id(2))!.RegainsVote, demoted.Find(Id(2))!.Journal, demoted.Identity));
+            (demoted.Find(Id(2))!.Suffrage, demoted.Find(Id(2))!.AwaitsPromotion, demoted.Find(Id(2))!.Journal, demoted.Identity));
         AssertOverlap(Identified, demoted);
         var promoted = ConfigurationRules.Promote(demoted, Id(2), JournalOf(9))!;
         Assert.Equal(
             (Suffrage.Voter, false, JournalOf(9)),
-            (promoted.Find(Id(2))!.Suffrage, promoted.Find(Id(2))!.RegainsVote, promoted.Find(Id(2))!.Journal));
+            (promoted.Find(Id(2))!.Suffrage, promoted.Find(Id(2))!.AwaitsPromotion, promoted.Find(Id(2))!.Journal));
         AssertOverlap(demoted, promoted);
         Assert.Null(ConfigurationRules.DemoteAfterJournalLoss(demoted, Id(2)));
         Assert.Null(ConfigurationRules.DemoteAfterJournalLoss(new Configuration([Voter(1)], Group), Id(1)));
@@ -176,7 +176,7 @@ public sealed class ConfigurationRulesTests
     public void DemoteVoter_cancels_the_automatic_promotion_after_a_lost_journal()
     {
         var demoted = ConfigurationRules.DemoteAfterJournalLoss(Identified, Id(2))!;
-        Assert.False(ConfigurationRules.Step(demoted, 1, new DemoteVoter(Id(2))).Next!.Find(Id(2))!.RegainsVote);
+        Assert.False(ConfigurationRules.Step(demoted, 1, new DemoteVoter(Id(2))).Next!.Find(Id(2))!.AwaitsPromotion);
     }
 
     [Fact]

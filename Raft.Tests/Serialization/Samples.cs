@@ -47,7 +47,7 @@ internal static class Samples
     private static readonly Configuration IdentifiedServers = new(
     [
         new Server(new ServerId("n1"), "akka.tcp://raft@10.0.0.1:4053") { Journal = Journal },
-        new Server(new ServerId("n2"), "akka.tcp://raft@10.0.0.2:4053", Suffrage.Nonvoter) { RegainsVote = true },
+        new Server(new ServerId("n2"), "akka.tcp://raft@10.0.0.2:4053", Suffrage.Nonvoter) { AwaitsPromotion = true },
     ],
     Group);
 

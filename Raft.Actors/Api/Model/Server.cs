@@ -31,7 +31,7 @@ public sealed record Server(ServerId Id, string Address, Suffrage Suffrage = Suf
     /// <summary>
     /// Whether this nonvoter was demoted after losing its journal. The leader promotes it again once it has caught up.
     /// </summary>
-    public bool RegainsVote { get; init; }
+    public bool AwaitsPromotion { get; init; }
 
     /// <inheritdoc />
     public override string ToString() =>

@@ -214,7 +214,7 @@ internal sealed class LeaderQuiescence(
         && !(state.Now - follower.QuiescentUntil <= state.Settings.HeartbeatTimeout);
 
     private bool IsReadyToQuiesce(FollowerActors follower) =>
-        follower is { CanQuiesce: true, Transfer: null, HasLostEntries: false, Server.RegainsVote: false }
+        follower is { CanQuiesce: true, Transfer: null, HasLostEntries: false, Server.AwaitsPromotion: false }
         && followers.HasRecentContact(follower.Server.Id)
         && state.Configuration.MatchesJournal(follower.Server.Id, follower.Journal)
         && followers.MatchIndexOf(follower) == state.Log.LastIndex && follower.State?.LastApplied == state.Log.LastIndex;

@@ -19,7 +19,7 @@ internal sealed class LostJournalHandler(NodeState state, Outbox outbox, Followe
         {
             Demote(lost);
         }
-        else if (servers.FirstOrDefault(server => server.RegainsVote && followers.HasRecentContact(server.Id)) is { } demoted)
+        else if (servers.FirstOrDefault(server => server.AwaitsPromotion && followers.HasRecentContact(server.Id)) is { } demoted)
         {
             changes.BeginCatchUp(new AddVoter(demoted.Id, demoted.Address), ActorRefs.Nobody);
         }

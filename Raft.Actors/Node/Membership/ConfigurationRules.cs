@@ -43,7 +43,7 @@ internal static class ConfigurationRules
     /// <param name="journal">The journal with which the server caught up, to which its vote is bound.</param>
     public static Configuration? Promote(Configuration current, ServerId id, JournalIdentity journal) =>
         current.Find(id) is { Suffrage: Suffrage.Nonvoter } server
-            ? current.With(server with { Suffrage = Suffrage.Voter, Journal = journal, RegainsVote = false })
+            ? current.With(server with { Suffrage = Suffrage.Voter, Journal = journal, AwaitsPromotion = false })
             : null;
 
     /// <summary>
@@ -53,7 +53,7 @@ internal static class ConfigurationRules
     /// </summary>
     public static Configuration? DemoteAfterJournalLoss(Configuration current, ServerId id) =>
         current.Find(id) is { Suffrage: Suffrage.Voter } server && current.Voters.Length > 1
-            ? current.With(server with { Suffrage = Suffrage.Nonvoter, Journal = default, RegainsVote = true })
+            ? current.With(server with { Suffrage = Suffrage.Nonvoter, Journal = default, AwaitsPromotion = true })
             : null;
 
     /// <summary>
@@ -95,7 +95,7 @@ internal static class ConfigurationRules
     private static ConfigurationStep Demote(Configuration current, ServerId id) => current.Find(id) switch
     {
         null => ConfigurationStep.Refuse($"{NotAMemberMessage(id.Value)} ({current})"),
-        { RegainsVote: true } server => new ConfigurationStep(current.With(server with { RegainsVote = false }), false, null),
+        { AwaitsPromotion: true } server => new ConfigurationStep(current.With(server with { AwaitsPromotion = false }), false, null),
         { Suffrage: Suffrage.Nonvoter } => new ConfigurationStep(null, false, null),
         _ when current.Voters.Length == 1 => ConfigurationStep.Refuse($"{id} is the last voter"),
         var server => new ConfigurationStep(

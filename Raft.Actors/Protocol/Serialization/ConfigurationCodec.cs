@@ -9,7 +9,7 @@ namespace Raft.Actors.Protocol.Serialization;
 internal static class ConfigurationCodec
 {
     private const byte Version = 4;
-    private const byte RegainsVote = 0x80;
+    private const byte AwaitsPromotion = 0x80;
 
     // The smallest encoded server, in bytes: a one-character ID, an empty address, the suffrage and the journal.
     private const int MinimumServerSize = 12;
@@ -49,7 +49,7 @@ internal static class ConfigurationCodec
         {
             writer.Server(server.Id);
             writer.Text(server.Address);
-            writer.Byte((byte)((byte)server.Suffrage | (server.RegainsVote ? RegainsVote : 0)));
+            writer.Byte((byte)((byte)server.Suffrage | (server.AwaitsPromotion ? AwaitsPromotion : 0)));
             writer.Journal(server.Journal);
         }
     }
@@ -79,9 +79,9 @@ internal static class ConfigurationCodec
         new(
             reader.Server(),
             reader.Text(),
-            (Suffrage)reader.Choice((byte)Suffrage.Nonvoter, RegainsVote, "suffrage", out var regainsVote))
+            (Suffrage)reader.Choice((byte)Suffrage.Nonvoter, AwaitsPromotion, "suffrage", out var awaitsPromotion))
         {
-            RegainsVote = regainsVote != 0,
+            AwaitsPromotion = awaitsPromotion != 0,
             Journal = reader.Journal(),
         };
 }

@@ -159,7 +159,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             && follower.State == ProgressState.Replicate
             && follower.LastContact < MaxSilence
             && leader.CommitIndex - follower.MatchIndex <= HealthLimits.Default.Lag);
-        if (!keepsUp || server.RegainsVote)
+        if (!keepsUp || server.AwaitsPromotion)
         {
             return MemberState.Lagging;
         }

@@ -191,7 +191,7 @@ public sealed class LeaderComponentTests
         _leader.Handle(
             new HeartbeatAcknowledged(_fixture.HeaderFrom(Server3, new(9)), 2, 0, _fixture.Now, OwnCapabilities, null, null));
         _leader.Handle(NodeTick.Leadership);
-        Assert.True(State.Configuration.Find(Server3) is { Suffrage: Suffrage.Nonvoter, RegainsVote: true });
+        Assert.True(State.Configuration.Find(Server3) is { Suffrage: Suffrage.Nonvoter, AwaitsPromotion: true });
     }
 
     [Theory]

@@ -180,7 +180,7 @@ internal sealed class PartitionedState
     public bool HasFullMembership(int partition, IEnumerable<string>? wanted) =>
         LeaderOf(partition)?.Observe() is { Configuration: var configuration }
         && (wanted is null || wanted.Select(static id => new ServerId(id)).ToHashSet().SetEquals(configuration.Voters))
-        && configuration.Servers.All(member => !member.RegainsVote
+        && configuration.Servers.All(member => !member.AwaitsPromotion
             && (member.Journal.IsNone || ServerOf(partition, member.Id).Disk.Durable.Journal == member.Journal));
 
     /// <summary>Returns the reference by which a server, or a client if it is none, reaches a replica.</summary>
