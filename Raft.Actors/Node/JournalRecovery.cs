@@ -34,6 +34,9 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSn
             case JournalIdentified identified:
                 state.Identity.Recover(identified.Journal, identified.Group);
                 break;
+            case SurvivorSeen survivor:
+                state.Identity.RecoverSurvivor(survivor.Server);
+                break;
             case EntriesAppended appended:
                 ReplayEntries(appended);
                 state.Log.OnStored(appended, sequenceNr);
@@ -48,7 +51,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSn
                 state.Safety.RecordViolation(broken.Reason);
                 break;
             case SafetyRestored:
-                state.Safety.ClearViolation();
+                state.Safety.ClearViolation(state.Log.LastTerm, state.Log.LastIndex);
                 break;
             default:
                 throw new InvalidOperationException(

@@ -24,6 +24,9 @@ internal readonly record struct NodeObservation(
     /// <summary>The safety violation that keeps the node out of its group; null if there is none.</summary>
     public string? BrokenSafety { get; init; }
 
+    /// <summary>The index of the entry with <see cref="Configuration"/>.</summary>
+    public long ConfigurationIndex { get; init; }
+
     /// <summary>Whether the node is quiescent: it neither sends nor expects heartbeats.</summary>
     public bool IsQuiescent { get; init; }
 

@@ -81,6 +81,13 @@ internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKin
             return null;
         }
 
+        // n1 is recovered by force, and then n2 and n3 return with their disks. They are a majority of their configuration, and
+        // only the term in n1's response stops them.
+        if (message is Heartbeat or RequestPreVote or RequestVote && TermLimits.IsRecoveryBetween(header.Term, own.Term))
+        {
+            return null;
+        }
+
         var carriesLogPosition = message is not (
             IPeerResponse or Heartbeat or Quiesce or CoalescedHeartbeat or TimeoutNow or ForwardedRequest or RequestReadIndex
             or BootstrapEntryWritten or RequestBootstrap);

@@ -55,6 +55,11 @@ internal sealed partial class RaftNode
             return;
         }
 
+        if (peerMessage is not null && TryExcludeAbandoned(peerMessage.Header))
+        {
+            return;
+        }
+
         try
         {
             // The handlers are ordered by message frequency.

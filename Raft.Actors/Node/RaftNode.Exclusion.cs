@@ -13,6 +13,28 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed partial class RaftNode
 {
+    /// <summary>
+    /// Excludes this server if a peer's forced recovery has abandoned some of its entries. They may have been acknowledged, and
+    /// exist nowhere else, so only an operator may let the leader overwrite them.
+    /// </summary>
+    private bool TryExcludeAbandoned(PeerHeader peer)
+    {
+        var log = _state.Log;
+        var recoveries = peer.Identity.Recoveries;
+        if (!recoveries.Abandons(_state.Configuration.Recoveries, log.LastTerm, log.LastIndex)
+            || peer.Identity.Group != _state.Identity.Group || peer.Term < recoveries.Term
+            || _state.Safety.ReadmittedAt == (log.LastTerm, log.LastIndex))
+        {
+            return false;
+        }
+
+        // With this term, a readmitted server cannot continue the abandoned history either.
+        StepDownTo(recoveries.Term);
+        Exclude($"the group of {peer.From} was recovered by force from a log that lacks entries of this server, whose log ends "
+            + $"at {log.LastIndex}/{log.LastTerm}; they may have been acknowledged");
+        return true;
+    }
+
     private void Exclude(string reason)
     {
         _state.Safety.RecordViolation(reason);

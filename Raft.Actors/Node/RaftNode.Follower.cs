@@ -53,11 +53,11 @@ internal sealed partial class RaftNode
 
     /// <summary>
     /// Whether this server may start an election. It needs a working journal and a usable state machine; otherwise it could
-    /// not win, or could not serve clients.
+    /// not win, or could not serve clients. It must not have missed a forced recovery.
     /// </summary>
     private bool IsEligibleToLead =>
         (_machine.HasState || MayLeadToTransfer) && !_machine.Version.IsUnsupported && !_state.IsJournalStalled
-        && !IsAwaitingStateMachine;
+        && !IsAwaitingStateMachine && !_state.HasMissedRecovery;
 
     /// <summary>
     /// Whether this server may become leader although its state is out of service (damaged or diverged). It may have the

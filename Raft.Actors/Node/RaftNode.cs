@@ -176,6 +176,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
             _proposals.WaitingCount, (_leader?.Reads.Count ?? 0) + _followerReads.Count, _state.Journal.Size, _state.Log.Bytes))
     {
         BrokenSafety = _state.Safety.Violation ?? _state.Safety.Contradiction,
+        ConfigurationIndex = _state.Configurations.LatestIndex,
         IsQuiescent = _leader?.Quiescence.IsQuiescent ?? _state.Leader.IsQuiescent,
         IsCopy = _machine.Integrity.History.IsCopy,
         IsSendingSnapshot = _leader?.Followers.Members.Any(static follower => follower.Transfer is not null) == true,

@@ -191,6 +191,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 // Peers address the supervisor rather than the node; see RemotePeerResolver.
                 _node?.Forward(peerMessage);
                 break;
+            case SurvivorDiscovered:
+                _node?.Forward(message);
+                break;
             case ReloadSettings reload when !_isStopping:
                 OnReload(reload);
                 break;

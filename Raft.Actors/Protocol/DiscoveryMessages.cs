@@ -21,9 +21,21 @@ internal sealed record ServerDescription(
     /// <summary>For an empty server, the coordinator that received its bootstrap vote; none if it has not voted.</summary>
     public ServerId BootstrapVotedFor { get; init; }
 
-    /// <summary>Whether the server has known no leader since its process started, so that nobody removed it since then.</summary>
+    /// <summary>
+    /// Whether the server has known no leader since its process started or its group was recovered by force, so that nobody has
+    /// removed it since then.
+    /// </summary>
     public bool IsNewcomer { get; init; }
+
+    /// <summary>The identity of the server's journal.</summary>
+    public JournalIdentity Journal { get; init; }
+
+    /// <summary>The term and index of the server's last entry.</summary>
+    public (long Term, long Index) LastEntry { get; init; }
 }
+
+/// <summary>From discovery to its own empty node: another server has the group's data. There is no response.</summary>
+internal sealed record SurvivorDiscovered(ServerId Server) : Akka.Event.IDeadLetterSuppression;
 
 /// <summary>
 /// Requests an empty server's bootstrap vote on behalf of discovery. The vote is cast in term 1, which never has a leader; it

@@ -19,6 +19,10 @@ internal sealed record HardStateChanged(long Term, ServerId VotedFor) : IJournal
 /// <param name="Group">The group's identity; none until it is known, and constant afterwards.</param>
 internal sealed record JournalIdentified(JournalIdentity Journal, GroupIdentity Group) : IJournalEvent;
 
+/// <summary>Records that an empty server has learned of a server with its group's data, so that the group exists.</summary>
+/// <param name="Server">The server with the data.</param>
+internal sealed record SurvivorSeen(ServerId Server) : IJournalEvent;
+
 /// <summary>
 /// Records appended entries. They replace any entries from the first one's index onward, so truncating a conflicting suffix
 /// needs no event of its own.

@@ -35,6 +35,9 @@ internal sealed record PeerIdentity(GroupIdentity Group, JournalIdentity Sender,
     /// <summary>The hash of the sender's state machine name; 0 until the sender has created its state machine.</summary>
     public ulong StateMachine { get; init; }
 
+    /// <summary>The forced recoveries in the sender's log.</summary>
+    public RecoveryHistory Recoveries { get; init; } = RecoveryHistory.None;
+
     public bool HasDifferentStateMachineThan(PeerIdentity other) =>
         StateMachine != 0 && other.StateMachine != 0 && other.StateMachine != StateMachine;
 }
@@ -43,7 +46,7 @@ internal sealed record PeerIdentity(GroupIdentity Group, JournalIdentity Sender,
 internal static class ProtocolVersion
 {
     /// <summary>The protocol version that this library sends.</summary>
-    public const byte Current = 3;
+    public const byte Current = 4;
 
     /// <summary>Returns whether this library can read messages of the given protocol version.</summary>
     public static bool IsSupported(byte version) => version == Current;

@@ -1,8 +1,8 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Bounds on plausible terms. An election raises the term by one (Raft paper, figure 2), and a forced recovery by a few
-/// million at most. A message with a far higher term is invalid: adopting it could exhaust the range of terms, and no leader
+/// Bounds on plausible terms. An election raises the term by one (Raft paper, figure 2), and a forced recovery by about
+/// four billion. A message with a far higher term is invalid: adopting it could exhaust the range of terms, and no leader
 /// could be elected again.
 /// </summary>
 internal static class TermLimits
@@ -16,13 +16,13 @@ internal static class TermLimits
     /// The maximum amount by which a message's term may exceed the receiver's. Even a server that was offline for years lags
     /// less.
     /// </summary>
-    public const long MaxIncrease = 1L << 32;
+    public const long MaxIncrease = 1L << 40;
 
     /// <summary>
-    /// The number of low bits of a term that count elections. A forced recovery increments the bits above them, on the
-    /// assumption that the recovered server has missed fewer than a million elections.
+    /// The number of low bits of a term that count elections. A forced recovery increments the bits above them, which
+    /// elections never do: at one per second, that would take over a century.
     /// </summary>
-    public const int ElectionBits = 20;
+    public const int ElectionBits = 32;
 
     /// <summary>Returns whether the group was forcibly recovered from a single server between two terms.</summary>
     public static bool IsRecoveryBetween(long term, long otherTerm) => term >> ElectionBits != otherTerm >> ElectionBits;

@@ -3,7 +3,6 @@ using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
-using Raft.Actors.Node.Elections;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.Servers;
@@ -11,7 +10,6 @@ using Raft.Actors.Servers.Discovery;
 using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.Storage.Files;
-using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Actors.Transport;
 using Raft.Actors.Transport.FastPath;
@@ -39,6 +37,7 @@ public sealed class RaftExtension : IExtension
         _system = system;
         SystemDefaults.AddTo(system);
         _codec = RaftSerialization.CodecOf(system);
+        Process = new ServerProcess(() => system.Provider.DefaultAddress, pattern => NumberedHosts.Of(system, pattern));
     }
 
     /// <summary>The servers of this actor system, in the order in which they were started.</summary>
@@ -49,23 +48,8 @@ public sealed class RaftExtension : IExtension
     /// </summary>
     internal ConcurrentDictionary<string, StartedServer> DynamicServers { get; } = new();
 
-    /// <summary>The election rate limiter that all groups of this actor system share.</summary>
-    internal ElectionRateLimiter Elections { get; } = new();
-
-    /// <summary>The limiter of early snapshots that all groups of this actor system share.</summary>
-    internal EarlySnapshotLimiter EarlySnapshots { get; } = new();
-
-    /// <summary>
-    /// Maps each group to the evidence that this server was removed from it without being notified; the value is null if
-    /// there is none.
-    /// </summary>
-    internal ConcurrentDictionary<string, string?> MissedRemovals { get; } = new();
-
-    /// <summary>The log cache that all groups share.</summary>
-    internal LogCache LogCache { get; } = new();
-
-    /// <summary>For each group, the addresses at which a server without a configuration looks for members.</summary>
-    internal ConcurrentDictionary<string, Func<IEnumerable<string>>> Contacts { get; } = new();
+    /// <summary>What the groups of this actor system share.</summary>
+    internal ServerProcess Process { get; }
 
     /// <summary>
     /// Returns the extension of an actor system. The first call creates it and registers the library's serializer.
@@ -134,33 +118,23 @@ public sealed class RaftExtension : IExtension
             Snapshots = settings.Snapshots with { Plugin = SelectSnapshotPlugin(settings) },
             InitialConfiguration = WithBoundPort(settings),
         };
-        if (settings.Discovery.Hosts.Length > 0)
-        {
-            settings = NumberedHosts.Apply(settings, _system.Provider.DefaultAddress);
-        }
-
         RaftStorage.RequireKind(_system.Settings.Config, settings);
-        var resolver = new DiscoveredPeerResolver(CreatePeerResolver(settings.Group));
         Type? stateMachineType = null;
         var directory = RaftStorage.DirectoryOf(_system.Settings.Config, settings.Group);
-        var environment = new RaftEnvironment(settings, resolver, CreateStateMachine, _codec, NewSeed())
+        var environment = new RaftEnvironment(settings, CreatePeerResolver(settings.Group), CreateStateMachine, _codec, NewSeed())
         {
-            ListensBeforeBootstrap = true,
             Changes = changes,
             Outbox = outbox,
             HeartbeatCoalescer = GetHeartbeatCoalescer(settings),
-            Elections = Elections,
-            LogCache = LogCache,
             StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
             ArePeersAuthenticated = ArePeersAuthenticated(),
             HasGauges = true,
             MeasureDisk = new DiskSampler(() => Disks.Measure(directory)).Read,
             UsesDatabase = RaftStorage.UsesDatabase(_system.Settings.Config, settings.Group),
             RestoreResources = RestoreResources.In(Path.Combine(directory, settings.ServerId.Value)),
-            EarlySnapshots = EarlySnapshots,
             Files = new ReplicaFiles(Path.Combine(directory, settings.ServerId.Value)),
         };
-        var cluster = settings.Discovery.Enabled ? ICluster.Require(_system, "raft.discovery.enabled", "on") : null;
+        var (node, discoveryOf) = Process.Connect(environment, FindCluster(settings));
         ValidateFrameSize(settings);
         if (Interlocked.Exchange(ref _hasCheckedRemoting, 1) == 0)
         {
@@ -168,12 +142,12 @@ public sealed class RaftExtension : IExtension
             WarnIfExposed();
         }
 
-        var supervisor = _system.ActorOf(RaftSupervisor.Props(environment), ServerPath.NameOf(settings.Group));
-        StartDiscovery(settings, supervisor, resolver, cluster);
+        var supervisor = _system.ActorOf(RaftSupervisor.Props(node), ServerPath.NameOf(settings.Group));
+        _system.ActorOf(DiscoveryActor.Props(discoveryOf(supervisor)), DiscoveryActor.NameOf(settings.Group));
 
         ShutDownWithSystem(supervisor, settings);
         EarlyCompilation.Schedule(_system);
-        var started = new StartedServer(_system, settings, supervisor, () => Volatile.Read(ref stateMachineType))
+        var started = new StartedServer(_system, node.Settings, supervisor, () => Volatile.Read(ref stateMachineType))
         {
             Changes = changes,
             Metrics = environment.Metrics,
@@ -245,34 +219,16 @@ public sealed class RaftExtension : IExtension
                 : server),
     ]);
 
-    private void StartDiscovery(
-        RaftSettings settings, IActorRef supervisor, DiscoveredPeerResolver resolver, ICluster? cluster)
+    private (Func<ClusterView> View, Action<string> Down)? FindCluster(RaftSettings settings)
     {
-        var system = _system;
-        var listed = new ListedServers(system.Provider.DefaultAddress.ToString(), settings.InitialConfiguration);
-        var environment = cluster is not null
-            ? new DiscoveryEnvironment(
-                settings,
-                supervisor,
-                (_, _) => cluster.GetView(system, settings.Discovery.Role),
-                resolver,
-                address => cluster.Down(system, address))
-            : new DiscoveryEnvironment(
-                settings with { Discovery = ListedServers.Settings },
-                supervisor,
-                listed.GetView,
-                resolver,
-                static _ => { });
-        Contacts[settings.Group] = () => settings.InitialConfiguration.Servers.Select(static server => server.Address);
-        if (settings.Discovery.Hosts.Length > 0)
+        // With both kinds of discovery, the process reports the conflict.
+        if (!settings.Discovery.Enabled || settings.Discovery.Hosts.Length > 0)
         {
-            var hosts = NumberedHosts.Of(system, settings.Discovery.Hosts);
-            environment = environment with { Settings = settings, View = (_, _) => hosts.View };
-            Contacts[settings.Group] = () => hosts.View.Members.Select(static member => member.Address);
+            return null;
         }
 
-        environment = environment with { ReportMissedRemoval = evidence => MissedRemovals[settings.Group] = evidence };
-        _system.ActorOf(DiscoveryActor.Props(environment), DiscoveryActor.NameOf(settings.Group));
+        var cluster = ICluster.Require(_system, "raft.discovery.enabled", "on");
+        return (() => cluster.GetView(_system, settings.Discovery.Role), address => cluster.Down(_system, address));
     }
 
     /// <summary>Verifies that the largest log entry fits into an Akka.Remote frame. Does nothing without remoting.</summary>

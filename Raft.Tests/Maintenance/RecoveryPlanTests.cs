@@ -56,7 +56,7 @@ public sealed class RecoveryPlanTests
         {
             var server = new ServerId($"n{number}");
             var term = RecoveryPlan.Create(server, Journal(number), Configuration(server.Value)).Term;
-            Assert.True(term >= 1 << 20);
+            Assert.True(term >= 1L << 32);
             Assert.True(terms.Add(term));
             Assert.True(RecoveryPlan.Create(server, Journal(term), Configuration(server.Value)).Term >= term + (1 << 19));
         }

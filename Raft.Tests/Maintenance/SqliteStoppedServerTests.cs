@@ -84,7 +84,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
         using var server = StoppedServer.Open(Settings, new ServerId("n1"), "kv");
         var report = server.Read();
         Assert.Empty(report.Problems);
-        Assert.InRange(report.Term, 3, 1L << 22);
+        Assert.InRange(report.Term, 3, 1L << 33);
     }
 
     [Fact]

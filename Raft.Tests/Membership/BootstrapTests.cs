@@ -125,6 +125,21 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
         Assert.IsType<DiscoveryVoteGranted>(await ResponseTo(bootstrapVote));
     }
 
+    [Fact]
+    public async Task Survivor_prevents_a_bootstrap_after_a_restart_unless_it_takes_part()
+    {
+        var server = await StartEmptyAndWait(1);
+        server.Supervisor.Tell(new SurvivorDiscovered(Id(4)));
+        server.Supervisor.Tell(new SurvivorDiscovered(Id(2)));
+        await Ask<DiscoveryVoteGranted>(server, new DiscoveryVoteRequest(Id(1), ConfigurationOf(4)));
+
+        await StopAsync(server);
+        server = await StartEmptyAndWait(1);
+
+        var refusal = ReasonOf(await Ask<object>(server, new DiscoveryVoteRequest(Id(1), ConfigurationOf(3))));
+        Assert.Contains("server n4 has its data", refusal, StringComparison.Ordinal);
+    }
+
     /// <summary>Starts a server and waits until it has recovered from its empty journal.</summary>
     private async Task<TestServer> StartEmptyAndWait(int number)
     {

@@ -21,7 +21,7 @@ public sealed class ConfigurationRulesTests
         },
         { "AddVoter for an existing voter", ThreeVoters, new AddVoter(Id(2), AddressOf(2)), "nothing to change" },
         { "a voter changes its address", ThreeVoters, new AddVoter(Id(2), AddressOf(9)), "n1, n2 at 9, n3" },
-        { "a nonvoter is promoted", VoterAndNonvoter, new AddVoter(Id(2), AddressOf(2)), "nothing to change, then promoted" },
+        { "a nonvoter is promoted", VoterAndNonvoter, new AddVoter(Id(2), AddressOf(2)), "n1, n2 (nonvoter), then promoted" },
         {
             "a nonvoter changes its address and is promoted",
             VoterAndNonvoter,
@@ -161,7 +161,8 @@ public sealed class ConfigurationRulesTests
         var demoted = ConfigurationRules.DemoteAfterJournalLoss(Identified, Id(2))!;
         Assert.Equal(
             (Suffrage.Nonvoter, true, default, Group),
-            (demoted.Find(Id(2))!.Suffrage, demoted.Find(Id(2))!.AwaitsPromotion, demoted.Find(Id(2))!.Journal, demoted.Identity));
+            (demoted.Find(Id(2))!.Suffrage, demoted.Find(Id(2))!.AwaitsPromotion, demoted.Find(Id(2))!.Journal,
+                demoted.Identity));
         AssertOverlap(Identified, demoted);
         var promoted = ConfigurationRules.Promote(demoted, Id(2), JournalOf(9))!;
         Assert.Equal(

@@ -192,7 +192,8 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
             "has to catch up first",
             ReasonOf(await Ask<object>(leader, new AddNonvoter(Id(3), AddressOf(3)))),
             StringComparison.Ordinal);
-        Assert.Contains("did not catch up", ReasonOf(await ResponseTo(adding)), StringComparison.Ordinal);
+        var timedOut = Assert.IsType<DeadlineExceeded>(await ResponseTo(adding));
+        Assert.Contains("did not catch up", timedOut.Reason, StringComparison.Ordinal);
         await AwaitCommittedMembers("n1 n2?");
         await Apply(leader, "b");
 
@@ -203,6 +204,29 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         StartEmpty(2);
         await Change(new AddVoter(Id(2), AddressOf(2)));
         await AwaitConvergence();
+    }
+
+    [Theory]
+    [InlineData(false, "n1 n2 n3 n4")]
+    [InlineData(true, "n1 n2 n3 n4?")]
+    public async Task Next_leader_finishes_a_promotion_unless_it_was_cancelled(bool isCancelled, string members)
+    {
+        StartGroup(3);
+        var leader = await Leader();
+        await Apply(leader, "a");
+        Send(leader, string.Empty, new AddVoter(Id(4), AddressOf(4)) { Force = true });
+        await AwaitCommittedMembers("n1 n2 n3 n4?");
+        if (isCancelled)
+        {
+            await Change(new DemoteVoter(Id(4)));
+        }
+
+        await Ask<LeadershipTransferred>(leader, new TransferLeadership(Other(leader).Id));
+        StartEmpty(4);
+        await AwaitAllApplied("a");
+
+        await AwaitCommittedMembers(members);
+        Assert.False((await ConfigurationAt(leader)).Configuration.Find(Id(4))!.AwaitsPromotion);
     }
 
     [Fact]

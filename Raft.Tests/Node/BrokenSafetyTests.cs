@@ -94,6 +94,32 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(outp
         await AssertExcluded(server, "claims to be the leader of term");
     }
 
+    [Fact]
+    public async Task Server_with_entries_that_a_recovery_abandoned_follows_only_after_its_readmission()
+    {
+        StartGroup(3);
+        await Apply(await Leader(), "a");
+        await AwaitAllApplied("a");
+        var server = this[2];
+        Network.Isolate(server.Id);
+        var term = 1L << TermLimits.ElectionBits;
+        var header = await HeaderTo(server, Id(1), term);
+        var recoveries = RecoveryHistory.None.Add(new ForcedRecovery(term, LastLogTerm: 1, LastLogIndex: 1));
+        var heartbeat = new Heartbeat(header with { Identity = header.Identity with { Recoveries = recoveries } }, 1);
+
+        TellNode(server, heartbeat, CreateTestProbe());
+
+        await AssertExcluded(server, "was recovered by force");
+        await StopAsync(server);
+        await Append(server, new SafetyRestored());
+        server = StartServer(server.Settings);
+        await Eventually(async () =>
+        {
+            TellNode(server, heartbeat, CreateTestProbe());
+            Assert.Equal(Id(1), Assert.IsType<RaftStatus>(await Ask<object>(server, new GetStatus())).LeaderId);
+        });
+    }
+
     private async Task InjectViolationAsync(TestServer server, TestServer leader, string violation)
     {
         var term = (await StatusOf(server)).Term;

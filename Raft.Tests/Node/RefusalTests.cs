@@ -21,7 +21,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
         ["addressed to another server"] = (Header(2, 3, 99), "addressed to server n3"),
         ["from itself"] = (Header(1, 1, 99), "claims to come from this server"),
         ["a term above the maximum"] = (Header(2, 1, long.MaxValue), "exceeds the highest valid term"),
-        ["a term too far ahead"] = (Header(2, 1, 1L << 40), "is too far ahead of this server's term"),
+        ["a term too far ahead"] = (Header(2, 1, 2 * TermLimits.MaxIncrease), "is too far ahead of this server's term"),
         ["a negative term"] = (Header(2, 1, -1), "is negative"),
     };
 

@@ -1,4 +1,5 @@
 using Raft.Partitions.Planning;
+using Raft.Simulation.Product;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
 
 namespace Raft.Tests.Partitions;
@@ -6,6 +7,30 @@ namespace Raft.Tests.Partitions;
 /// <summary>Tests when a partition counts as lost.</summary>
 public sealed class LostPartitionTests
 {
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Merge_ends_after_its_source_has_lost_its_majority_and_its_last_slots(bool isReset) =>
+        Run("sharded", 2, async (cluster, service) =>
+        {
+            var source = service.GroupOf(1);
+            var merging = service.Partitions!.MergeAsync(1, 2);
+            while (service.DataGroups.Contains(source))
+            {
+                await cluster.DelayAsync(TimeSpan.Zero);
+            }
+
+            RecoveryActions.Lose(source, source[N1]);
+            await merging;
+            await cluster.DelayAsync(TimeSpan.FromSeconds(5));
+            Assert.NotNull(service.State.Map.Move);
+
+            await (isReset ? service.Partitions.ResetAsync(1) : service.Partitions.RecoverAsync(1));
+
+            await cluster.UntilAsync(() => service.State.Map is { Move: null, Partitions: [{ Id: 2, UnfinishedMove: null }] });
+            service.IsRecovering = false;
+        });
+
     [Fact]
     public void Replica_that_lost_its_disk_and_caught_up_does_not_count_toward_a_majority() =>
         Run("sharded", 1, seconds: 20, script: async (_, service) =>

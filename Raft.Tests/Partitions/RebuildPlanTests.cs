@@ -90,7 +90,7 @@ public sealed class RebuildPlanTests
     [Fact]
     public void Replicas_from_before_a_recovery_are_deleted_instead_of_adopted()
     {
-        (string Id, long Term)[] found = [("survivor", (1 << 20) + 7), ("old", 9), ("older", 8), ("joining", 0)];
+        (string Id, long Term)[] found = [("survivor", (1L << 32) + 7), ("old", 9), ("older", 8), ("joining", 0)];
         var empty = new PartitionMap
         {
             Owners = [1],

@@ -51,6 +51,8 @@ internal static class Samples
     ],
     Group);
 
+    private static readonly RecoveryHistory Recoveries = RecoveryHistory.None.Add(new ForcedRecovery(1L << 32, 7, 300));
+
     private static readonly Configuration VersionedServers = IdentifiedServers.WithStateMachineVersion(300);
 
     private static readonly ImmutableArray<LogEntry> Entries =
@@ -267,6 +269,15 @@ internal static class Samples
             TrailingBytes = 64 << 20,
         })),
         ("SafetyBroken", new SafetyBroken(300, "why")),
+        ("SurvivorSeen", new SurvivorSeen(new ServerId("n4"))),
+        ("Heartbeat/recovered", new Heartbeat(
+            Identified with { Identity = Identified.Identity with { Recoveries = Recoveries } }, 1)),
+        ("ServerDescription/recovered", new ServerDescription(
+            new ServerId("n1"), "akka.tcp://raft@10.0.0.1:4053", 3, false, new(Servers.Servers) { Recoveries = Recoveries })
+        {
+            Journal = Journal,
+            LastEntry = (1L << 32, 301),
+        }),
         ("SafetyRestored", new SafetyRestored()),
         ("SnapshotBegun", new SnapshotBegun(7)),
         ("SnapshotCompleted", new SnapshotCompleted(

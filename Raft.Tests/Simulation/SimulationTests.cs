@@ -28,11 +28,6 @@ public sealed class SimulationTests(ITestOutputHelper output)
         seed => AssertNoViolation(Run.Run(seed, new() { Kind = SimulationKind.Durable })));
 
     [Fact]
-    public void Fixed_deployment_seeds_keep_one_group_and_a_truthful_verdict() => Assert.All(
-        Enumerable.Range(1, 12),
-        seed => AssertNoViolation(Run.Run((ulong)seed, new() { Kind = SimulationKind.Deployment })));
-
-    [Fact]
     [Trait("Category", LongTest.Category)]
     public void Fixed_product_seeds_violate_no_invariant_and_are_reproducible()
     {

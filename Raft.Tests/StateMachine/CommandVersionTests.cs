@@ -189,11 +189,11 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         Assert.IsType<SnapshotTaken>(await Ask<object>(first, new TakeSnapshot()));
         _broken[Id(2)] = true;
         StartEmpty(2);
-        var refused = ReasonOf(
-            await Ask<object>(first, new AddVoter(Id(2), AddressOf(2)) { CatchUpTimeout = TimeSpan.FromSeconds(4) }));
+        var refused = await Ask<DeadlineExceeded>(
+            first, new AddVoter(Id(2), AddressOf(2)) { CatchUpTimeout = TimeSpan.FromSeconds(4) });
         Assert.Contains(
-            "it did not become eligible to vote within 4 s: it is not serving clients: it has no state",
-            refused, StringComparison.Ordinal);
+            "n2 did not become eligible to vote within 4 s: it is not serving clients: it has no state",
+            refused.Reason, StringComparison.Ordinal);
         _broken.Clear();
         await RestartAs(2, supportedVersion: 1);
         await Change(new AddVoter(Id(2), AddressOf(2)));
@@ -208,9 +208,9 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
             async () => Assert.IsType<ConfigurationChanged>(await Ask<object>(this[1], new Bootstrap(ConfigurationOf(1)))));
         Assert.IsType<Applied>(await Ask<object>(await Leader(), new Apply(new Note("a"))));
         StartServer(SettingsOf(2, 1) with { InitialConfiguration = Configuration.Empty }, new PayloadCodec([]));
-        var refused = ReasonOf(
-            await Ask<object>(this[1], new AddVoter(Id(2), AddressOf(2)) { CatchUpTimeout = TimeSpan.FromSeconds(3) }));
-        Assert.Contains(nameof(Note), refused, StringComparison.Ordinal);
+        var refused = await Ask<DeadlineExceeded>(
+            this[1], new AddVoter(Id(2), AddressOf(2)) { CatchUpTimeout = TimeSpan.FromSeconds(3) });
+        Assert.Contains(nameof(Note), refused.Reason, StringComparison.Ordinal);
         await StopAsync(this[2]);
         StartServer(SettingsOf(2, 1) with { InitialConfiguration = Configuration.Empty }, codec);
         await Change(new AddVoter(Id(2), AddressOf(2)));

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Raft.Actors.Node.Membership;
@@ -11,6 +12,9 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
     private const string ServiceAccount = "/var/run/secrets/kubernetes.io/serviceaccount";
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    // Stopping a server of a group that stays down takes nothing away, and may be the first step of its recovery.
+    private static readonly TimeSpan MaxWaitWithoutQuorum = TimeSpan.FromMinutes(1);
 
     private string? _lastReason;
 
@@ -56,12 +60,29 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
     /// <returns>The server's id.</returns>
     private async Task<string> WaitUntilSpareAsync()
     {
+        var outage = new Stopwatch();
         while (true)
         {
             var cluster = await server.GetJsonAsync("/cluster", cancellationToken);
-            if (cluster["neededBy"]!.AsArray().Count == 0)
+            var names = cluster["neededBy"]!.AsArray().Select(static name => (string?)name).ToList();
+            var groups = cluster["groups"]!.AsArray().Where(group => names.Contains((string?)group!["name"])).ToList();
+            if (groups.Count == 0)
             {
                 return $"{cluster["server"]}";
+            }
+
+            if (groups.Exists(static group => (bool)group!["hasQuorum"]!))
+            {
+                outage.Reset();
+            }
+            else if (outage.Elapsed >= MaxWaitWithoutQuorum)
+            {
+                await output.WriteLineAsync($"no quorum has returned for a minute in {string.Join(", ", names)}");
+                return $"{cluster["server"]}";
+            }
+            else
+            {
+                outage.Start();
             }
 
             await PauseAsync($"{cluster["verdict"]}");

@@ -171,8 +171,8 @@ public sealed record LeadershipTransferInProgress() : RaftFailure(Outcome.NotDon
 }
 
 /// <summary>
-/// The configuration change was refused, because it would violate a membership rule or the server did not catch up. The
-/// change has not taken effect and never will.
+/// The configuration change was refused, because it would violate a membership rule. The change has not taken effect and never
+/// will.
 /// </summary>
 /// <param name="Reason">The violated rule or unmet condition.</param>
 public sealed record ConfigurationRefused(string Reason) : RaftFailure(Outcome.NotDone)
@@ -252,7 +252,8 @@ public sealed record CommandOutOfOrder(string Reason) : RaftFailure(Outcome.NotD
 }
 
 /// <summary>
-/// The client's deadline passed before the group responded. This failure is produced by the client, never by a node.
+/// The client's deadline passed before the group responded. A node produces this failure only for an
+/// <see cref="AddVoter"/> whose server is still catching up.
 /// </summary>
 /// <param name="Outcome">Not done if every attempt was rejected or none was sent; otherwise unknown.</param>
 /// <param name="Attempts">The number of times the request was sent.</param>

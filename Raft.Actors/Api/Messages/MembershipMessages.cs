@@ -25,8 +25,8 @@ public abstract record MembershipRequest(ServerId Server) : IRaftRequest
 /// <summary>
 /// Adds a server as a voter, or updates the address of an existing voter. A new voter joins as a nonvoter and is promoted
 /// once it has caught up with the log (dissertation 4.2.1), so adding it never blocks commits. The response is sent after the
-/// promotion. If the server does not catch up in time, it stays a nonvoter, and a later <c>AddVoter</c> resumes the
-/// promotion.
+/// promotion. If the server does not catch up in time, or the leader changes, the outcome is unknown: the server is promoted
+/// when it is ready, unless <see cref="DemoteVoter"/> or <see cref="RemoveServer"/> cancels that.
 /// </summary>
 /// <param name="Server">The server's id.</param>
 /// <param name="Address">The address that its actor system listens on, such as <c>akka.tcp://raft@10.0.0.4:4053</c>.</param>

@@ -69,6 +69,9 @@ public sealed class Configuration : IEquatable<Configuration>
     /// </summary>
     public int QuorumSize => Quorum.SizeOf(Voters.Length);
 
+    /// <summary>The forced recoveries up to this configuration. Callers cannot see them, so equality ignores them.</summary>
+    internal RecoveryHistory Recoveries { get; init; } = RecoveryHistory.None;
+
     /// <summary>Returns whether a server is a member of this configuration, as a voter or a nonvoter.</summary>
     /// <param name="id">The server's id.</param>
     public bool Contains(ServerId id) => Find(id) is not null;
@@ -98,12 +101,13 @@ public sealed class Configuration : IEquatable<Configuration>
     {
         var position = Servers.IndexOf(Find(changed.Id)!);
         var servers = position < 0 ? Servers.Add(changed) : Servers.SetItem(position, changed);
-        return new Configuration(servers, Identity, StateMachineVersion);
+        return new Configuration(servers, Identity, StateMachineVersion) { Recoveries = Recoveries };
     }
 
     /// <summary>Returns a copy of this configuration without a server.</summary>
     /// <param name="id">The id of the server to remove. An unknown id is ignored.</param>
-    public Configuration Without(ServerId id) => new(Servers.RemoveAll(server => server.Id == id), Identity, StateMachineVersion);
+    public Configuration Without(ServerId id) =>
+        new(Servers.RemoveAll(server => server.Id == id), Identity, StateMachineVersion) { Recoveries = Recoveries };
 
     /// <summary>Returns a copy of this configuration with another state machine version.</summary>
     /// <param name="version">The new version.</param>
@@ -113,7 +117,7 @@ public sealed class Configuration : IEquatable<Configuration>
     public Configuration WithStateMachineVersion(int version)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(version, StateMachineVersion);
-        return new Configuration(Servers, Identity, version);
+        return new Configuration(Servers, Identity, version) { Recoveries = Recoveries };
     }
 
     /// <summary>Finds a server by its id.</summary>

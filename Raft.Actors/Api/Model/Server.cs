@@ -29,7 +29,8 @@ public sealed record Server(ServerId Id, string Address, Suffrage Suffrage = Suf
     public JournalIdentity Journal { get; init; }
 
     /// <summary>
-    /// Whether this nonvoter was demoted after losing its journal. The leader promotes it again once it has caught up.
+    /// Whether any leader promotes this nonvoter once it has caught up, because it was added as a voter or has lost its journal
+    /// (hashicorp/raft's <c>Staging</c>). <see cref="DemoteVoter"/> cancels that.
     /// </summary>
     public bool AwaitsPromotion { get; init; }
 

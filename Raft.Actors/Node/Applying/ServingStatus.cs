@@ -8,9 +8,13 @@ namespace Raft.Actors.Node.Applying;
 /// </summary>
 internal sealed class ServingStatus(NodeState state, GroupBootstrapper bootstrapper, StateMachineProxy machine)
 {
+    private const string MissedRecovery = "its group was recovered by force, and it waits to be added and to get the new log "
+        + "(docs/operations/troubleshooting.md, Two histories)";
+
     /// <summary>The most serious reason why the server cannot serve; null if it can.</summary>
     public string? NotServingReason =>
         state.Safety.NotServing
+        ?? (state.HasMissedRecovery ? MissedRecovery : null)
         ?? bootstrapper.PendingReason
         ?? machine.UnavailableReason
         ?? (machine.IsBlockedBySkip ? "it waits to learn whether an unapplied entry is skipped" : null);

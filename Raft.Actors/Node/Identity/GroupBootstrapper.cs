@@ -26,7 +26,6 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     private TimeSpan _startedAt;
     private TimeSpan _listensUntil;
     private string? _refusal;
-    private ServerId _survivor;
     private bool _isComplete;
     private bool _shouldCampaign;
 
@@ -109,18 +108,28 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
         + $"{state.Identity.Group})";
 
     // A group grows from n1, n2 and n3 to five, and those three lose their disks. They are all empty and agree to bootstrap, so
-    // only the campaigns of n4 and n5 reveal that the group exists. The refusal lasts, because a recovery stops the survivors.
-    private string? FindSurvivor(Configuration configuration) => _survivor.IsNone || configuration.Contains(_survivor)
-        ? null
-        : $"the group already exists, and server {_survivor} has its data. If it has lost its majority, recover it "
-            + "(docs/operations/troubleshooting.md, Lost quorum); to abandon it, stop that server and restart this one";
+    // only n4 and n5 reveal that the group exists. The refusal is durable, because a recovery may restart all five.
+    private string? FindSurvivor(Configuration configuration) =>
+        state.Identity.Survivors.RemoveAll(configuration.Contains) is [var survivor, ..]
+            ? $"the group already exists, and server {survivor} has its data. If it has lost its majority, recover it "
+                + "(docs/operations/troubleshooting.md, Lost quorum); to abandon it, stop that server and empty this one's "
+                + "directory"
+            : null;
 
     /// <summary>Remembers a candidate, which proves that the group exists.</summary>
     public void OnCandidateSeen(PeerHeader candidate)
     {
-        if (IsEmpty && !candidate.Identity.Group.IsNone && !_planned.Contains(candidate.From))
+        if (!candidate.Identity.Group.IsNone)
         {
-            _survivor = candidate.From;
+            OnSurvivorSeen(candidate.From);
+        }
+    }
+
+    private void OnSurvivorSeen(ServerId survivor)
+    {
+        if (IsEmpty && !_planned.Contains(survivor))
+        {
+            state.Identity.AddSurvivor(survivor);
         }
     }
 
@@ -169,6 +178,9 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
                 return true;
             case BootstrapEntryWritten written:
                 OnBootstrapEntryWritten(written);
+                return true;
+            case SurvivorDiscovered discovered:
+                OnSurvivorSeen(discovered.Server);
                 return true;
             case NodeTick.Bootstrap:
                 OnTick();

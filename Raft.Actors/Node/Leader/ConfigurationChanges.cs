@@ -118,7 +118,7 @@ internal sealed class ConfigurationChanges(
 
     /// <summary>
     /// Promotes the nonvoter that is catching up, once it has nearly caught up and responds to heartbeats. If the catch-up
-    /// times out, it stays a nonvoter.
+    /// times out, the client is told so, and <see cref="LostJournalHandler"/> starts another.
     /// </summary>
     public void PromoteIfCaughtUp()
     {
@@ -149,12 +149,11 @@ internal sealed class ConfigurationChanges(
         else if (catchUp.HasTimedOut(now))
         {
             var timeout = $"{catchUp.Timeout.TotalSeconds:0.###} s";
-            Complete(new ConfigurationRefused(
-                change.DelayReason is { } reason
-                    ? $"server {server} stays a nonvoter: it did not become eligible to vote within {timeout}: {reason}. Once "
-                        + "that is resolved, add it as a voter again"
-                    : $"server {server} did not catch up within {timeout} and stays a nonvoter; is it running, and can it "
-                        + "reach the leader? Add it as a voter again to continue"));
+            var problem = change.DelayReason is { } reason
+                ? $"server {server} did not become eligible to vote within {timeout}: {reason}"
+                : $"server {server} did not catch up within {timeout}; is it running, and can it reach the leader?";
+            Complete(new DeadlineExceeded(
+                Outcome.Unknown, Attempts: 1, $"{problem} (it is promoted when it is ready, unless you demote or remove it)"));
         }
 
         bool IsCaughtUp() =>
@@ -232,11 +231,12 @@ internal sealed class ConfigurationChanges(
     /// <summary>Cancels the pending change if a new request supersedes it.</summary>
     private void CancelIfSupersededBy(MembershipRequest request)
     {
-        // The server is being removed, so its unfinished catch-up must not block the removal.
-        if (request is RemoveServer && _change is { CatchUp: not null } abandoned && abandoned.Request.Server == request.Server
-            && state.Configurations.IsLatestCommitted)
+        // An unfinished catch-up must not block the request that cancels it.
+        if (request is RemoveServer or DemoteVoter && _change is { CatchUp: not null } abandoned
+            && abandoned.Request.Server == request.Server && state.Configurations.IsLatestCommitted)
         {
-            Complete(new ConfigurationRefused($"server {request.Server} was removed before it had caught up"));
+            var verb = request is RemoveServer ? "removed" : "demoted";
+            Complete(new ConfigurationRefused($"server {request.Server} was {verb} before it had caught up"));
         }
 
         if (request is RemoveServer && _change is { Probe: not null } probing && probing.Request.Server == request.Server)
@@ -247,7 +247,7 @@ internal sealed class ConfigurationChanges(
 
         if (_change is { CatchUp: not null } automatic && automatic.Client.IsNobody() && state.Configurations.IsLatestCommitted)
         {
-            // The leader started this promotion itself, for a server that lost its journal, and resumes it later.
+            // The leader started this promotion itself, and resumes it later.
             _change = null;
         }
     }
@@ -271,7 +271,7 @@ internal sealed class ConfigurationChanges(
             return;
         }
 
-        if (!hasResponded && step.Next?.Find(request.Server) is { } target && RequiresProbe(request))
+        if (!hasResponded && step.Next?.Find(request.Server) is { } target && RequiresProbe(request, target))
         {
             Probe(request, client, target);
             return;
@@ -379,8 +379,8 @@ internal sealed class ConfigurationChanges(
     /// Returns whether the server must respond to a probe before its address enters the configuration. The leader does not
     /// probe itself.
     /// </summary>
-    private bool RequiresProbe(MembershipRequest request) =>
-        !request.Force && request is AddVoter or AddNonvoter && request.Server != state.Self;
+    private bool RequiresProbe(MembershipRequest request, Server target) =>
+        !request.Force && target.Id != state.Self && state.Configuration.Find(target.Id)?.Address != target.Address;
 
     /// <summary>Probes whether the server is reachable. No other change starts in the meantime.</summary>
     private void Probe(MembershipRequest request, IActorRef client, Server server)

@@ -42,7 +42,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
     public FollowerLink LinkTo(Server server) =>
         new(state.Settings.Group, state.Self, server.Id, leadership.Term, outbox.Resolve(server))
         {
-            Identity = state.Identity.ForPeer(state.Configuration.Find(server.Id)),
+            Identity = state.Identity.ForPeer(server.Id, state.Configuration),
             ClaimsLease = state.Settings.Reads.Lease,
             CatchUpBytesPerSecond = server.Suffrage == Suffrage.Voter ? 0 : state.Settings.Membership.CatchUpBytesPerSecond,
         };

@@ -6,11 +6,13 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// Demotes a voter that has lost its journal, and promotes it again once it has caught up (docs/internals/architecture.md,
-/// Identity). It makes one configuration change at a time.
+/// Demotes a voter that has lost its journal (docs/internals/architecture.md, Identity), and resumes every promotion that the
+/// configuration records. It makes one configuration change at a time.
 /// </summary>
 internal sealed class LostJournalHandler(NodeState state, Outbox outbox, Followers followers, ConfigurationChanges changes)
 {
+    private int _promotions;
+
     /// <summary>Starts the next demotion or promotion, if one is needed.</summary>
     public void OnTick()
     {
@@ -18,10 +20,15 @@ internal sealed class LostJournalHandler(NodeState state, Outbox outbox, Followe
         if (servers.FirstOrDefault(HasLostJournal) is { } lost)
         {
             Demote(lost);
+            return;
         }
-        else if (servers.FirstOrDefault(server => server.AwaitsPromotion && followers.HasRecentContact(server.Id)) is { } demoted)
+
+        // The servers take turns, so that one that never becomes eligible does not block the others.
+        var waiting = servers.RemoveAll(server => !(server.AwaitsPromotion && followers.HasRecentContact(server.Id)));
+        if (!waiting.IsEmpty)
         {
-            changes.BeginCatchUp(new AddVoter(demoted.Id, demoted.Address), ActorRefs.Nobody);
+            var next = waiting[_promotions++ % waiting.Length];
+            changes.BeginCatchUp(new AddVoter(next.Id, next.Address), ActorRefs.Nobody);
         }
     }
 

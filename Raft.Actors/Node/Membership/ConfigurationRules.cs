@@ -76,26 +76,19 @@ internal static class ConfigurationRules
             }
         }
 
-        // A new voter starts as a nonvoter and is promoted after it has caught up.
+        // A new voter starts as a nonvoter. The configuration records that it is to be promoted, because the leader may change.
         var existing = current.Find(id);
-        var promotes = asVoter && existing is not { Suffrage: Suffrage.Voter };
-        if (existing is null)
-        {
-            return new ConfigurationStep(current.With(new Server(id, address, Suffrage.Nonvoter)), promotes, null);
-        }
-
-        if (existing.Address != address)
-        {
-            return new ConfigurationStep(current.With(existing with { Address = address }), promotes, null);
-        }
-
-        return new ConfigurationStep(null, promotes, null);
+        var next = existing ?? new Server(id, address, Suffrage.Nonvoter);
+        var promotes = asVoter && next.Suffrage != Suffrage.Voter;
+        next = next with { Address = address, AwaitsPromotion = next.AwaitsPromotion || promotes };
+        return new ConfigurationStep(next == existing ? null : current.With(next), promotes, null);
     }
 
     private static ConfigurationStep Demote(Configuration current, ServerId id) => current.Find(id) switch
     {
         null => ConfigurationStep.Refuse($"{NotAMemberMessage(id.Value)} ({current})"),
-        { AwaitsPromotion: true } server => new ConfigurationStep(current.With(server with { AwaitsPromotion = false }), false, null),
+        { AwaitsPromotion: true } server =>
+            new ConfigurationStep(current.With(server with { AwaitsPromotion = false }), false, null),
         { Suffrage: Suffrage.Nonvoter } => new ConfigurationStep(null, false, null),
         _ when current.Voters.Length == 1 => ConfigurationStep.Refuse($"{id} is the last voter"),
         var server => new ConfigurationStep(

@@ -10,6 +10,9 @@ namespace Raft.Actors.Node.State;
 /// </summary>
 internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
 {
+    // Forged messages must not fill the journal.
+    private const int MaxSurvivors = 32;
+
     // Cached, because consecutive messages usually go to the same server.
     private PeerIdentity? _cached;
 
@@ -27,6 +30,9 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
 
     /// <summary>The hash of the state machine's name; 0 without a <see cref="Build"/>.</summary>
     public ulong StateMachine { get; private set; }
+
+    /// <summary>The servers that had the group's data while this one was empty.</summary>
+    public ImmutableArray<ServerId> Survivors { get; private set; } = [];
 
     public void OnStateMachineCreated(ServerBuild build)
     {
@@ -73,15 +79,33 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
         }
     }
 
-    /// <summary>
-    /// Returns the group and journal identities for the header of a message to a server. Pass null for a server that is not a
-    /// member.
-    /// </summary>
-    public PeerIdentity ForPeer(Server? receiver)
+    /// <summary>Remembers a server that has the group's data, also across restarts.</summary>
+    public void AddSurvivor(ServerId server)
     {
-        var receiverJournal = receiver?.Journal ?? default;
-        return _cached is { } cached && cached.Group == Group && cached.Receiver == receiverJournal
-            ? cached
-            : _cached = new PeerIdentity(Group, Journal, receiverJournal) { Kind = kind, StateMachine = StateMachine };
+        if (!Survivors.Contains(server) && Survivors.Length < MaxSurvivors)
+        {
+            RecoverSurvivor(server);
+            queue.Add(new SurvivorSeen(server));
+        }
+    }
+
+    public void RecoverSurvivor(ServerId server) => Survivors = Survivors.Add(server);
+
+    /// <summary>Returns the identities for the header of a message to a server, which need not be a member.</summary>
+    public PeerIdentity ForPeer(ServerId receiver, Configuration configuration)
+    {
+        var receiverJournal = configuration.Find(receiver)?.Journal ?? default;
+        if (_cached is { } cached && cached.Group == Group && cached.Receiver == receiverJournal
+            && ReferenceEquals(cached.Recoveries, configuration.Recoveries))
+        {
+            return cached;
+        }
+
+        return _cached = new PeerIdentity(Group, Journal, receiverJournal)
+        {
+            Kind = kind,
+            StateMachine = StateMachine,
+            Recoveries = configuration.Recoveries,
+        };
     }
 }

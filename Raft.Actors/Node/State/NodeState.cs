@@ -71,6 +71,12 @@ internal sealed class NodeState
     /// <summary>Whether this server, with its current journal, is a voter in the current configuration.</summary>
     public bool IsVoter => Configuration.IsVoter(Self, Identity.Journal);
 
+    /// <summary>
+    /// Whether this server has learned the term of a forced recovery that its log lacks. Its configuration is then obsolete, and
+    /// a majority of that would continue the abandoned history.
+    /// </summary>
+    public bool HasMissedRecovery => Log.LastIndex > 0 && TermLimits.IsRecoveryBetween(Log.LastTerm, Term);
+
     /// <summary>The identities of the group and of this server's journal.</summary>
     public NodeIdentity Identity { get; }
 
@@ -126,7 +132,7 @@ internal sealed class NodeState
     public PeerHeader HeaderTo(ServerId to, long? term = null) =>
         new(ProtocolVersion.Current, Settings.Group, Self, to, term ?? Term)
         {
-            Identity = Identity.ForPeer(Configuration.Find(to)),
+            Identity = Identity.ForPeer(to, Configuration),
         };
 
     /// <summary>Sets the term and vote, and queues them for the journal before any message is sent in that term.</summary>

@@ -16,6 +16,9 @@ internal sealed class SafetyStatus
     /// </summary>
     public string? Contradiction { get; private set; }
 
+    /// <summary>The last entry when an operator readmitted the server, and so gave up what the group lacks of its log.</summary>
+    public (long Term, long Index)? ReadmittedAt { get; private set; }
+
     /// <summary>A description of the violation for clients and operators; null if there is none.</summary>
     public string? NotServing
     {
@@ -24,7 +27,7 @@ internal sealed class SafetyStatus
             if (Violation is { } broken)
             {
                 return $"it is excluded from its group because the group's safety is broken: {broken}. It stays excluded until "
-                    + "an operator readmits it (Raft.Host offline readmit)";
+                    + "an operator readmits it (raftctl offline readmit)";
             }
 
             if (Contradiction is { } contradiction)
@@ -41,7 +44,11 @@ internal sealed class SafetyStatus
     public void RecordViolation(string reason) => Violation = reason;
 
     /// <summary>Clears the violation after an operator has readmitted the server.</summary>
-    public void ClearViolation() => Violation = null;
+    public void ClearViolation(long lastLogTerm, long lastLogIndex)
+    {
+        Violation = null;
+        ReadmittedAt = (lastLogTerm, lastLogIndex);
+    }
 
     /// <summary>Records that an unauthenticated message from the leader contradicted a committed entry.</summary>
     public void RecordContradiction(string contradiction) => Contradiction = contradiction;

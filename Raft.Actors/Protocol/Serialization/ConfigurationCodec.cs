@@ -8,7 +8,7 @@ namespace Raft.Actors.Protocol.Serialization;
 /// </summary>
 internal static class ConfigurationCodec
 {
-    private const byte Version = 4;
+    private const byte Version = 5;
     private const byte AwaitsPromotion = 0x80;
 
     // The smallest encoded server, in bytes: a one-character ID, an empty address, the suffrage and the journal.
@@ -44,6 +44,7 @@ internal static class ConfigurationCodec
     {
         writer.Index(configuration.StateMachineVersion);
         writer.Group(configuration.Identity);
+        WriteRecoveries(ref writer, configuration.Recoveries);
         writer.Index(configuration.Servers.Length);
         foreach (var server in configuration.Servers)
         {
@@ -59,6 +60,7 @@ internal static class ConfigurationCodec
     {
         var stateMachineVersion = reader.Int();
         var identity = reader.Group();
+        var recoveries = ReadRecoveries(ref reader);
         var servers = new Server[reader.Count(MinimumServerSize)];
         for (var i = 0; i < servers.Length; i++)
         {
@@ -67,12 +69,37 @@ internal static class ConfigurationCodec
 
         try
         {
-            return new Configuration(ImmutableCollectionsMarshal.AsImmutableArray(servers), identity, stateMachineVersion);
+            return new Configuration(ImmutableCollectionsMarshal.AsImmutableArray(servers), identity, stateMachineVersion)
+            {
+                Recoveries = recoveries,
+            };
         }
         catch (ArgumentException cause)
         {
             throw new MalformedMessageException($"invalid configuration: {cause.Message}", cause);
         }
+    }
+
+    public static void WriteRecoveries(ref WireWriter writer, RecoveryHistory recoveries)
+    {
+        writer.Byte((byte)recoveries.All.Length);
+        foreach (var recovery in recoveries.All)
+        {
+            writer.Index(recovery.Term);
+            writer.Index(recovery.LastLogTerm);
+            writer.Index(recovery.LastLogIndex);
+        }
+    }
+
+    public static RecoveryHistory ReadRecoveries(ref WireReader reader)
+    {
+        var recoveries = RecoveryHistory.None;
+        for (int remaining = reader.Choice(RecoveryHistory.MaxLength, "number of recoveries"); remaining > 0; remaining--)
+        {
+            recoveries = recoveries.Add(new ForcedRecovery(reader.Index(), reader.Index(), reader.Index()));
+        }
+
+        return recoveries;
     }
 
     private static Server ReadServer(ref WireReader reader) =>

@@ -83,6 +83,9 @@ internal ref struct Fields
     public GroupIdentity Group(GroupIdentity? value) =>
         Field(value.GetValueOrDefault(), (ref w, v) => w.Group(v), (ref r) => r.Group());
 
+    public JournalIdentity Journal(JournalIdentity? value) =>
+        Field(value.GetValueOrDefault(), (ref w, v) => w.Journal(v), (ref r) => r.Journal());
+
     public uint Checksum(uint? value) => Field(value ?? 0, (ref w, v) => w.Index(v), SnapshotFormat.ReadChecksum);
 
     public Outcome Outcome(Outcome? value) => (Outcome)Field(

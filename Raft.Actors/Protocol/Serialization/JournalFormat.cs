@@ -9,7 +9,7 @@ namespace Raft.Actors.Protocol.Serialization;
 internal static class JournalFormat
 {
     /// <summary>The version that this library writes. Lower ones were never released.</summary>
-    public const byte Version = 5;
+    public const byte Version = 6;
 
     public const string EarlierFormatRemedy =
         "Keep the data, read it with the version that wrote it, and copy it through the application into a new group";
@@ -63,6 +63,21 @@ internal static class JournalFormat
         var message = new JournalIdentified(body.Journal(), body.Group());
         body.End();
         return message.Journal.IsNone ? throw new MalformedMessageException("the journal identity is empty") : message;
+    }
+
+    public static void Write(ref WireWriter writer, SurvivorSeen message)
+    {
+        writer.Byte(Version);
+        writer.Server(message.Server);
+        writer.Checksum();
+    }
+
+    public static SurvivorSeen ReadSurvivorSeen(ref WireReader reader)
+    {
+        var body = ReadBody(ref reader);
+        var message = new SurvivorSeen(body.Server());
+        body.End();
+        return message;
     }
 
     public static void Write(ref WireWriter writer, EntriesAppended message)

@@ -39,6 +39,8 @@ internal static class MembershipFormat
     {
         BootstrapVotedFor = f.Server(m?.BootstrapVotedFor),
         IsNewcomer = f.Bool(m?.IsNewcomer),
+        Journal = f.Journal(m?.Journal),
+        LastEntry = (f.Index(m?.LastEntry.Term), f.Index(m?.LastEntry.Index)),
     };
 
     public static void Write(ref WireWriter writer, ConfigurationInfo message)

@@ -180,6 +180,7 @@ internal static class MessageTable
             "j.h", JournalFormat.Write, JournalFormat.ReadHardStateChanged, static _ => 0),
         JournalEvent<JournalIdentified>(
             "j.id", JournalFormat.Write, JournalFormat.ReadJournalIdentified, static _ => 0),
+        JournalEvent<SurvivorSeen>("j.sv", JournalFormat.Write, JournalFormat.ReadSurvivorSeen, static _ => 0),
         JournalEvent<EntriesAppended>(
             "j.e", JournalFormat.Write, JournalFormat.ReadEntriesAppended,
             static message => EntryFormat.SizeHint(message.Entries)),

@@ -20,6 +20,7 @@ internal static class PeerFormat
         writer.Journal(header.Identity.Receiver);
         writer.Byte((byte)header.Identity.Kind);
         writer.Hash(header.Identity.StateMachine);
+        ConfigurationCodec.WriteRecoveries(ref writer, header.Identity.Recoveries);
     }
 
     public static PeerHeader ReadHeader(ref WireReader reader)
@@ -35,6 +36,7 @@ internal static class PeerFormat
     {
         Kind = (GroupKind)reader.Byte(),
         StateMachine = reader.Hash(),
+        Recoveries = ConfigurationCodec.ReadRecoveries(ref reader),
     };
 
     public static void Write(ref WireWriter writer, RequestPreVote message)

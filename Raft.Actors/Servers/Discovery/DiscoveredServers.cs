@@ -24,6 +24,8 @@ internal sealed class DiscoveredServers(TimeSpan maxAge)
             BootstrapExpect = observation.Description.BootstrapExpect,
             BootstrapVotedFor = observation.Description.BootstrapVotedFor,
             IsNewcomer = observation.Description.IsNewcomer,
+            Journal = observation.Description.Journal,
+            LastEntry = observation.Description.LastEntry,
         }),
     ];
 

@@ -4,6 +4,11 @@ using Raft.Settings;
 
 namespace Raft.Actors.Servers.Discovery;
 
+/// <summary>What a discovery round has found that the node cannot know. Each part is null if there is no such problem.</summary>
+/// <param name="MissedRemoval">The evidence that this server was removed without being notified.</param>
+/// <param name="OtherHistory">The evidence that the group has another history.</param>
+internal sealed record DiscoveryReport(string? MissedRemoval, string? OtherHistory);
+
 /// <summary>The dependencies of a <see cref="DiscoveryActor"/>.</summary>
 /// <param name="Settings">The server's settings.</param>
 /// <param name="Raft">The server's supervisor.</param>
@@ -19,11 +24,8 @@ internal sealed record DiscoveryEnvironment(
     DiscoveredPeerResolver Resolver,
     Action<string> Down)
 {
-    /// <summary>
-    /// Called after each discovery round with the evidence that this server was removed without being notified, or with null
-    /// (<see cref="MissedRemoval.FindEvidence"/>).
-    /// </summary>
-    public Action<string?>? ReportMissedRemoval { get; init; }
+    /// <summary>Called after each discovery round.</summary>
+    public Action<DiscoveryReport>? Report { get; init; }
 
     /// <summary>
     /// Resolves the discovery actor at an address; null to use Akka.Remote. The simulation has its own network.
@@ -34,7 +36,7 @@ internal sealed record DiscoveryEnvironment(
 /// <summary>
 /// Discovers the servers of a group, at <c>/user/raft-{group}-discovery</c>. It asks the cluster's members to identify
 /// themselves, bootstraps the group when allowed, and on the leader reconciles the configuration with the discovered servers.
-/// It uses only requests and information that are also available to an operator.
+/// It changes the group only through requests that are also available to an operator.
 /// </summary>
 internal sealed class DiscoveryActor : UntypedActor, IWithTimers
 {
@@ -59,7 +61,8 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     private MembershipRequest? _pending;
     private TimeSpan _pendingUntil;
     private TimeSpan _notBefore;
-    private string _lastMessage = string.Empty;
+    private string? _lastInfo;
+    private string? _lastWarning;
 
     public DiscoveryActor(DiscoveryEnvironment environment)
     {
@@ -159,13 +162,10 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         _environment.Resolver.Update(discovered, _configuration?.Configuration ?? Configuration.Empty);
         if (IsStatusFresh && _status is { } status)
         {
-            var removal = MissedRemoval.FindEvidence(status, discovered);
-            _environment.ReportMissedRemoval?.Invoke(removal);
-            if ((removal ?? LostMajority.FindRemedy(status, discovered)) is { } remedy)
-            {
-                LogOnce(remedy, isWarning: true);
-            }
-
+            var report = new DiscoveryReport(
+                MissedRemoval.FindEvidence(status, discovered), OtherHistory.Find(status, discovered));
+            _environment.Report?.Invoke(report);
+            Warn(report.OtherHistory ?? report.MissedRemoval ?? LostMajority.FindRemedy(status, discovered));
             AdvanceBootstrap(status, discovered, now);
             ReconcileMembership(status, discovered, now);
         }
@@ -205,7 +205,9 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             status.ServerId, _view.Self, Settings.BootstrapExpect, IsEmpty(status), status.Configuration)
         {
             BootstrapVotedFor = IsEmpty(status) ? status.VotedFor : default,
-            IsNewcomer = !_hasKnownLeader,
+            IsNewcomer = !_hasKnownLeader || TermLimits.IsRecoveryBetween(status.LastLogTerm, status.Term),
+            Journal = status.Journal,
+            LastEntry = (status.LastLogTerm, status.LastLogIndex),
         };
     }
 
@@ -222,6 +224,11 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         if (Settings.BootstrapExpect == 0 || !IsEmpty(status))
         {
             return;
+        }
+
+        foreach (var survivor in discovered.Where(static server => !server.Configuration.IsEmpty))
+        {
+            _environment.Raft.Tell(new SurvivorDiscovered(survivor.Id), Self);
         }
 
         var plan = BootstrapPlan.Create(Settings.BootstrapExpect, _view, discovered);
@@ -302,13 +309,6 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (DiscoveryPlanner.FindForeignServer(status.Configuration, discovered) is { } foreign)
-        {
-            LogOnce(
-                $"will not add servers while {foreign.Id} at {foreign.Address} is visible, because it belongs to another "
-                + $"group with the same name ({foreign.Configuration}): stop one of the two groups");
-        }
-
         var healthyWithin = _environment.Settings.HeartbeatTimeout;
         var contacts = status.Followers
             .Select(follower => new MemberContact(follower.ServerId, follower.LastContact ?? now - _leaderSince))
@@ -344,21 +344,31 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             ?? Context.ActorSelection($"{address}/user/{NameOf(_environment.Settings.Group)}");
 
     /// <summary>Logs a message unless it repeats the previous one.</summary>
-    private void LogOnce(string message, bool isWarning = false)
+    private void LogOnce(string message)
     {
-        if (message == _lastMessage)
+        if (message != _lastInfo)
+        {
+            _lastInfo = message;
+            _logger.Info("{Server} {Message}", _environment.Settings.PersistenceId, message);
+        }
+    }
+
+    /// <summary>Logs a new problem, and takes the advice back when the problem has ended.</summary>
+    private void Warn(string? problem)
+    {
+        if (problem == _lastWarning)
         {
             return;
         }
 
-        _lastMessage = message;
-        if (isWarning)
+        _lastWarning = problem;
+        if (problem is null)
         {
-            _logger.Warning("{Server} {Message}", _environment.Settings.PersistenceId, message);
+            _logger.Info("{Server} no longer sees the problem that discovery reported", _environment.Settings.PersistenceId);
         }
         else
         {
-            _logger.Info("{Server} {Message}", _environment.Settings.PersistenceId, message);
+            _logger.Warning("{Server} {Message}", _environment.Settings.PersistenceId, problem);
         }
     }
 

@@ -36,6 +36,16 @@ internal sealed record DiscoveredServer(ServerId Id, string Address, TimeSpan Se
     /// <inheritdoc cref="ServerDescription.IsNewcomer" />
     public bool IsNewcomer { get; init; }
 
+    /// <inheritdoc cref="ServerDescription.Journal" />
+    public JournalIdentity Journal { get; init; }
+
+    /// <inheritdoc cref="ServerDescription.LastEntry" />
+    public (long Term, long Index) LastEntry { get; init; }
+
+    /// <summary>Returns whether this server has entries that the forced recoveries of a configuration have abandoned.</summary>
+    public bool IsAbandonedBy(Configuration configuration) =>
+        configuration.Recoveries.Abandons(Configuration.Recoveries, LastEntry.Term, LastEntry.Index);
+
     /// <summary>
     /// Returns whether this is a non-empty member of a configuration, found at a different address. The group identity is
     /// compared too, because another group may have the same name and server ids.
@@ -93,7 +103,6 @@ internal static class DiscoveryPlanner
             ?? (FindForeignServer(current.Configuration, discovered) is null
                 ? PlanJoin(policy, current.Configuration, trusted)
                 : null)
-            ?? (MembershipRequest?)PlanPromotion(policy, current.Configuration, contacts, healthyWithin)
             ?? PlanRemoval(policy, self, current.Configuration, discovered, contacts, healthyWithin);
         return request is null ? null : request with { PreviousIndex = current.Index };
     }
@@ -139,18 +148,10 @@ internal static class DiscoveryPlanner
             return server.BootstrapVotedFor.IsNone || configuration.Contains(server.BootstrapVotedFor);
         }
 
-        // A server with state belongs to another group, or was removed from this one.
-        return policy.Readmits && server.IsNewcomer
+        // A server with state belongs to another group, or was removed from this one, perhaps by a forced recovery.
+        return policy.Readmits && server.IsNewcomer && !server.IsAbandonedBy(configuration)
             && (server.Configuration.IsEmpty || server.Configuration.Identity == configuration.Identity);
     }
-
-    /// <summary>Plans the promotion of a nonvoter that failed to catch up earlier and is responding again.</summary>
-    private static AddVoter? PlanPromotion(
-        DiscoveryPolicy policy, Configuration configuration, ImmutableArray<MemberContact> contacts, TimeSpan healthyWithin) =>
-        policy.JoinAs != JoinPolicy.Voter ? null : configuration.Servers
-            .Where(server => server.Suffrage == Suffrage.Nonvoter && IsHealthy(server.Id, contacts, healthyWithin))
-            .Select(static server => new AddVoter(server.Id, server.Address))
-            .FirstOrDefault();
 
     /// <summary>
     /// Plans the removal of a member that has been unresponsive and undiscovered for the policy's removal delay. The healthy

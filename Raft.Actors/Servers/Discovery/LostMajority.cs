@@ -7,22 +7,23 @@ namespace Raft.Actors.Servers.Discovery;
 internal static class LostMajority
 {
     /// <summary>
-    /// Returns the <c>Raft.Host</c> commands that an operator must run, or null if the majority is not known to be lost.
+    /// Returns the <c>raftctl</c> commands that an operator must run, or null if the majority is not known to be lost.
     /// </summary>
     /// <param name="status">This server's status.</param>
     /// <param name="discovered">The discovered servers, in any order.</param>
     public static string? FindRemedy(RaftStatus status, ImmutableArray<DiscoveredServer> discovered)
     {
-        // Skip the diagnosis if there is a leader, or before the first election, when servers that recently reported being
-        // empty may have bootstrapped since.
-        if (!status.LeaderId.IsNone || status.Term <= 1)
+        // Only the server with the newest log knows the voters.
+        var lastEntry = (status.LastLogTerm, status.LastLogIndex);
+        if (!status.LeaderId.IsNone || discovered.Any(server => server.LastEntry.CompareTo(lastEntry) > 0))
         {
             return null;
         }
 
+        // A voter is also empty until it gets the group's first entry, but another journal than the recorded one is lasting.
         var configuration = status.Configuration;
         var voters = discovered.Where(server => configuration.IsVoter(server.Id))
-            .ToLookup(static server => server.Configuration.IsEmpty);
+            .ToLookup(server => server.Configuration.IsEmpty && !configuration.MatchesJournal(server.Id, server.Journal));
         var empty = voters[true].ToArray();
         var intact = voters[false].ToArray();
         if (empty.Length == 0

@@ -52,8 +52,9 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         }
     }
 
-    private GroupHealth? Troubled =>
-        Groups.Where(static group => group.Problem is not null).MinBy(static group => group.Tolerance);
+    // The usual advice for one group is to replace a server, which could destroy the only right state of another.
+    private GroupHealth? Troubled => Groups.Where(static group => group.Problem is not null)
+        .MinBy(static group => (group.Tolerance >= 0, group.OtherHistory is null, group.Dispute is null, group.Tolerance));
 
     /// <summary>Asks every member of a group and of its partitions for its status. It needs no quorum.</summary>
     /// <param name="system">The actor system of this process's server.</param>
@@ -66,28 +67,15 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         var provider = ((ExtendedActorSystem)system).Provider;
         var self = provider.DefaultAddress.ToString();
         var registry = AdditionalHealthChecks.Of(system);
-        var listed = system.HasExtension<RaftExtension>() ? RaftExtension.Get(system).Contacts : null;
-        var main = SurveyGroupAsync(group, [self, .. listed?.GetValueOrDefault(group)?.Invoke() ?? []]);
+        var process = system.HasExtension<RaftExtension>() ? RaftExtension.Get(system).Process : null;
+        var main = SurveyGroupAsync(group, [self, .. process?.ContactsOf(group) ?? []]);
         var partitions = registry.Partitions.TryGetValue(group, out var list) ? await list(timeout, cancellationToken) : [];
         return new([.. await Task.WhenAll(partitions.Select(one => SurveyGroupAsync(one.Group, one.Addresses)).Prepend(main))]);
 
-        // The contacts matter only to a server that has no configuration. They may list servers that are long gone.
         async Task<GroupHealth> SurveyGroupAsync(string name, ImmutableArray<string> contacts)
         {
-            var statuses = new Dictionary<string, RaftStatus?>();
-            var next = contacts.Contains(self) ? [self] : contacts.ToList();
-            while (true)
-            {
-                var responses = await Task.WhenAll(next.Select(address => AskAsync(name, address)));
-                next.Zip(responses).ToList().ForEach(pair => statuses[pair.First] = pair.Second);
-                var health = GroupHealth.Of(name, [.. statuses.Values.OfType<RaftStatus>()]);
-                var known = health.Members.IsEmpty ? contacts : health.Members.Select(static member => member.Server.Address);
-                next = [.. known.Except(statuses.Keys)];
-                if (next.Count == 0)
-                {
-                    return health with { IsPartition = name != group };
-                }
-            }
+            var health = await GroupHealth.SurveyAsync(name, self, contacts, address => AskAsync(name, address));
+            return health with { IsPartition = name != group, OtherHistory = process?.ReportOf(name)?.OtherHistory };
         }
 
         async Task<RaftStatus?> AskAsync(string name, string address)

@@ -19,7 +19,7 @@ internal enum MemberState
     /// <summary>It has its data, but its group has no leader.</summary>
     Leaderless,
 
-    /// <summary>It has lost the journal with which it voted, or has never had one.</summary>
+    /// <summary>It has lost the journal with which it voted, or is a nonvoter without a log.</summary>
     Empty,
 
     /// <summary>Its state machine has stopped or is blocked, or its state is being repaired.</summary>
@@ -48,6 +48,17 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
     /// <summary>The remedy for a lost quorum, if it depends on the other groups.</summary>
     public string? Recovery { get; init; }
+
+    /// <summary>What discovery has found of another history of the group; null if there is none.</summary>
+    public string? OtherHistory { get; init; }
+
+    /// <summary>The check in which no state had a majority, until an operator has decided it; otherwise null.</summary>
+    public ConsistencyCheck? Dispute =>
+        (Leader ?? Newest(Members.Select(static member => member.Status).OfType<RaftStatus>()))?.Integrity.LastCheck
+            is { Outcome: CheckOutcome.NoMajority } dispute ? dispute : null;
+
+    /// <summary>Whether a leader and enough voters store entries, if only deletions.</summary>
+    public bool HasQuorum => CountVoters(static state => state < MemberState.Lagging) >= Quorum.SizeOf(Voters) && Voters > 0;
 
     /// <summary>Without a leader, the members from which a recovery loses the least.</summary>
     public ImmutableArray<ServerId> NewestSurvivors =>
@@ -81,6 +92,11 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
                 return "no member is known. Wait for its bootstrap, or for this server to be added; /health has the reason";
             }
 
+            if (OtherHistory is not null)
+            {
+                return OtherHistory;
+            }
+
             if (failed.Count == 0)
             {
                 return Members.Where(static member => member.Status!.Integrity.Problem is not null)
@@ -89,7 +105,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             }
 
             var states = string.Join(", ", failed.Select(static member => $"{member.Server.Id} is {NameOf(member.State)}"));
-            return $"{states}. {(Tolerance < 0 ? AdviceWithoutQuorum() : AdviceFor(failed.MaxBy(static one => one.State)!))}";
+            return $"{states}. {Advise(failed.MaxBy(static member => member.State)!)}";
         }
     }
 
@@ -107,9 +123,51 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         return new GroupHealth(name, leader, [.. members]);
     }
 
-    /// <summary>Returns whether stopping a server would cost the quorum, although waiting for another could avoid that.</summary>
-    public bool Needs(ServerId server) =>
-        Needs(server, failedFrom: MemberState.Full) || Needs(server, failedFrom: MemberState.Lagging);
+    /// <summary>Asks the members for their statuses, starting with one server. It needs no quorum.</summary>
+    /// <param name="name">The group's name.</param>
+    /// <param name="self">The address of the server that asks.</param>
+    /// <param name="contacts">Addresses for a server that has no configuration. They may list servers that are long gone.</param>
+    /// <param name="askAsync">Returns the status of the server at an address, or null if it does not respond in time.</param>
+    public static async Task<GroupHealth> SurveyAsync(
+        string name, string self, ImmutableArray<string> contacts, Func<string, Task<RaftStatus?>> askAsync)
+    {
+        var statuses = new Dictionary<string, RaftStatus?>();
+        var next = contacts.Contains(self) ? [self] : contacts.ToList();
+        while (true)
+        {
+            var responses = await Task.WhenAll(next.Select(askAsync));
+            next.Zip(responses).ToList().ForEach(pair => statuses[pair.First] = pair.Second);
+            var health = Of(name, [.. statuses.Values.OfType<RaftStatus>()]);
+            var known = health.Members.IsEmpty ? contacts : health.Members.Select(static member => member.Server.Address);
+            next = [.. known.Except(statuses.Keys)];
+            if (next.Count == 0)
+            {
+                return health;
+            }
+        }
+    }
+
+    /// <summary>Returns whether stopping a server could cost the quorum, although waiting could avoid that.</summary>
+    public bool Needs(ServerId server) => HasQuorum
+        ? Needs(server, failedFrom: MemberState.Full) || Needs(server, failedFrom: MemberState.Lagging)
+        : MayNeedAfterStall(server);
+
+    // During an election, or while another voter stalls for a moment, it is unknown which voters the next quorum has.
+    private bool MayNeedAfterStall(ServerId server)
+    {
+        if (Members.FirstOrDefault(member => member.Server.Id == server) is not { Server.Suffrage: Suffrage.Voter } own)
+        {
+            return false;
+        }
+
+        // A command that has stopped all state machines is fixed by restarting them, and a lost majority does not return.
+        var hasStopped = own.State == MemberState.Faulted && Leader?.NotServing is not null;
+        var mayReturn = CountVoters(static state => state != MemberState.Empty) >= Quorum.SizeOf(Voters);
+        return mayReturn && !hasStopped && own.State != MemberState.Empty;
+    }
+
+    private int CountVoters(Func<MemberState, bool> isCounted) =>
+        Members.Count(member => member.Server.Suffrage == Suffrage.Voter && isCounted(member.State));
 
     private bool Needs(ServerId server, MemberState failedFrom)
     {
@@ -134,8 +192,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             return MemberState.Lagging;
         }
 
-        if (own.LastLogIndex == 0
-            || (server is { Suffrage: Suffrage.Voter, Journal.IsNone: false } && own.Journal != server.Journal))
+        // A voter with the recorded journal has lost nothing, even if it still waits for the group's first entry.
+        if (server is { Suffrage: Suffrage.Voter, Journal.IsNone: false } ? own.Journal != server.Journal : own.LastLogIndex == 0)
         {
             return MemberState.Empty;
         }
@@ -180,7 +238,24 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         _ => $"Wait until {member.Server.Id} has caught up; if it does not, check its disk and its network",
     };
 
-    private string AdviceWithoutQuorum()
+    private string Advise(MemberHealth worst)
+    {
+        if (Dispute is not { } dispute)
+        {
+            return Tolerance < 0 ? AdviceWithoutQuorum(worst) : AdviceFor(worst);
+        }
+
+        // A replica that lags is not caught up during a dispute, because that would overwrite what may be the right state.
+        var warning = $"Do not empty or replace a server, because it may have the only right state: {dispute.Summary}";
+        if (Leader is null)
+        {
+            return $"{AdviceWithoutQuorum(worst)}. {warning}";
+        }
+
+        return worst.State == MemberState.Unreachable ? $"Start {worst.Server.Id}. {warning}" : warning;
+    }
+
+    private string AdviceWithoutQuorum(MemberHealth worst)
     {
         if (Leader is { NotServing: { } reason })
         {
@@ -189,7 +264,14 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
         if (Leader is not null)
         {
-            return AdviceFor(Members.MaxBy(static member => member.State)!);
+            return AdviceFor(worst);
+        }
+
+        if (CountVoters(static state => state is not (MemberState.Empty or MemberState.Unreachable)) >= Quorum.SizeOf(Voters))
+        {
+            return Members.FirstOrDefault(static member => member.State == MemberState.Faulted) is { } faulted
+                ? AdviceFor(faulted)
+                : "A majority has its data. Wait for the election; if it does not end, check the network between them";
         }
 
         var remedy = Recovery ?? (NewestSurvivors is [var survivor, ..] ? $"recover from {survivor}" : "restore a backup");

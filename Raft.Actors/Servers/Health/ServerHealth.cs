@@ -122,7 +122,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     };
 
     private string? FindMissedRemoval(RaftStatus status) =>
-        status.LeaderId.IsNone ? Extension?.MissedRemovals.GetValueOrDefault(group) : null;
+        status.LeaderId.IsNone ? Extension?.Process.ReportOf(group)?.MissedRemoval : null;
 
     private string? FindDiskProblem()
     {

@@ -16,12 +16,13 @@ internal sealed class RecoveryRefusedException(string message) : Exception(messa
 /// <remarks>
 /// Two logs that share an entry's index and term must be identical up to that entry (dissertation 3.5), and leaders unknown
 /// to this server may have used the terms after its own. The new term is therefore far higher and specific to this server:
-/// the next multiple of 2^20 plus a hash of the server's id. Even if two servers are recovered, which is not advised, their
+/// the next multiple of 2^32 plus a hash of the server's id. Even if two servers are recovered, which is not advised, their
 /// logs cannot mix.
 /// </remarks>
 internal sealed record RecoveryPlan
 {
     private const int TermBits = TermLimits.ElectionBits;
+    private const int OffsetBits = 20;
 
     private RecoveryPlan()
     {
@@ -78,15 +79,16 @@ internal sealed record RecoveryPlan
                 $"the journal of {server} has no configuration: the server was never in a group, so there is nothing to recover");
         }
 
+        var recovery = new ForcedRecovery(NextTerm(server, LastValidTerm(journal)), journal.LastTerm, journal.LastIndex);
         return next.IsVoter(server)
             ? new RecoveryPlan
             {
                 Server = server,
                 Before = before,
-                Next = WithIdentities(next, before.Configuration, server, journal.Journal),
+                Next = WithIdentities(next, before.Configuration, server, journal.Journal, recovery),
                 Index = journal.LastIndex + 1,
                 TermBefore = journal.Term,
-                Term = NextTerm(server, LastValidTerm(journal)),
+                Term = recovery.Term,
                 LastSequenceNr = journal.LastSequenceNr,
             }
             : throw new RecoveryRefusedException(
@@ -110,15 +112,19 @@ internal sealed record RecoveryPlan
     ];
 
     /// <summary>
-    /// Carries the group's identity, and the journal identities of the remaining servers, over to the new configuration.
+    /// Carries the group's identity and recoveries, and the journal identities of the remaining servers, over to the new
+    /// configuration.
     /// </summary>
     private static Configuration WithIdentities(
-        Configuration next, Configuration before, ServerId server, JournalIdentity journal)
+        Configuration next, Configuration before, ServerId server, JournalIdentity journal, ForcedRecovery recovery)
     {
         return new Configuration(
             [.. next.Servers.Select(known => known with { Journal = JournalOf(known.Id) })],
             before.Identity,
-            before.StateMachineVersion);
+            before.StateMachineVersion)
+        {
+            Recoveries = before.Recoveries.Add(recovery),
+        };
 
         JournalIdentity JournalOf(ServerId id) => id == server ? journal : before.Find(id)?.Journal ?? default;
     }
@@ -136,7 +142,7 @@ internal sealed record RecoveryPlan
         }
 
         // Use the upper bits of the FNV-1a hash, which are the best mixed.
-        var offset = BitOperations.RotateLeft(hash, TermBits) & ((1 << TermBits) - 1);
+        var offset = BitOperations.RotateLeft(hash, OffsetBits) & ((1 << OffsetBits) - 1);
         return checked((((term >> TermBits) + 1) << TermBits) + offset);
     }
 }

@@ -99,13 +99,10 @@ public sealed class DiscoveryPlannerTests
     }
 
     [Fact]
-    public void Responsive_nonvoter_is_promoted()
+    public void Demoted_server_is_not_promoted_again()
     {
         var configuration = new Configuration([.. Voters(1, 2, 3).Servers, new Server(Id(4), Address(4), Suffrage.Nonvoter)]);
-        Assert.Equal(
-            new AddVoter(Id(4), Address(4)) { PreviousIndex = 7 },
-            Next(configuration, [Discovered(4)], LastContacts((1, 0), (2, 0), (3, 0), (4, 0))));
-        Assert.Null(Next(configuration, [Discovered(4)], LastContacts((1, 0), (2, 0), (3, 0), (4, 5))));
+        Assert.Null(Next(configuration, [Discovered(4)], LastContacts((1, 0), (2, 0), (3, 0), (4, 0))));
     }
 
     [Fact]

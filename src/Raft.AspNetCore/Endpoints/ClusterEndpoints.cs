@@ -71,6 +71,7 @@ internal static class ClusterEndpoints
     {
         group.Name,
         group.Tolerance,
+        group.HasQuorum,
         group.Problem,
         Leader = group.Leader?.ServerId.Value,
         group.Leader?.Term,

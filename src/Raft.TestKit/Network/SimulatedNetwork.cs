@@ -39,6 +39,8 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     // cannot affect determinism.
     private readonly Dictionary<(ServerId From, ServerId To), int> _cuts = [];
 
+    private readonly Dictionary<(ServerId From, ServerId To), TimeSpan> _cutAt = [];
+
     // The extra delay of each link. Only looked up by key, never enumerated, so its order cannot affect determinism.
     private readonly Dictionary<(ServerId From, ServerId To), TimeSpan> _delays = [];
     private readonly List<(ServerId From, ServerId To, Func<IPeerMessage, bool> IsDropped)> _drops = [];
@@ -84,8 +86,17 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
                 dispatcher: string.Empty),
             "pulse");
 
+    /// <summary>Returns the reference by which a server's discovery reaches the one at an address.</summary>
+    public IActorRef LinkToDiscovery(SimulatedServer from, string address) =>
+        new Link(this, from, from.Incarnation!, _servers[new ServerId(Address.Parse(address).Host!)], null, address);
+
     public void Cut(ServerId from, ServerId to)
     {
+        if (!IsCut(from, to))
+        {
+            _cutAt[(from, to)] = world.Elapsed;
+        }
+
         _cuts[(from, to)] = _cuts.GetValueOrDefault((from, to)) + 1;
         if (_servers.TryGetValue(from, out var server))
         {
@@ -118,6 +129,9 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         _delays[(from, to)] = _delays.GetValueOrDefault((from, to)) + by;
 
     public bool IsCut(ServerId from, ServerId to) => _cuts.GetValueOrDefault((from, to)) > 0;
+
+    /// <summary>Returns for how long a link has been cut; zero if it is not.</summary>
+    public TimeSpan CutFor(ServerId from, ServerId to) => IsCut(from, to) ? world.Elapsed - _cutAt[(from, to)] : TimeSpan.Zero;
 
     /// <summary>
     /// Sends a client request to the supervisor of whichever incarnation of the server is running when it arrives.
@@ -231,7 +245,12 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         var replyTo = sender.IsNobody() || sender is ClientRef
             ? sender
             : new Link(this, to, incarnation, from, new Target(sender, senderIncarnation));
-        var receiver = message is CoalescedHeartbeat ? incarnation.CoalescedHeartbeat! : target?.Actor ?? NodeOf(incarnation);
+        var receiver = message switch
+        {
+            CoalescedHeartbeat => incarnation.CoalescedHeartbeat!,
+            DescribeServer or DiscoveryVoteRequest => incarnation.Discovery!,
+            _ => target?.Actor ?? NodeOf(incarnation),
+        };
 
         // Real peers always address the supervisor. That extra step matters only while it repairs the journal.
         if (message is Heartbeat && to.Disk.IsJournalDamaged)
@@ -254,9 +273,9 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         return true;
     }
 
-    private IActorRef SupervisorOf(Incarnation incarnation) => Provider.ResolveActorRef(world.Paths.Supervisor(incarnation));
+    public IActorRef SupervisorOf(Incarnation incarnation) => Provider.ResolveActorRef(world.Paths.Supervisor(incarnation));
 
-    private IActorRef NodeOf(Incarnation incarnation) => Provider.ResolveActorRef(world.Paths.Node(incarnation));
+    public IActorRef NodeOf(Incarnation incarnation) => Provider.ResolveActorRef(world.Paths.Node(incarnation));
 
     private bool IsDropped(ServerId from, ServerId to, IPeerMessage message) =>
         (!OnlyCandidate.IsNone && from != OnlyCandidate && message is (RequestPreVote or RequestVote))

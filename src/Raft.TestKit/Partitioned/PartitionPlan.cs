@@ -28,6 +28,12 @@ internal sealed record PartitionPlan(int Servers, int Partitions)
     /// <summary>Adjusts the environment of a partition's replica each time that it starts.</summary>
     public Func<int, SimulatedServer, RaftEnvironment, RaftEnvironment> Configure { get; init; } = static (_, _, same) => same;
 
+    /// <summary>Called when a partition's replica has been started.</summary>
+    public Action<int, SimulatedServer> Started { get; init; } = static (_, _) => { };
+
+    /// <summary>The number in the first server's id.</summary>
+    public int FirstNumber { get; init; } = 1;
+
     /// <summary>Whether the processes start as soon as they are created.</summary>
     public bool StartsProcesses { get; init; } = true;
 

@@ -37,7 +37,7 @@ internal sealed class PartitionedState
         _random = SeededRandom.Stream(world.Seed, "partitioned");
         Processes =
         [
-            .. Enumerable.Range(1, plan.Servers)
+            .. Enumerable.Range(plan.FirstNumber, plan.Servers)
                 .Select(number => new SimulatedProcess(this, new ServerId($"n{number}"), $"zone-{number % plan.Zones}")),
         ];
         InitialConfiguration = new(

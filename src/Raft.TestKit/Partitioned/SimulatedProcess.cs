@@ -102,7 +102,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
         var orphans = state.PartitionIds.Where(one => DiskOf(one).Map is { } owner && owner != map.Identity).ToList();
         return orphans.Count == 0
             ? null
-            : new(DiskOf(orphans[0]).Map!, [.. orphans]) { Terms = [.. orphans.Select(one => DiskOf(one).Durable.Term)] };
+            : new(DiskOf(orphans[0]).Map!, [.. orphans]) { Terms = [.. orphans.Select(one => DiskOf(one).Audit().LastTerm)] };
     }
 
     public void Recover(PartitionMap map, Partition partition)
@@ -184,5 +184,6 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
         server.StateMachine = null;
         server.Start(
             state.World, incarnation, environment with { StateMachine = () => server.StateMachine = environment.StateMachine() });
+        state.Plan.Started(partition, server);
     }
 }

@@ -55,5 +55,8 @@ internal sealed class Incarnation
     /// <summary>The process's coalesced heartbeat actor, or null if its groups never quiesce.</summary>
     public IActorRef? CoalescedHeartbeat { get; set; }
 
+    /// <summary>The server's discovery actor, or null if it has none.</summary>
+    public IActorRef? Discovery { get; set; }
+
     public override string ToString() => Name;
 }

@@ -36,6 +36,11 @@ internal static class RunCommand
             total.Add(RunOne(seed, ofSeed), ofSeed);
         });
         total.Print();
+        if (kinds.Contains(SimulationKind.Product))
+        {
+            total.PrintUnreached();
+        }
+
         if (arguments.Has("--overlaps"))
         {
             total.PrintOverlaps();
@@ -49,7 +54,8 @@ internal static class RunCommand
     private static string[] ParseRequired(string? text)
     {
         var names = text?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];
-        string[] known = [.. ClusterPlan.FeatureNames, .. Step.Kinds.Select(static kind => kind.Name)];
+        string[] known =
+            [.. ClusterPlan.FeatureNames, .. ClusterPlan.OptionNames, .. Step.Kinds.Select(static kind => kind.Name)];
         return names.Except(known).FirstOrDefault() is { } unknown
             ? throw new UsageException($"no seed draws '{unknown}'; use {string.Join(", ", known)}")
             : names;
@@ -57,6 +63,7 @@ internal static class RunCommand
 
     private static bool HasDrawn(ulong seed, SimulationOptions options, string[] names) => !names
         .Except(ClusterPlan.Draw(seed).Features.Select(static feature => feature.Name))
+        .Except(ClusterPlan.Draw(seed).Options)
         .Except(Step.DrawSchedule(seed, options.Duration).Faults.Select(static step => step.Kind))
         .Any();
 
@@ -167,6 +174,9 @@ internal static class RunCommand
             Console.Error.Write(
                 $"\r[{new string('#', done)}{new string('.', 30 - done)}] {_seeds} seeds, {_violations} violations ");
         }
+
+        public void PrintUnreached() => Console.WriteLine(
+            $"never reached       {string.Join(", ", RareStates.Names.Except(_faults.Keys).DefaultIfEmpty("none"))}");
 
         public void PrintOverlaps()
         {

@@ -493,7 +493,8 @@ internal sealed class CheckedGroup
 
     /// <summary>Whether a voter has lost its disk and has not yet regained its vote.</summary>
     public bool HasLostDisk => Rules.Configuration.Servers.Any(member =>
-        member.AwaitsPromotion || (member.Suffrage == Suffrage.Voter && Server(member.Id).Disk.Durable.Journal != member.Journal));
+        member.AwaitsPromotion
+        || (member.Suffrage == Suffrage.Voter && Server(member.Id).Disk.Durable.Journal != member.Journal));
 
     private void OnStepped(Incarnation incarnation, string path)
     {

@@ -25,6 +25,20 @@ internal sealed record ClusterPlan(
 
     public long LogCacheBytes { get; init; } = new JournalSettings().CacheBytes;
 
+    /// <summary>The settings of discovery through DNS, as in the Helm chart; null if the servers are listed.</summary>
+    public DiscoverySettings? Discovery { get; init; }
+
+    public ApplyOnFollower ApplyOnFollower { get; init; }
+
+    public bool HasLeaderLeases { get; init; }
+
+    /// <summary>The entries of <see cref="OptionNames"/> that apply to this plan.</summary>
+    public IEnumerable<string> Options =>
+        new[] { Discovery is null ? "list" : "discovery", Servers > 3 ? "large" : null, HasLeaderLeases ? "leases" : null }
+            .OfType<string>();
+
+    public static ImmutableArray<string> OptionNames { get; } = ["list", "discovery", "large", "leases"];
+
     public static ImmutableArray<string> FeatureNames { get; } =
         ["ledger", "durable", "sharded", "dictionary", "locks", "entities", "typed"];
 
@@ -77,8 +91,14 @@ internal sealed record ClusterPlan(
             integrity = integrity with { CheckInterval = TimeSpan.FromSeconds(2) };
         }
 
-        return new ClusterPlan(servers, group, integrity, features)
+        var deployment = SeededRandom.Stream(seed, "deployment");
+        var discovery = new DiscoverySettings { Hosts = "n{n}", StableFor = TimeSpan.FromSeconds(deployment.Pick(0, 0, 2)) };
+        var usesDiscovery = deployment.Chance(0.5);
+        return new ClusterPlan(servers, group with { FirstNumber = usesDiscovery ? 0 : 1 }, integrity, features)
         {
+            Discovery = usesDiscovery ? discovery : null,
+            ApplyOnFollower = deployment.Pick(ApplyOnFollower.Redirect, ApplyOnFollower.Forward),
+            HasLeaderLeases = deployment.Chance(0.3),
             FragileServers = random.Pick(1, 1, servers - 1),
             LogCacheBytes = random.Pick(500, 20_000, 64 << 20),
         };

@@ -1,3 +1,4 @@
+using Raft.Actors.Transport.Peers;
 using Raft.Partitions;
 using Raft.Simulation.Faults;
 using Raft.TestKit.World;
@@ -87,6 +88,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             Services.Add(service);
             service.Start();
             cluster.Spawn(() => Runbook.ChangeMembersAsync(service));
+            cluster.Spawn(new VerdictRules(service).RunAsync);
         }
     }
 
@@ -114,6 +116,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             await CheckReplicasAsync(service, bound);
         }
 
+        await CheckLeaderStaysAsync(Services[0].Root);
         if (Services is [LedgerService { IsPartitioned: false } ledger])
         {
             await CheckTimerAsync(ledger);
@@ -145,6 +148,27 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         }
     }
 
+    /// <summary>Checks that a healthy leader stays while one follower after another loses its connection for a moment.</summary>
+    private async Task CheckLeaderStaysAsync(ReplicaGroup group)
+    {
+        if (group.Leader is not { Node.Term: var term } leader)
+        {
+            return;
+        }
+
+        foreach (var follower in group.Voters.Where(one => one != leader))
+        {
+            var node = group.Service.State.NetworkOf(group.Id).NodeOf(follower.Server.Incarnation!);
+            node.Tell(new PeerUnreachable(leader.Server.Address, PeerWatch.Attempts - 1));
+            await cluster.DelayAsync(TimeSpan.FromSeconds(2));
+        }
+
+        if (group.Leader?.Node?.Term != term)
+        {
+            cluster.Report($"a healthy leader was deposed; {leader.Id} in term {term} of {group}");
+        }
+    }
+
     /// <summary>Checks that a timer in an idle group never fires early, and that leader changes delay it only briefly.</summary>
     private async Task CheckTimerAsync(LedgerService ledger)
     {
@@ -166,7 +190,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
     {
         var originals = cluster.Members.ToList();
         var spares = cluster.Servers.Except(originals).ToList();
-        if (spares.Count < 3)
+        if (spares.Count < 3 || cluster.Plan.Discovery is not null)
         {
             return;
         }

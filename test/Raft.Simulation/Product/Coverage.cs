@@ -17,6 +17,15 @@ internal sealed class Coverage(SimulatedWorld world)
 
     public IEnumerable<string> Running => _running.Select(static kind => kind.Name);
 
+    /// <summary>The server that last entered one of the <see cref="RareStates"/>, and when.</summary>
+    public (ServerId Server, TimeSpan At) LastMark { get; private set; }
+
+    public void Mark(string state, ServerId server)
+    {
+        Count(state, server.Value);
+        LastMark = (server, world.Elapsed);
+    }
+
     public void Count(string name, string details = "")
     {
         world.RecordEvent(world.Outside, $"{name} {details}");

@@ -131,7 +131,8 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
             return true;
         }
 
-        var consistency = Random.Pick(ReadConsistency.Linearizable, ReadConsistency.Follower, ReadConsistency.Stale);
+        var fromLeader = Cluster.Plan.HasLeaderLeases ? ReadConsistency.Lease : ReadConsistency.Linearizable;
+        var consistency = Random.Pick(fromLeader, ReadConsistency.Follower, ReadConsistency.Stale);
         var start = consistency == ReadConsistency.Stale ? TimeSpan.Zero : Cluster.Now;
         key.Observe(Decode((await client.ReadAsync(key.Name, consistency)).Result!), start, "a read");
         return false;

@@ -92,10 +92,26 @@ internal static class RecoveryActions
             return;
         }
 
-        await ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1, 1));
-        if (service.IsRewinding || run.Cluster.IsHealed || !CanBeLost(group) || !CanSurvive(survivor))
+        // A merge's source is needed for a moment after its last slots have left.
+        if (service is { IsDurable: false, Partitions: { } client } && run.Random.Chance(0.3)
+            && run.Pick(service.DataGroups.Except([group])) is { } target)
+        {
+            await run.Cluster.TryAsync(client.MergeAsync(group.Id, target.Id));
+            await run.AwaitAsync(() => !service.DataGroups.Contains(group));
+        }
+        else
+        {
+            await ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1, 1));
+        }
+
+        if (service.IsRewinding || run.Cluster.IsHealed || run.Cluster.IsReserved || !CanBeLost(group) || !CanSurvive(survivor))
         {
             return;
+        }
+
+        if (!service.DataGroups.Contains(group))
+        {
+            run.Cluster.Coverage.Count("slotless partition lost", group.Name);
         }
 
         await ExclusivelyAsync(run, service, async () =>
@@ -166,6 +182,13 @@ internal static class RecoveryActions
             return;
         }
 
+        // Discovery would not find a server that is being scaled away, and its replicas would be missing.
+        var isDiscovered = cluster.Plan.Discovery is not null;
+        if (isDiscovered && service.State.Map.Servers.Any(server => !cluster.Members.Contains(new ServerId(server.Id))))
+        {
+            return;
+        }
+
         await ExclusivelyAsync(run, service, async () =>
         {
             var state = service.State;
@@ -182,6 +205,7 @@ internal static class RecoveryActions
             state.SetOutage(Partition.MapId, isDown: true);
             await cluster.PauseAsync();
             state.SetOutage(Partition.MapId, isDown: false);
+            await cluster.UntilAsync(() => !isDiscovered || cluster.Members.TrueForAll(service.Root.KnownConfiguration.Contains));
             var attemptsWithoutFaults = 0;
             while (state.Map.Generation == generation || state.Map.Identity != identity || state.Map.IsRebuilding)
             {
@@ -214,8 +238,8 @@ internal static class RecoveryActions
 
         await ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1));
         others.ForEach(other => network.Heal(other, survivor.Id));
-        if (!service.IsRewinding && !run.Cluster.IsHealed && CanSurvive(survivor) && service.Root == survivor.Group
-            && service.DataGroups is [_, ..] groups && groups.TrueForAll(CanBeLost))
+        if (!service.IsRewinding && !run.Cluster.IsHealed && !run.Cluster.IsReserved && CanSurvive(survivor)
+            && service.Root == survivor.Group && service.DataGroups is [_, ..] groups && groups.TrueForAll(CanBeLost))
         {
             var lost = run.Random.Chance(0.5) ? groups.FindAll(group => CanSurvive(group[survivor.Id])) : [];
             await ExclusivelyAsync(run, service, () => RecoverMapAsync(survivor, lost));
@@ -284,18 +308,19 @@ internal static class RecoveryActions
     }
 
     // A leader may apply entries that only its followers have synced. Its state then promises more than its disk can keep.
-    private static bool CanSurvive(Replica replica) =>
+    public static bool CanSurvive(Replica replica) =>
         replica.IsIntact && replica.Group.Voters.Contains(replica) && replica.Node!.Value.Configuration.Voters.Length >= 3
         && replica.Disk.Audit().LastIndex >= replica.Node.Value.LastApplied;
 
-    private static Service? PickService(StepRun run, Func<Service, bool> isSuitable) =>
+    public static Service? PickService(StepRun run, Func<Service, bool> isSuitable) =>
         run.Pick(run.Cluster.Services.Where(service => !service.IsRewinding && isSuitable(service)));
 
     private static Archive? PickArchive(StepRun run, Service service) =>
         run.Pick(run.Cluster.Archives.Where(archive => archive.Services.Contains(service)));
 
-    private static bool CanBeLost(ReplicaGroup group) => group.Voters.Count >= 3
-        && group.Service is { State.InitialConfiguration.IsEmpty: true } service && service.DataGroups.Contains(group)
+    public static bool CanBeLost(ReplicaGroup group) => group.Voters.Count >= 3
+        && group.Service is { State.InitialConfiguration.IsEmpty: true } service
+        && (service.DataGroups.Contains(group) || (service.State.Map.Move?.From == group.Id && service.Groups.Contains(group)))
         && service.State.Map.Find(group.Id) is not { IsBootstrapped: false };
 
     /// <summary>Returns the keys that a group has, or is about to get.</summary>
@@ -303,7 +328,7 @@ internal static class RecoveryActions
         group.Service.GroupOf(key) == group
         || (group.Service.State.Map.Move is { } move && move.To == group.Id && move.Slots.Contains(Service.SlotOf(key))));
 
-    private static async Task ExclusivelyAsync(StepRun run, Service service, Func<Task> action)
+    public static async Task ExclusivelyAsync(StepRun run, Service service, Func<Task> action)
     {
         run.Begin(service.Name);
         service.IsRewinding = true;
@@ -319,13 +344,13 @@ internal static class RecoveryActions
         return service.Cluster.UntilAsync(() => service.PendingCalls == 0);
     }
 
-    private static Rewind BeginRewind(Service service, List<KeyHistory> keys, Func<KeyHistory, long[]> kept)
+    public static Rewind BeginRewind(Service service, List<KeyHistory> keys, Func<KeyHistory, long[]> kept)
     {
         service.Rewinds.Add(new Rewind(service.Cluster.Now, keys.ToDictionary(static key => key, kept)));
         return service.Rewinds[^1];
     }
 
-    private static List<(Replica Old, Replica Empty)> Lose(ReplicaGroup group, Replica? survivor)
+    public static List<(Replica Old, Replica Empty)> Lose(ReplicaGroup group, Replica? survivor)
     {
         var service = group.Service;
         service.Cluster.Coverage.Count("majority lost", $"{group.Name}, survivor {survivor}");
@@ -365,12 +390,14 @@ internal static class RecoveryActions
         }
     }
 
-    private static void RecoverOffline(Replica survivor)
+    public static void RecoverOffline(Replica survivor)
     {
         var process = survivor.Group.Service.ProcessOf(survivor.Id);
         process.Kill();
         var alone = new Configuration([new Server(survivor.Id, process.Address)]);
-        survivor.Disk.Recover(RecoveryPlan.Create(survivor.Id, survivor.Disk.Audit(), alone));
+        var journal = survivor.Disk.Audit();
+        survivor.Disk.Recover(RecoveryPlan.Create(survivor.Id, journal, alone));
+        survivor.Group.OnRecovered(journal.LastTerm, journal.LastIndex);
         process.StartProcess();
     }
 

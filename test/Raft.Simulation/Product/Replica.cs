@@ -48,6 +48,15 @@ internal sealed class Replica
     /// <summary>Whether the state was marked as a copy when the process started, and the node does not know that yet.</summary>
     public bool HasUnreadCopyMark { get; set; }
 
+    /// <summary>Whether the replica has known a leader since its process started.</summary>
+    public bool HasKnownLeader { get; set; }
+
+    /// <summary>One bit for each of the <see cref="Product.RareStates"/> that the replica is in.</summary>
+    public int RareStates { get; set; }
+
+    /// <summary>Whether its disk has entries that the last forced recovery has abandoned.</summary>
+    public bool IsAbandoned { get; set; }
+
     /// <summary>Whether the replica has a state, and would have one after a restart.</summary>
     public bool IsIntact => Node is { HasState: true, Integrity.IsIsolated: false, LastApplied: > 0 }
         && DamagedAt is null && !Disk.Snapshots.WasDamaged;

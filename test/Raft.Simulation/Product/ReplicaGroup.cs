@@ -19,6 +19,8 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
     private readonly Dictionary<SimulatedDisk, Replica> _replicas = [];
     private readonly Dictionary<long, ServerId> _leaders = [];
     private readonly Dictionary<long, TimeSpan> _checkStarts = [];
+    private readonly Dictionary<long, (long Term, long Index)> _keptByRecovery = [];
+    private GroupIdentity _identity;
     private long _inspectedTo;
     private long _recoveries;
     private bool _isDisputed;
@@ -42,6 +44,9 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
         ? [.. Replicas.Where(one => !one.Disk.IsJournalDamaged && leader.Configuration.IsVoter(one.Id, one.Disk.Durable.Journal))]
         : [];
 
+    /// <summary>The configuration of the last leader.</summary>
+    public Configuration KnownConfiguration { get; private set; } = Configuration.Empty;
+
     private SimulatedCluster Cluster => service.Cluster;
 
     public Replica this[ServerId server] => ReplicaOn(state.ServerOf(partition, server));
@@ -61,6 +66,10 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
         }
     }
 
+    /// <summary>Records the last entry of the log that a forced recovery keeps.</summary>
+    public void OnRecovered(long lastTerm, long lastIndex) =>
+        _keptByRecovery[lastTerm >> TermLimits.ElectionBits] = (lastTerm, lastIndex);
+
     public void OnServed(Replica replica, string what)
     {
         if (Cluster.Now - replica.IsolatedSince > StopTime)
@@ -78,6 +87,7 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
 
         var replica = ReplicaOn(server);
         replica.IsolatedSince = node.Integrity.IsIsolated ? replica.IsolatedSince ?? Cluster.Now : null;
+        replica.HasKnownLeader |= !node.LeaderId.IsNone;
         replica.HasUnreadCopyMark &= !node.IsCopy;
         if (node is { Integrity.IsIsolated: true, IsSendingSnapshot: true })
         {
@@ -89,7 +99,9 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
             Cluster.Report($"two leaders in one term; {Name} {replica}");
         }
 
-        if (node.BrokenSafety is { } broken)
+        RareStates.Observe(replica, node);
+        CheckHistory(replica, node);
+        if (node.BrokenSafety is { } broken && !IsAhead(node))
         {
             Cluster.Report($"safety is broken; {Name} {server.Id}: {broken}");
         }
@@ -106,6 +118,34 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
 
     private Replica ReplicaOn(SimulatedServer server) =>
         _replicas.TryGetValue(server.Disk, out var replica) ? replica : _replicas[server.Disk] = new Replica(this, server);
+
+    private bool IsAhead(in NodeObservation node) =>
+        _keptByRecovery.TryGetValue(node.Log.LastTerm >> TermLimits.ElectionBits, out var kept)
+        && (node.Log.LastTerm, node.Log.LastIndex).CompareTo(kept) > 0;
+
+    /// <summary>Checks that there is one group, and that only the operator destroys what a recovery has abandoned.</summary>
+    private void CheckHistory(Replica replica, in NodeObservation node)
+    {
+        var identity = node.Configuration.Identity;
+        _identity = _identity.IsNone ? identity : _identity;
+        if (!identity.IsNone && identity != _identity)
+        {
+            Cluster.Report($"a second group was bootstrapped; {this}");
+        }
+
+        if (node.Role == RaftRole.Leader)
+        {
+            KnownConfiguration = node.Configuration;
+        }
+
+        var isAhead = IsAhead(node);
+        if (replica.IsAbandoned && !isAhead && node.Log.LastIndex > 0)
+        {
+            Cluster.Report($"entries that a recovery has abandoned were overwritten; {Name} {replica}");
+        }
+
+        replica.IsAbandoned = isAhead && (replica.IsAbandoned || node.DurableIndex == node.Log.LastIndex);
+    }
 
     private void InspectLog(in NodeObservation node)
     {

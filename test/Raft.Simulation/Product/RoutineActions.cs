@@ -105,7 +105,7 @@ internal static class RoutineActions
     public static async Task ReplaceAsync(StepRun run)
     {
         var members = run.Cluster.Members;
-        if (run.Pick(run.Cluster.Servers.Except(members)) is { IsNone: false } spare)
+        if (run.Cluster.Plan.Discovery is null && run.Pick(run.Cluster.Servers.Except(members)) is { IsNone: false } spare)
         {
             members[run.Random.Next(members.Count)] = spare;
             await AwaitMembersAsync(run);
@@ -115,7 +115,11 @@ internal static class RoutineActions
     public static async Task ScaleAsync(StepRun run)
     {
         var members = run.Cluster.Members;
-        if (members.Count > MinMembers && run.Random.Chance(0.6))
+        if (run.Cluster.Plan.Discovery is not null)
+        {
+            await ScalePodsAsync(run);
+        }
+        else if (members.Count > MinMembers && run.Random.Chance(0.6))
         {
             members.Remove(run.Pick(members));
             await AwaitMembersAsync(run);
@@ -150,6 +154,30 @@ internal static class RoutineActions
             cluster.Releases[server] = cluster.Releases.GetValueOrDefault(server) + 1;
             cluster.Start(server);
             await cluster.DelayAsync(TimeSpan.FromSeconds(3 * run.Random.Fraction()));
+        }
+    }
+
+    /// <summary>Deletes or creates the pod with the highest number.</summary>
+    private static async Task ScalePodsAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        var members = cluster.Members;
+        if (cluster.Services.Exists(static service => service.IsRecovering))
+        {
+            return;
+        }
+
+        if (members.Count > MinMembers && run.Random.Chance(0.6))
+        {
+            members.RemoveAt(members.Count - 1);
+            await AwaitMembersAsync(run);
+        }
+        else if (members.Count < cluster.Servers.Length)
+        {
+            members.Add(cluster.Servers[members.Count]);
+            cluster.Kill(members[^1]);
+            cluster.Start(members[^1]);
+            await AwaitMembersAsync(run);
         }
     }
 

@@ -14,16 +14,21 @@ internal static class Runbook
         while (true)
         {
             await cluster.PauseAsync();
-            if (service.Root.Leader?.Node is not { CommitIndex: > 1, Configuration: var configuration })
+            if (service.Root.Leader?.Node is not { CommitIndex: > 1 } leader)
             {
                 continue;
             }
 
             // The first servers may all have been replaced, and must not bootstrap again when they lose their disks.
             service.State.InitialConfiguration = Configuration.Empty;
+            if (!service.IsRecovering)
+            {
+                EmptyAbandoned(service);
+            }
+
             // A partition that was reset waits for enough servers that are not being drained.
             var lacksServers = service.State.Map.Partitions.Any(static one => one is { IsReset: true, Wanted: [] });
-            if (NextChange(service, configuration) is { } change
+            if (NextChange(service, leader.Configuration) is { } change
                 && (!service.IsRecovering || (lacksServers && change is AddVoter)))
             {
                 if (change is RemoveServer removal
@@ -32,7 +37,13 @@ internal static class Runbook
                     await cluster.TryAsync(service.Partitions!.SetUseAsync(removal.Server.Value, ServerUse.None));
                 }
 
-                await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(change));
+                if (change is RemoveServer && change.Server == service.Demoted)
+                {
+                    service.Demoted = default;
+                }
+
+                var conditional = change with { PreviousIndex = leader.ConfigurationIndex };
+                await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(conditional));
             }
         }
     }
@@ -49,6 +60,7 @@ internal static class Runbook
                 await cluster.TryAsync(service.Partitions!.SetUseAsync(drained.Id, ServerUse.Full));
             }
 
+            RestartRemoved(service);
             foreach (var group in service.Groups)
             {
                 RestartSuspended(group);
@@ -61,14 +73,59 @@ internal static class Runbook
     private static MembershipRequest? NextChange(Service service, Configuration configuration)
     {
         var members = service.Cluster.Members;
-        if (members.Find(member => !configuration.IsVoter(member)) is { IsNone: false } missing)
+        if (members.Find(member => !configuration.Contains(member)) is { IsNone: false } missing)
         {
-            return new AddVoter(missing, service.ProcessOf(missing).Address);
+            // Discovery adds a server by itself. Nobody repeats a request once its server has been added.
+            return service.Cluster.Plan.Discovery is null ? new AddVoter(missing, service.ProcessOf(missing).Address) : null;
+        }
+
+        if (members.Exists(member => !configuration.IsVoter(member) && member != service.Demoted))
+        {
+            return null;
         }
 
         return configuration.Servers.FirstOrDefault(one => !members.Contains(one.Id)) is { } extra
             ? new RemoveServer(extra.Id)
             : null;
+    }
+
+    /// <summary>
+    /// Empties the servers that say, or of which the verdict says, that a recovery has abandoned their entries.
+    /// </summary>
+    private static void EmptyAbandoned(Service service)
+    {
+        var verdict = service.Deployment.ReportOf(service.Root.Leader!.Id)?.OtherHistory ?? string.Empty;
+        foreach (var replica in service.Root.Replicas.Where(static one => one.IsAbandoned).ToList())
+        {
+            if (replica.Node?.BrokenSafety is not null
+                || verdict.StartsWith($"{replica.Id} has entries", StringComparison.Ordinal))
+            {
+                service.Cluster.Coverage.Count("abandoned server emptied", $"{replica.Id}");
+                var process = service.ProcessOf(replica.Id);
+                process.Kill();
+                service.State.MountEmptyDisk(replica.Server);
+                process.StartProcess();
+            }
+        }
+    }
+
+    // Discovery does not add a server again that has been running since before its removal.
+    private static void RestartRemoved(Service service)
+    {
+        if (service.Cluster.Plan.Discovery is null || service.Root.Leader?.Node is not { } leader)
+        {
+            return;
+        }
+
+        foreach (var replica in service.Cluster.Members.Select(member => service.Root[member]))
+        {
+            if (!leader.Configuration.Contains(replica.Id) && replica.HasKnownLeader)
+            {
+                service.Cluster.Coverage.Count("removed server restarted", $"{replica.Id}");
+                service.ProcessOf(replica.Id).Kill();
+                service.ProcessOf(replica.Id).StartProcess();
+            }
+        }
     }
 
     private static void RestartSuspended(ReplicaGroup group)

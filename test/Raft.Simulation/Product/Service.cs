@@ -33,6 +33,11 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
 
     public PartitionRules Rules { get; private set; } = null!;
 
+    public Deployment Deployment { get; private set; } = null!;
+
+    /// <summary>The member that the operator wants as a nonvoter for now; none if all are to vote.</summary>
+    public ServerId Demoted { get; set; }
+
     /// <summary>The operator's client of the group, or of its map.</summary>
     public RaftClient Admin { get; private set; } = null!;
 
@@ -111,6 +116,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
     {
         State?.Processes.ForEach(static process => process.Kill());
         _groups.Clear();
+        Deployment = new Deployment(this);
         Rules = new PartitionRules(cluster.World) { Violations = cluster.Violations, Counts = cluster.Coverage.Counts };
         Rules.OnMoveChanged = OnMoveChanged;
         Rules.OnMoveChanged += RepeatEarlierDecision;
@@ -123,6 +129,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
             Kind = IsPartitioned ? mapKind : GroupKind.Ordinary,
             StartsProcesses = false,
             Configure = Configure,
+            Started = OnStarted,
         };
         State = new PartitionedState(cluster.World, plan, _ => NewMachine(null, new ChangeFeed(1 << 20)))
         {
@@ -262,6 +269,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         var replica = GroupOf(partition)[server.Id];
         server.SupportedVersion = cluster.Releases.GetValueOrDefault(server.Id);
         replica.IsolatedSince = null;
+        replica.HasKnownLeader = false;
         replica.HasUnreadCopyMark = replica.Files.ReadMarks().IsCopy;
         State.NetworkOf(partition).OnSend = (sender, message, _) =>
         {
@@ -281,6 +289,8 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
             {
                 Integrity = cluster.Plan.Integrity,
                 ShutdownOnRemove = false,
+                ApplyOnFollower = cluster.Plan.ApplyOnFollower,
+                Reads = environment.Settings.Reads with { Lease = cluster.Plan.HasLeaderLeases },
                 Journal = environment.Settings.Journal with { CacheBytes = cluster.Plan.LogCacheBytes },
             },
             Files = replica.Files,
@@ -288,7 +298,20 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
             FixedBuild = $"release {server.SupportedVersion}",
             ArePeersAuthenticated = true,
         };
+        if (partition == Partition.MapId)
+        {
+            environment = Deployment.Connect(server, environment);
+        }
+
         return replica.Group.IsMap ? environment : WithMachine(replica, Customize(replica, environment));
+    }
+
+    private void OnStarted(int partition, SimulatedServer server)
+    {
+        if (partition == Partition.MapId)
+        {
+            Deployment.StartDiscovery(server);
+        }
     }
 
     private RaftEnvironment WithMachine(Replica replica, RaftEnvironment environment)

@@ -30,7 +30,7 @@ internal sealed class SimulatedCluster : ClientEnvironment
         World.Hints = new ConnectionHints(World);
         Time = new ClientProcess(World, clockRate: 1) { StartedAt = SimulatedScheduler.Epoch };
         Coverage = new Coverage(World);
-        Servers = [.. Enumerable.Range(1, plan.Group.Servers).Select(static number => new ServerId($"n{number}"))];
+        Servers = [.. Enumerable.Range(plan.Group.FirstNumber, plan.Group.Servers).Select(static one => new ServerId($"n{one}"))];
         Members = [.. Servers.Take(plan.Servers)];
         _ids = SeededRandom.Stream(seed, "ids");
     }
@@ -66,6 +66,9 @@ internal sealed class SimulatedCluster : ClientEnvironment
 
     /// <summary>Whether the schedule has ended.</summary>
     public bool IsHealed { get; set; }
+
+    /// <summary>Whether a step needs the cluster to itself, so that others wait before they begin.</summary>
+    public bool IsReserved { get; set; }
 
     public TimeSpan Now => World.Elapsed;
 
@@ -160,6 +163,12 @@ internal sealed class SimulatedCluster : ClientEnvironment
         if (World.Trace.KeepsText)
         {
             Trace(incarnation?.Name ?? string.Empty, $"{entry.LogLevel()} {entry.Message}");
+        }
+
+        if (entry is Warning && !Services.Exists(static service => service.IsRecovering)
+            && $"{entry.Message}".Contains("offline recover", StringComparison.Ordinal))
+        {
+            Report($"a server advises a forced recovery, although no majority is lost; {entry.Message}");
         }
 
         if (entry is Error { Cause: { } cause } && !SimulatedFaultException.IsInjected(cause))

@@ -38,13 +38,16 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("wrong restore", IsFault: false, RecoveryActions.RestoreWrongArchiveAsync),
         new("new cluster", IsFault: false, RecoveryActions.RestoreIntoNewClusterAsync),
         new("recover", IsFault: false, RecoveryActions.RecoverAsync),
+        new("first volumes", IsFault: false, PodActions.LoseFirstVolumesAsync),
+        new("volumes return", IsFault: false, PodActions.ReturnVolumesAsync),
+        new("demote", IsFault: false, PodActions.DemoteAsync),
         new("reset", IsFault: false, RecoveryActions.ResetAsync),
         new("rebuild", IsFault: false, RecoveryActions.RebuildMapAsync),
         new("recover map", IsFault: false, RecoveryActions.RecoverMapAsync),
     ];
 
     // Until then the groups are still bootstrapping, and most steps would find nothing to act on.
-    private static readonly TimeSpan FirstAt = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FirstAt = TimeSpan.FromSeconds(4);
 
     protected override string Description => Action.Name;
 
@@ -72,6 +75,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
 internal sealed class StepRun(SimulatedCluster cluster, Step step)
 {
     private bool _hasBegun;
+    private ServerId _target;
 
     public SimulatedCluster Cluster => cluster;
 
@@ -84,7 +88,12 @@ internal sealed class StepRun(SimulatedCluster cluster, Step step)
         {
             await AwaitMoveAsync();
         }
+        else if (step.Action.IsFault && Random.Chance(0.25))
+        {
+            await AwaitRareStateAsync();
+        }
 
+        await cluster.UntilAsync(() => !cluster.IsReserved);
         if (!cluster.IsHealed)
         {
             await step.Action.RunAsync(this);
@@ -106,21 +115,39 @@ internal sealed class StepRun(SimulatedCluster cluster, Step step)
     public T? Pick<T>(IEnumerable<T> choices) => choices.ToArray() is [_, ..] all ? Random.Pick<T>(all) : default;
 
     /// <summary>Picks a member, and half of the time a leader.</summary>
-    public ServerId PickServer() => (Random.Chance(0.5) ? Pick(cluster.Groups)?.Leader?.Id : null) ?? Pick(cluster.Members);
+    public ServerId PickServer() => _target.IsNone
+        ? (Random.Chance(0.5) ? Pick(cluster.Groups)?.Leader?.Id : null) ?? Pick(cluster.Members)
+        : _target;
 
     public TimeSpan PickDuration() => Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(Random.Pick(1, 4, 8)));
 
     public Task WaitAsync() => cluster.DelayAsync(PickDuration());
 
     /// <summary>Waits for some seconds at most, until slots are moving.</summary>
-    public async Task AwaitMoveAsync()
+    public Task AwaitMoveAsync()
+    {
+        bool? decision = Random.Chance(0.5) ? true : null;
+        return AwaitAsync(() => cluster.Services.Exists(one => one.State.Map.Move is { } move && move.IsCommitted == decision));
+    }
+
+    /// <summary>Waits for some seconds at most, until a condition holds that may last only for milliseconds.</summary>
+    public async Task AwaitAsync(Func<bool> condition)
     {
         var deadline = cluster.Now + TimeSpan.FromSeconds(5);
-        bool? decision = Random.Chance(0.5) ? true : null;
-        while (cluster.Now < deadline
-            && !cluster.Services.Exists(one => one.State.Map.Move is { } move && move.IsCommitted == decision))
+        while (cluster.Now < deadline && !condition())
         {
-            await cluster.DelayAsync(TimeSpan.FromMilliseconds(10));
+            await cluster.DelayAsync(TimeSpan.FromMilliseconds(5));
+        }
+    }
+
+    /// <summary>Waits for some seconds at most, until a server enters a rare state. That server is mostly the target.</summary>
+    private async Task AwaitRareStateAsync()
+    {
+        var start = cluster.Now;
+        await AwaitAsync(() => cluster.Coverage.LastMark.At > start);
+        if (cluster.Coverage.LastMark.At > start && Random.Chance(0.7))
+        {
+            _target = cluster.Coverage.LastMark.Server;
         }
     }
 }

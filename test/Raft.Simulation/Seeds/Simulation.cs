@@ -21,9 +21,6 @@ internal enum SimulationKind
 
     /// <summary>A cluster with the library's features, its real clients and an operator.</summary>
     Product,
-
-    /// <summary>Automatic membership and the health verdict. A seed has five phases, and does not shrink.</summary>
-    Deployment,
 }
 
 /// <summary>The options for running a seed.</summary>
@@ -133,11 +130,6 @@ internal static class Simulation
     public static SimulationResult Run(ulong seed, SimulationOptions? options = null)
     {
         options ??= new SimulationOptions();
-        if (options.Kind == SimulationKind.Deployment)
-        {
-            return new DeploymentRun(seed, new Trace(options.KeepsText)).Run();
-        }
-
         if (options.Kind == SimulationKind.Product)
         {
             return RunProduct(seed, options);

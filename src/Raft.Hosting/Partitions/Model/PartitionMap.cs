@@ -193,7 +193,7 @@ public sealed record PartitionServer(string Id, string Address)
 /// <param name="Partitions">The IDs of the partitions, in ascending order.</param>
 public sealed record FoundReplicas(string Map, ImmutableArray<int> Partitions)
 {
-    /// <summary>The Raft term of each replica, in the same order; 0 for one that has never joined its group.</summary>
+    /// <summary>The term of each replica's last entry, in the same order; 0 for one that has never joined its group.</summary>
     public ImmutableArray<long> Terms { get; init; } = [];
 }
 

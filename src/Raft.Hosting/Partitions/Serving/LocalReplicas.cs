@@ -99,14 +99,14 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
                 Outbox = Outbox,
                 StateDirectory = () => _directories.CreateStateDirectory(partition),
                 HeartbeatCoalescer = RaftExtension.Get(_system).GetHeartbeatCoalescer(_settings),
-                Elections = RaftExtension.Get(_system).Elections,
-                LogCache = RaftExtension.Get(_system).LogCache,
+                Elections = RaftExtension.Get(_system).Process.Elections,
+                LogCache = RaftExtension.Get(_system).Process.LogCache,
                 ArePeersAuthenticated = _arePeersAuthenticated,
                 HasGauges = true,
                 Files = _directories.FilesOf(partition),
                 RestoreResources = RestoreResources.In(_directories.DirectoryOf(partition)),
                 MeasureDisk = _directories.Disk.Read,
-                EarlySnapshots = RaftExtension.Get(_system).EarlySnapshots,
+                EarlySnapshots = RaftExtension.Get(_system).Process.EarlySnapshots,
             };
             if (_supervisors.TryGetValue(partition, out var supervisor))
             {

@@ -138,7 +138,7 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         {
             using var replica = StoppedServer.Open(
                 storage, server.ServerId, Partition.GroupOf(server.Group, partition));
-            _orphanTerms[partition] = term = replica.Read().Term;
+            _orphanTerms[partition] = term = replica.Read().LastTerm;
         }
 
         return term;

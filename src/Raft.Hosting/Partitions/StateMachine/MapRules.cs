@@ -229,13 +229,16 @@ internal static partial class MapRules
             }),
         RecoverPartition recover when map.FindServer(recover.Server) is not { IsMember: true } =>
             Refuse($"{recover.Server} is not a member of the map's group; add it again first"),
-        RecoverPartition recover
-            when (map.IsRebuilding || CheckServing(map, partition.Id) is null) && partition.Replicas.Contains(recover.Server) =>
+        RecoverPartition recover when IsNeeded(map, partition) && partition.Replicas.Contains(recover.Server) =>
             new(Recover(map, partition.Id, recover.Server)),
-        ResetPartition when CheckServing(map, partition.Id) is null => new(Reset(map, partition.Id)),
+        ResetPartition when IsNeeded(map, partition) => new(Reset(map, partition.Id)),
         RetirePartition when map.IsUnused(partition.Id) => new(Replace(map, partition, null)),
         _ => Outdated,
     };
+
+    // A merge's source has no slots once its last move is committed, but that move cannot end without it.
+    private static bool IsNeeded(PartitionMap map, Partition partition) =>
+        partition.IsBootstrapped && !map.IsUnused(partition.Id);
 
     // A partition's initial servers never change before it is bootstrapped, because two different lists could bootstrap two
     // groups. A server that must still delete its old replica of the partition is rejected, because it would delete the new

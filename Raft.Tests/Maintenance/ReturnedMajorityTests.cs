@@ -1,0 +1,68 @@
+using Raft.Simulation.Product;
+using static Raft.Tests.Infrastructure.ScriptedCluster;
+
+namespace Raft.Tests.Maintenance;
+
+/// <summary>Tests servers that return with their disks after a forced recovery.</summary>
+public sealed class ReturnedMajorityTests
+{
+    private const long Second = (1L << TermLimits.ElectionBits) + 7;
+    private const long Third = (2L << TermLimits.ElectionBits) + 9;
+
+    private static readonly RecoveryHistory Once = RecoveryHistory.None.Add(new ForcedRecovery(Second, 5, 100));
+    private static readonly RecoveryHistory Twice = Once.Add(new ForcedRecovery(Third, Second + 1, 120));
+
+    [Theory]
+    [InlineData(0, 0, false)]
+    [InlineData(5, 100, false)]
+    [InlineData(4, 200, false)]
+    [InlineData(5, 101, true)]
+    [InlineData(6, 50, true)]
+    public void Log_from_before_the_recoveries_is_judged_by_the_first(long term, long index, bool isAbandoned)
+    {
+        Assert.Equal(isAbandoned, Once.Abandons(RecoveryHistory.None, term, index));
+        Assert.Equal(isAbandoned, Twice.Abandons(RecoveryHistory.None, term, index));
+    }
+
+    [Fact]
+    public void Log_with_a_recovery_is_abandoned_only_beyond_the_next_or_if_that_recovery_is_unknown()
+    {
+        var rival = RecoveryHistory.None.Add(new ForcedRecovery(Second - 3, 5, 90));
+
+        Assert.False(Once.Abandons(Twice, Third, 500));
+        Assert.False(Twice.Abandons(Once, Second + 1, 120));
+        Assert.True(Twice.Abandons(Once, Second + 1, 121));
+        Assert.True(Once.Abandons(rival, Second - 3, 91));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Returned_majority_does_not_serve_and_keeps_its_entries(bool hasServedMeanwhile) =>
+        Run("ledger", 0, async (cluster, service) =>
+        {
+            var group = service.Root;
+            cluster.Kill(N1);
+            await LedgerService.AppendAsync(service.Admin, service.Keys[0]);
+            var rewind = RecoveryActions.BeginRewind(service, service.Keys, static _ => []);
+            service.IsRecovering = true;
+            cluster.Kill(N2);
+            cluster.Kill(N3);
+            RecoveryActions.RecoverOffline(group[N1]);
+            cluster.Kill(N1);
+            cluster.Start(N2);
+            cluster.Start(N3);
+            await cluster.UntilAsync(() => !hasServedMeanwhile || group.Leader is not null);
+
+            cluster.Start(N1);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(7));
+
+            Assert.Equal([N1], group.Replicas.Where(static one => one.Node?.Role == RaftRole.Leader).Select(one => one.Id));
+            Assert.False(await cluster.TryAsync(
+                service.Admin.RequestAsync<IRaftReply>(new AddVoter(N2, service.ProcessOf(N2).Address))));
+            Assert.Contains("recovered by force", group[N2].Node!.Value.BrokenSafety, StringComparison.Ordinal);
+            Assert.True(group[N2].IsAbandoned && group[N3].IsAbandoned);
+            rewind.End = cluster.Now;
+            service.IsRecovering = false;
+        });
+}

@@ -1,0 +1,150 @@
+using static Raft.Simulation.Product.RecoveryActions;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>The procedures of the Kubernetes page, on a platform that restarts pods and returns volumes by itself.</summary>
+internal static class PodActions
+{
+    private const int FirstServers = 3;
+
+    // Two elections, and a lookup of the names.
+    private static readonly TimeSpan TimeToMeet = TimeSpan.FromSeconds(7);
+
+    /// <summary>
+    /// Loses the volumes of the servers that once bootstrapped the group, and recovers it from a later one. The recovery
+    /// restarts all pods, and the survivor's comes late.
+    /// </summary>
+    public static Task LoseFirstVolumesAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        var first = cluster.Servers.Take(FirstServers).ToList();
+        return cluster.Members.Count <= FirstServers ? Task.CompletedTask : AloneAsync(run, static _ => true, async service =>
+        {
+            var group = service.Root;
+            if (run.Pick(group.Voters.Where(one => !first.Contains(one.Id) && CanSurvive(one))) is not { } survivor)
+            {
+                return;
+            }
+
+            // The settings still list the servers with which the group began.
+            var outdated = new Configuration([.. first.Select(id => new Server(id, service.ProcessOf(id).Address))]);
+            var rewind = BeginRewind(service, service.Keys, key => service.Peek(survivor, key));
+            service.State.InitialConfiguration = outdated;
+            Lose(group, survivor);
+            await cluster.DelayAsync(TimeToMeet);
+
+            service.State.InitialConfiguration = outdated;
+            service.State.Processes.ForEach(static process => process.Kill());
+            service.Deployment.Pending.Add(survivor.Id);
+            service.State.Processes.FindAll(one => one.Id != survivor.Id).ForEach(static process => process.StartProcess());
+            await cluster.DelayAsync(run.Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(8)));
+
+            service.State.InitialConfiguration = Configuration.Empty;
+            service.Deployment.Pending.Remove(survivor.Id);
+            group.Accept(survivor.Id);
+            RecoverOffline(survivor);
+            await cluster.UntilAsync(() => group.Leader is not null);
+            rewind.End = cluster.Now;
+        });
+    }
+
+    /// <summary>
+    /// Recovers a group from one server, which may lag, and then starts the others with their volumes. They may serve while they
+    /// cannot reach that server, so the model needs a service that promises nothing else across a recovery.
+    /// </summary>
+    public static Task ReturnVolumesAsync(StepRun run) => AloneAsync(run, static one => one is LedgerService, async service =>
+    {
+        var cluster = run.Cluster;
+        var group = service.Root;
+        var survivor = run.Pick(group.Voters)!;
+        await ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1));
+        if (!CanSurvive(survivor))
+        {
+            return;
+        }
+
+        var rewind = BeginRewind(service, service.Keys, key => service.Peek(survivor, key));
+        service.IsRecovering = true;
+        service.State.Processes.ForEach(static process => process.Kill());
+        group.Accept(survivor.Id);
+        RecoverOffline(survivor);
+        await run.WaitAsync();
+
+        var isolation = ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1));
+        service.State.Processes.ForEach(static process => process.StartProcess());
+        await isolation;
+        if (FindAbandonedLeader() is not null)
+        {
+            cluster.Coverage.Count("abandoned history leads", group.Name);
+        }
+
+        await cluster.DelayAsync(TimeToMeet);
+        if (FindAbandonedLeader() is not null)
+        {
+            cluster.Report($"two histories serve, although their servers reach each other; {group}");
+        }
+
+        rewind.End = cluster.Now;
+
+        Replica? FindAbandonedLeader() => group.Replicas.FirstOrDefault(one =>
+            one.Node is { Role: RaftRole.Leader } node && TermLimits.IsRecoveryBetween(node.Term, survivor.Disk.Durable.Term));
+    });
+
+    /// <summary>Demotes a member for a while, during which it must stay a nonvoter.</summary>
+    public static async Task DemoteAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        if (PickService(run, Runbook.HasWantedMembers) is not { } service)
+        {
+            return;
+        }
+
+        await ExclusivelyAsync(run, service, async () =>
+        {
+            var server = service.Demoted = run.Pick(cluster.Members);
+            await RepeatAsync(index => new DemoteVoter(server) { PreviousIndex = index });
+            await run.WaitAsync();
+            if (service.Root.Leader?.Node is { } leader && leader.CommitIndex == leader.Log.LastIndex
+                && leader.Configuration.IsVoter(server) && cluster.Members.Contains(server) && service.Demoted == server)
+            {
+                cluster.Report($"a server that the operator has demoted votes again; {service.Root}");
+            }
+
+            await RepeatAsync(index => new AddVoter(server, service.ProcessOf(server).Address) { PreviousIndex = index });
+            service.Demoted = default;
+        });
+
+        // The index keeps a delayed request from undoing a later one.
+        async Task RepeatAsync(Func<long, MembershipRequest> create)
+        {
+            while (!service.Demoted.IsNone && !(service.Root.Leader?.Node is { } leader
+                && await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(create(leader.ConfigurationIndex)))))
+            {
+                await cluster.PauseAsync();
+            }
+        }
+    }
+
+    /// <summary>
+    /// Runs an action on an unpartitioned service while no other step runs, because its outcome depends on that.
+    /// </summary>
+    private static async Task AloneAsync(StepRun run, Func<Service, bool> isSuitable, Func<Service, Task> action)
+    {
+        var cluster = run.Cluster;
+        if (PickService(run, one => !one.IsPartitioned && isSuitable(one)) is not { } service)
+        {
+            return;
+        }
+
+        cluster.IsReserved = true;
+        await cluster.UntilAsync(IsReady, TimeSpan.FromSeconds(5));
+        if (IsReady() && !cluster.IsHealed)
+        {
+            await ExclusivelyAsync(run, service, () => action(service));
+        }
+
+        cluster.IsReserved = false;
+
+        bool IsReady() => !cluster.Coverage.Running.Any() && Runbook.HasWantedMembers(service) && CanBeLost(service.Root);
+    }
+}

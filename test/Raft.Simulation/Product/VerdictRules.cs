@@ -1,0 +1,100 @@
+using Raft.Actors.Servers.Health;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>Keeps asking random servers for their verdict, and compares what it claims and advises with the truth.</summary>
+internal sealed class VerdictRules(Service service)
+{
+    // The longest time for which a leader's view of a follower may be outdated, plus that of a survey.
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(6);
+
+    private readonly SeededRandom _random = SeededRandom.Stream(service.Cluster.World.Seed, $"verdict of {service.Name}");
+
+    private SimulatedCluster Cluster => service.Cluster;
+
+    public async Task RunAsync()
+    {
+        while (true)
+        {
+            await Cluster.DelayAsync(_random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(2)));
+            var group = _random.Chance(0.5) ? service.Root : _random.Pick<ReplicaGroup>([.. service.Groups]);
+            var observer = _random.Pick<ServerId>([.. Cluster.Members]);
+            if (service.ProcessOf(observer).IsUp)
+            {
+                await CheckAsync(group, observer);
+            }
+        }
+    }
+
+    private static bool IsIntactVoter(MemberHealth member) =>
+        member.Server.Suffrage == Suffrage.Voter && member.Status?.Journal == member.Server.Journal;
+
+    private static string? FindWrongAdvice(GroupHealth health)
+    {
+        if (health.Problem is not { } problem || health.OtherHistory is not null)
+        {
+            return null;
+        }
+
+        var isDisputed = health.Leader?.Integrity.LastCheck?.Outcome == CheckOutcome.NoMajority;
+        if (isDisputed && health.Members.Any(static one => one.State >= MemberState.Full)
+            && !problem.Contains("--source", StringComparison.Ordinal))
+        {
+            return "the verdict hides a dispute";
+        }
+
+        var hasMajority = health.Members.Count(IsIntactVoter) >= Quorum.SizeOf(health.Voters);
+        return hasMajority && problem.Contains("Lost quorum", StringComparison.Ordinal)
+            ? "the verdict advises a recovery, although a majority has responded with its data"
+            : null;
+    }
+
+    /// <summary>Checks <c>member leave</c>: the voters that are not down must not be a bare majority with the observer.</summary>
+    private static string? FindWrongRelease(GroupHealth health, ServerId observer, List<ServerId> down)
+    {
+        var running = health.Members.RemoveAll(one => one.Server.Suffrage != Suffrage.Voter || down.Contains(one.Server.Id));
+        var isNeeded = running.Length == Quorum.SizeOf(health.Voters) && running.Length < health.Voters
+            && running.Any(one => one.Server.Id == observer)
+            && running.All(static one => one.State is not (MemberState.Empty or MemberState.Faulted));
+        return isNeeded && !health.Needs(observer) ? "member leave releases a server that the quorum needs" : null;
+    }
+
+    private async Task CheckAsync(ReplicaGroup group, ServerId observer)
+    {
+        var stopped = group.Replicas.Where(static one => !one.Server.IsUp)
+            .Select(static one => (one.Server, one.Server.IncarnationCount)).ToList();
+        var demoted = service.Demoted;
+        var health = await service.Deployment.SurveyAsync(group, observer);
+        var down = stopped.FindAll(static one => one.Server.IncarnationCount == one.IncarnationCount)
+            .ConvertAll(static one => one.Server.Id);
+        var violation = FindWrongAdvice(health) ?? FindWrongRelease(health, observer, down)
+            ?? FindWrongTolerance(group, health, down) ?? FindWrongMembers(group, health, demoted);
+        if (violation is not null)
+        {
+            Cluster.Report($"{violation}; {observer} says of {group.Name}: tolerance {health.Tolerance}, {health.Problem}");
+        }
+    }
+
+    private string? FindWrongTolerance(ReplicaGroup group, GroupHealth health, List<ServerId> down)
+    {
+        var reachable = health.Members.Count(member =>
+            member.Server.Suffrage == Suffrage.Voter && !down.Contains(member.Server.Id) && !IsCutOff(member.Server.Id));
+        return health.Tolerance > Math.Max(-1, reachable - Quorum.SizeOf(health.Voters))
+            ? "the verdict claims more tolerance than exists"
+            : null;
+
+        // The coalesced heartbeats of a quiescent partition travel on the network of the map's group.
+        bool IsCutOff(ServerId server) => group == service.Root && health.Leader?.ServerId is { } leader
+            && service.State.NetworkOf(group.Id).CutFor(leader, server) > MaxDelay;
+    }
+
+    private string? FindWrongMembers(ReplicaGroup group, GroupHealth health, ServerId demotedBefore)
+    {
+        var nonvoters = health.Members.Where(static one => one.Server.Suffrage == Suffrage.Nonvoter);
+        return group == service.Root && health.Problem is null
+            && nonvoters.Any(one => one.Server.Id != demotedBefore && one.Server.Id != service.Demoted)
+                ? "the verdict is healthy, although a server that was added as a voter does not vote"
+                : null;
+    }
+}
