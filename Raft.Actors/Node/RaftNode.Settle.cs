@@ -1,3 +1,4 @@
+using Raft.Actors.Common;
 using Raft.Actors.Node.Effects;
 
 namespace Raft.Actors.Node;
@@ -90,6 +91,23 @@ internal sealed partial class RaftNode
         _forwarder.ResendIfLeaderChanged();
         RequestFlushIfDue();
         StopIfDrained();
+        AssertInvariants();
+    }
+
+    private void AssertInvariants()
+    {
+        var log = _state.Log;
+        Invariant.Require(_state.CommitIndex <= log.LastIndex);
+        Invariant.Require(log.LastTerm <= _state.Term && _state.HardState.DurableTerm <= _state.Term);
+        Invariant.Require(_state.Journal.DurableIndex <= log.LastIndex);
+        Invariant.Require((_state.Role == RaftRole.Leader) == (_leader is not null));
+        if (_leader is not null)
+        {
+            Invariant.Require(_state.VotedFor == _state.Self && _state.HardState.DurableTerm == _state.Term);
+            Invariant.Require(log.LastTerm == _state.Term);
+        }
+
+        _machine.AssertInvariants();
     }
 
     private bool IsParticipating => !_termination.IsStopping && _state.Safety.Violation is null;

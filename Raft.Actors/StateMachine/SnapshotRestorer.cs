@@ -1,4 +1,5 @@
 using Akka.Persistence;
+using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Sessions;
 using Raft.Actors.Storage.Snapshots;
@@ -225,6 +226,14 @@ internal sealed class SnapshotRestorer(
         {
             pending.Client.Tell(new StateMachineFailed(pending.Index, "the state is lost", Outcome.Unknown));
         }
+    }
+
+    public void AssertInvariants()
+    {
+        condition.AssertInvariants(IsRestoring);
+
+        // Nothing else would ever apply these entries, or respond to their clients.
+        Invariant.Require(_deferred.Count == 0 || IsRestoring || condition.IsFetching);
     }
 
     public ApplyCommitted[] TakeDeferred()

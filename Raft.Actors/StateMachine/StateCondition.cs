@@ -1,3 +1,4 @@
+using Raft.Actors.Common;
 using Raft.Actors.StateMachine.Integrity;
 
 namespace Raft.Actors.StateMachine;
@@ -57,4 +58,17 @@ internal sealed class StateCondition
     }
 
     public void CancelQuarantine() => MustQuarantine = false;
+
+    /// <summary>Throws if the flags are not one of the combinations that are legal between two messages.</summary>
+    public void AssertInvariants(bool isRestoring)
+    {
+        // Each of these conditions is a special case of the next.
+        Invariant.Require(!MustQuarantine || Isolation is not null);
+        Invariant.Require(Isolation is null || InvalidReason is not null);
+        Invariant.Require(InvalidReason is null || IsWaitingForState);
+
+        // One source at a time replaces the state, and only after the old state is in the quarantine.
+        Invariant.Require(!isRestoring || (IsWaitingForState && !IsFetching));
+        Invariant.Require(!IsFetching || !MustQuarantine);
+    }
 }

@@ -192,6 +192,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             _relay.Run(isTrusted ? _state.Outbox : null, _state.IsLeader);
         }
 
+        _restorer.AssertInvariants();
         _replica.Busy.Since = null;
     }
 

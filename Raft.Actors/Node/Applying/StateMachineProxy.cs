@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Common;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
@@ -434,6 +435,16 @@ internal sealed class StateMachineProxy(
         else
         {
             DispatchCommitted([]);
+        }
+    }
+
+    /// <summary>Throws if the node's view of the state machine is not one of the legal combinations.</summary>
+    public void AssertInvariants()
+    {
+        Invariant.Require(LastApplied <= LastDispatched && LastDispatched <= state.CommitIndex);
+        if (HasState)
+        {
+            Invariant.Require(Loading is null && integrity.Isolation is null);
         }
     }
 
