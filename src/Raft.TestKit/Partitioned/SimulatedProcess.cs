@@ -20,6 +20,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
     private readonly HashSet<(int Partition, long Changed)> _recovered = [];
     private readonly List<Incarnation> _incarnations = [];
     private IActorRef? _coalescedHeartbeat;
+    private TimeSpan _clockOffset;
 
     public ServerId Id => id;
 
@@ -89,6 +90,16 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
         }
     }
 
+    /// <summary>Steps the wall clock of all replicas, including those that start later.</summary>
+    public void StepClock(TimeSpan by)
+    {
+        _clockOffset += by;
+        foreach (var server in Running)
+        {
+            server.Incarnation!.ClockOffset = _clockOffset;
+        }
+    }
+
     public void VerifyOwnership(PartitionMap map)
     {
         if (FindOrphans(map) is { } orphans)
@@ -153,7 +164,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             return;
         }
 
-        var incarnation = new Incarnation($"{state.Plan.Prefix}{id}-p{partition}-{++server.IncarnationCount}", 1, TimeSpan.Zero);
+        var incarnation = new Incarnation($"{state.Plan.Prefix}{id}-p{partition}-{++server.IncarnationCount}", 1, _clockOffset);
         var settings = new RaftSettings
         {
             Group = Partition.GroupOf(state.Plan.Name, partition),

@@ -37,6 +37,9 @@ internal sealed class Incarnation
     /// </summary>
     public long PausedUntil { get; set; }
 
+    /// <summary>The virtual time until which the state machine's mailbox does not run, as in a slow command.</summary>
+    public long BlockedUntil { get; set; }
+
     /// <summary>
     /// The virtual time until which the network delivers no message to the incarnation. Messages wait in the network, and
     /// arrive afterwards in any order.

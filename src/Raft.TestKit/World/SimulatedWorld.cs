@@ -313,7 +313,7 @@ internal sealed class SimulatedWorld
         for (var attempt = 0; attempt < 4; attempt++)
         {
             var index = _ready.Count == 1 ? 0 : _random.Next(_ready.Count);
-            if (_ready[index].Incarnation.PausedUntil <= Now)
+            if (_ready[index].RunsAt <= Now)
             {
                 return index;
             }
@@ -321,14 +321,14 @@ internal sealed class SimulatedWorld
 
         for (var index = 0; index < _ready.Count; index++)
         {
-            if (_ready[index].Incarnation.PausedUntil <= Now)
+            if (_ready[index].RunsAt <= Now)
             {
                 return index;
             }
         }
 
         // All ready mailboxes are paused. Schedule an event for the earliest resume time, so that the clock advances to it.
-        Schedule(new TimeSpan(_ready.Min(static ready => ready.Incarnation.PausedUntil) - Now), null, static () => { });
+        Schedule(new TimeSpan(_ready.Min(static ready => ready.RunsAt) - Now), null, static () => { });
         return -1;
     }
 
@@ -343,7 +343,13 @@ internal sealed class SimulatedWorld
 
     private readonly record struct Event(Action Action, Incarnation? Incarnation, ICancelable? Cancelable);
 
-    private readonly record struct ReadyMailbox(ulong Key, Incarnation Incarnation, string Path, IRunnable Mailbox);
+    private readonly record struct ReadyMailbox(ulong Key, Incarnation Incarnation, string Path, IRunnable Mailbox)
+    {
+        public long RunsAt =>
+            Incarnation.BlockedUntil > Incarnation.PausedUntil && Path.EndsWith("/state-machine", StringComparison.Ordinal)
+                ? Incarnation.BlockedUntil
+                : Incarnation.PausedUntil;
+    }
 }
 
 /// <summary>

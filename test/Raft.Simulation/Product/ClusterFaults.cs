@@ -26,15 +26,57 @@ internal static class ClusterFaults
         await IsolateAsync(run, run.Cluster.Services, server, share: run.Random.Pick(1, 0.5));
     }
 
-    /// <summary>Cuts a share of a server's links for a while.</summary>
-    public static async Task IsolateAsync(StepRun run, List<Service> services, ServerId server, double share)
+    /// <summary>Breaks a server's connections several times, for just long enough to lose what is in flight.</summary>
+    public static async Task ResetConnectionsAsync(StepRun run)
+    {
+        var server = run.PickServer();
+        run.Begin($"{server}");
+        for (var remaining = 1 + run.Random.Next(5); remaining > 0 && !run.Cluster.IsHealed; remaining--)
+        {
+            await IsolateAsync(run, run.Cluster.Services, server, share: 1, TimeSpan.FromMilliseconds(run.Random.Pick(5, 50)));
+            await run.Cluster.DelayAsync(run.Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(1)));
+        }
+    }
+
+    /// <summary>Blocks a server's state machines, either once for long or many times briefly. Its nodes keep running.</summary>
+    public static async Task BlockStateMachinesAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        var server = run.PickServer();
+        var times = run.Random.Pick(1, 20);
+        run.Begin($"{server} {(times == 1 ? "is blocked" : "is slow")}");
+        for (var remaining = times; remaining > 0 && !cluster.IsHealed; remaining--)
+        {
+            var duration = 2 * run.PickDuration() / times;
+            foreach (var replica in cluster.ProcessesOf(server).SelectMany(static process => process.Running))
+            {
+                replica.Incarnation!.BlockedUntil = (cluster.Now + duration).Ticks;
+            }
+
+            await cluster.DelayAsync(duration);
+        }
+    }
+
+    public static Task StepClockAsync(StepRun run)
+    {
+        var server = run.PickServer();
+        var size = TimeSpan.FromSeconds(run.Random.Pick(2, 30, 7200));
+        var by = run.Random.Between(TimeSpan.Zero, 2 * size) - size;
+        run.Begin(FormattableString.Invariant($"{server} by {by.TotalSeconds:F1} s"));
+        run.Cluster.ProcessesOf(server).ForEach(process => process.StepClock(by));
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Cuts a share of a server's links for a while. Each direction is a link of its own.</summary>
+    public static async Task IsolateAsync(
+        StepRun run, List<Service> services, ServerId server, double share, TimeSpan? duration = null)
     {
         var states = services.ConvertAll(static service => service.State);
         var links = run.Cluster.Servers.Remove(server)
             .SelectMany(other => new[] { (From: server, To: other), (From: other, To: server) })
             .Where(_ => run.Random.Chance(share)).ToList();
         states.ForEach(state => links.ForEach(link => state.Cut(link.From, link.To)));
-        await run.WaitAsync();
+        await run.Cluster.DelayAsync(duration ?? run.PickDuration());
         states.ForEach(state => links.ForEach(link => state.HealLink(link.From, link.To)));
     }
 
@@ -84,7 +126,7 @@ internal static class ClusterFaults
     public static async Task LoseDiskAsync(StepRun run)
     {
         var cluster = run.Cluster;
-        var server = cluster.Servers[0];
+        var server = run.PickServer();
         var services = cluster.Services.FindAll(service => service.Groups.TrueForAll(group => group.CanLose(server)));
         if (cluster.Plan.FragileServers == 1 && services.Count > 0)
         {
@@ -98,7 +140,7 @@ internal static class ClusterFaults
     public static async Task DamageAsync(StepRun run)
     {
         var cluster = run.Cluster;
-        var server = cluster.Servers[0];
+        var server = run.PickServer();
         var replica = run.Pick(cluster.Groups.Where(group => group.CanLose(server) && group[server].Node is not null))?[server];
         if (cluster.Plan.FragileServers > 1 || replica is null)
         {

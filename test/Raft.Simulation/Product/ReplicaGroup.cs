@@ -17,7 +17,7 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<SimulatedDisk, Replica> _replicas = [];
-    private readonly Dictionary<long, ServerId> _leaders = [];
+    private readonly LogRules _logRules = new();
     private readonly Dictionary<long, TimeSpan> _checkStarts = [];
     private readonly Dictionary<long, (long Term, long Index)> _keptByRecovery = [];
     private GroupIdentity _identity;
@@ -31,7 +31,7 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
 
     public string Name => Partition.GroupOf(service.Name, partition);
 
-    public int Elections => _leaders.Count;
+    public int Elections => _logRules.Elections;
 
     public bool IsMap => service.IsPartitioned && partition == Partition.MapId;
 
@@ -94,9 +94,9 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
             Cluster.Report($"an isolated leader sends its snapshot; {Name} {replica}");
         }
 
-        if (node.Role == RaftRole.Leader && !_leaders.TryAdd(node.Term, server.Id) && _leaders[node.Term] != server.Id)
+        if (_logRules.FindViolation(replica, node) is { } violation)
         {
-            Cluster.Report($"two leaders in one term; {Name} {replica}");
+            Cluster.Report($"{violation}; {Name} {replica}");
         }
 
         RareStates.Observe(replica, node);
