@@ -41,7 +41,7 @@ internal sealed class DirectoryStorage : GroupStorage
         else
         {
             _journal = new SegmentFiles(directory, PersistenceId, settings.SegmentSize);
-            _snapshots = new ChunkFiles(directory, PersistenceId);
+            _snapshots = new ChunkFiles(LocalFileSystem.Instance, directory, PersistenceId);
         }
     }
 

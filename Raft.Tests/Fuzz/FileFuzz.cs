@@ -123,7 +123,8 @@ internal sealed class FileFuzz(Action<string> report)
             if (kind.Journal == StorageProvider.Files)
             {
                 var (folder, id) = (StoredFiles.Folder(root), $"raft/{StoredFiles.Group}/{StoredFiles.Server}");
-                SegmentedLog.Open(folder, id, 64 * 1024, ConfirmedMark.Read(folder, id)).Dispose();
+                var confirmed = ConfirmedMark.Read(LocalFileSystem.Instance, folder, id);
+                SegmentedLog.Open(LocalFileSystem.Instance, folder, id, 64 * 1024, confirmed).Dispose();
             }
 
             return null;

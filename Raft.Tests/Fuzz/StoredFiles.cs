@@ -54,7 +54,7 @@ internal sealed record StoredFiles(
         files = files.RemoveRange(["origin", "lock"]);
         var left = directory["left"];
         LayOut(left, files);
-        var confirmed = ConfirmedMark.Read(Folder(left), $"raft/{Group}/{Server}");
+        var confirmed = ConfirmedMark.Read(LocalFileSystem.Instance, Folder(left), $"raft/{Group}/{Server}");
         using var storage = RaftStorage.OpenExisting(
             settings with { Directory = left }, Server, Group, isReadOnly: true, out var opened);
         return new StoredFiles(

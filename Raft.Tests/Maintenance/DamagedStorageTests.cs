@@ -240,7 +240,7 @@ public sealed class DamagedStorageTests : IDisposable
     private ImmutableSortedDictionary<string, byte[]> WithMark(StoredFiles stored, long confirmed)
     {
         var directory = Directory.CreateDirectory(_directory["mark"]).FullName;
-        ConfirmedMark.Create(directory, "raft/kv/n1", confirmed).Dispose();
+        ConfirmedMark.Create(LocalFileSystem.Instance, directory, "raft/kv/n1", confirmed).Dispose();
         return With(stored, "confirmed", File.ReadAllBytes(Path.Combine(directory, "confirmed")));
     }
 
@@ -277,10 +277,11 @@ public sealed class DamagedStorageTests : IDisposable
             {
                 // The journal plugin opens the segment files in the same way when the node recovers.
                 SegmentedLog.Open(
+                    LocalFileSystem.Instance,
                     StoredFiles.Folder(Root),
                     "raft/kv/n1",
                     64 * 1024,
-                    ConfirmedMark.Read(StoredFiles.Folder(Root), "raft/kv/n1")).Dispose();
+                    ConfirmedMark.Read(LocalFileSystem.Instance, StoredFiles.Folder(Root), "raft/kv/n1")).Dispose();
             }
 
             return null;

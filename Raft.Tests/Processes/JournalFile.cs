@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Microsoft.Data.Sqlite;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
 using Raft.Collections.StateMachine;
 using Raft.Settings;
@@ -66,7 +67,7 @@ internal sealed class JournalFile(HostProcess host)
 
         var persistenceId = $"raft/kv/{host.Id}";
         var codec = new EventCodec(system);
-        using var segments = SegmentedLog.OpenReadOnly(Directory, persistenceId, confirmed: 0);
+        using var segments = SegmentedLog.OpenReadOnly(LocalFileSystem.Instance, Directory, persistenceId, confirmed: 0);
         return [.. segments.Read(1, long.MaxValue).Select(
             record => codec.Decode(persistenceId, record.SequenceNr, record.Body).Payload)];
     }

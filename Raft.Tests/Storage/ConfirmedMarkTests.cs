@@ -17,18 +17,18 @@ public sealed class ConfirmedMarkTests : IDisposable
     [Fact]
     public void Mark_returns_the_last_recorded_sequence_number()
     {
-        Assert.Equal(0, ConfirmedMark.Read(_directory.Path, PersistenceId));
-        using var mark = ConfirmedMark.Create(_directory.Path, PersistenceId, 3);
-        Assert.Equal(3, ConfirmedMark.Read(_directory.Path, PersistenceId));
+        Assert.Equal(0, ConfirmedMark.Read(LocalFileSystem.Instance, _directory.Path, PersistenceId));
+        using var mark = ConfirmedMark.Create(LocalFileSystem.Instance, _directory.Path, PersistenceId, 3);
+        Assert.Equal(3, ConfirmedMark.Read(LocalFileSystem.Instance, _directory.Path, PersistenceId));
         foreach (var last in (long[])[4, 4, 10, 9, 123456])
         {
             mark.Record(last);
         }
 
-        Assert.Equal(123456, ConfirmedMark.Read(_directory.Path, PersistenceId));
+        Assert.Equal(123456, ConfirmedMark.Read(LocalFileSystem.Instance, _directory.Path, PersistenceId));
         mark.RecordAndSync(123457);
-        Assert.Equal(123457, ConfirmedMark.Read(_directory.Path, PersistenceId));
-        Assert.Equal(0, ConfirmedMark.Read(_directory.Path, "raft/kv/n2"));
+        Assert.Equal(123457, ConfirmedMark.Read(LocalFileSystem.Instance, _directory.Path, PersistenceId));
+        Assert.Equal(0, ConfirmedMark.Read(LocalFileSystem.Instance, _directory.Path, "raft/kv/n2"));
     }
 
     /// <summary>
@@ -37,7 +37,7 @@ public sealed class ConfirmedMarkTests : IDisposable
     [Fact]
     public void Corrupt_mark_never_exceeds_the_recorded_sequence_number()
     {
-        using (var mark = ConfirmedMark.Create(_directory.Path, PersistenceId, 1234))
+        using (var mark = ConfirmedMark.Create(LocalFileSystem.Instance, _directory.Path, PersistenceId, 1234))
         {
             mark.Record(5678);
         }
@@ -48,13 +48,13 @@ public sealed class ConfirmedMarkTests : IDisposable
             byte[] damaged = [.. original];
             damaged[bit / 8] ^= (byte)(1 << (bit % 8));
             FileContent.Replace(Path, damaged);
-            Assert.Contains(ConfirmedMark.Read(_directory.Path, PersistenceId), (long[])[1234, 5678]);
+            Assert.Contains(ConfirmedMark.Read(LocalFileSystem.Instance, _directory.Path, PersistenceId), (long[])[1234, 5678]);
         }
 
         for (var length = 0; length < original.Length; length++)
         {
             FileContent.Replace(Path, original[..length]);
-            Assert.InRange(ConfirmedMark.Read(_directory.Path, PersistenceId), 0, 5678);
+            Assert.InRange(ConfirmedMark.Read(LocalFileSystem.Instance, _directory.Path, PersistenceId), 0, 5678);
         }
     }
 }

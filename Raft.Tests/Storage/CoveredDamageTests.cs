@@ -63,13 +63,13 @@ public sealed class CoveredDamageTests : IDisposable
         Write(segmentSize: 1);
         File.Delete(_directory[Segment.NameOf(3)]);
 
-        using (var log = SegmentedLog.Open(_directory.Path, Id, 1, LastEvent))
+        using (var log = SegmentedLog.Open(LocalFileSystem.Instance, _directory.Path, Id, 1, LastEvent))
         {
             Append(log, EntryAt(7));
             log.DeleteTo(4);
         }
 
-        using var reopened = SegmentedLog.OpenReadOnly(_directory.Path, Id, LastEvent);
+        using var reopened = SegmentedLog.OpenReadOnly(LocalFileSystem.Instance, _directory.Path, Id, LastEvent);
         Assert.False(reopened.HasSkippedDamage);
         Assert.Equal([5, 6, 7, 8], TryRead()!);
     }
@@ -94,15 +94,15 @@ public sealed class CoveredDamageTests : IDisposable
         for (var round = 0; round < 3; round++)
         {
             Write(segmentSize: 200);
-            ConfirmedMark.Create(_directory.Path, Id, LastEvent).Dispose();
+            ConfirmedMark.Create(LocalFileSystem.Instance, _directory.Path, Id, LastEvent).Dispose();
             StateFiles.Write(_directory["snapshots"], new Dictionary<string, byte[]> { ["1.chunk"] = [(byte)round] });
             var files = StateFiles.Read(_directory.Path).Where(static file => !file.Key.Contains("quarantine")).ToDictionary();
 
-            Assert.Equal(files, StateFiles.Read(JournalQuarantine.Move(_directory.Path)));
+            Assert.Equal(files, StateFiles.Read(JournalQuarantine.Move(LocalFileSystem.Instance, _directory.Path)));
             Assert.Empty(Directory.GetFiles(_directory.Path));
         }
 
-        Assert.Throws<IOException>(() => JournalQuarantine.Move(_directory.Path));
+        Assert.Throws<IOException>(() => JournalQuarantine.Move(LocalFileSystem.Instance, _directory.Path));
     }
 
     public void Dispose() => _directory.Dispose();
@@ -119,7 +119,7 @@ public sealed class CoveredDamageTests : IDisposable
     /// <summary>Writes the journal, and returns where the snapshot's own entry ends.</summary>
     private SegmentExtent Write(int segmentSize)
     {
-        using var log = SegmentedLog.Open(_directory.Path, Id, segmentSize, 0);
+        using var log = SegmentedLog.Open(LocalFileSystem.Instance, _directory.Path, Id, segmentSize, 0);
         for (var index = 1; index <= 4; index++)
         {
             Append(log, EntryAt(index));
@@ -136,7 +136,7 @@ public sealed class CoveredDamageTests : IDisposable
     {
         try
         {
-            using var log = SegmentedLog.OpenReadOnly(_directory.Path, Id, LastEvent);
+            using var log = SegmentedLog.OpenReadOnly(LocalFileSystem.Instance, _directory.Path, Id, LastEvent);
             return [.. log.Read(1, long.MaxValue).Select(static record => record.SequenceNr)];
         }
         catch (InvalidDataException error) when (JournalDamage.IsCauseOf(error))

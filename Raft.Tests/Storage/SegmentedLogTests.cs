@@ -1,5 +1,6 @@
 using System.Text;
 using CsCheck;
+using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
 using Raft.Tests.Infrastructure;
 
@@ -143,7 +144,7 @@ public sealed class SegmentedLogTests : IDisposable
             catch (InvalidDataException)
             {
                 Assert.Equal(damaged, File.ReadAllBytes(SingleSegmentPath()));
-                Assert.Throws<InvalidDataException>(() => SegmentedLog.OpenReadOnly(Files, PersistenceId, 0).Dispose());
+                Assert.Throws<InvalidDataException>(() => OpenReadOnly().Dispose());
             }
         }
     }
@@ -224,7 +225,7 @@ public sealed class SegmentedLogTests : IDisposable
             damaged[bit / 8] ^= (byte)(1 << (bit % 8));
             FileContent.Replace(SingleSegmentPath(), damaged);
             Assert.Throws<InvalidDataException>(() => Open().Dispose());
-            Assert.Throws<InvalidDataException>(() => SegmentedLog.OpenReadOnly(Files, PersistenceId, 0).Dispose());
+            Assert.Throws<InvalidDataException>(() => OpenReadOnly().Dispose());
             Assert.Equal(damaged, File.ReadAllBytes(SingleSegmentPath()));
         }
     }
@@ -243,7 +244,7 @@ public sealed class SegmentedLogTests : IDisposable
         FileContent.Replace(file, torn);
         var unfinished = Path.Combine(Files, Segment.NameOf(2));
         FileContent.Replace(unfinished, new byte[SegmentHeader.LengthFor(PersistenceId)]);
-        using (var log = SegmentedLog.OpenReadOnly(Files, PersistenceId, 0))
+        using (var log = OpenReadOnly())
         {
             Assert.Equal(["one"], Read(log));
         }
@@ -322,7 +323,7 @@ public sealed class SegmentedLogTests : IDisposable
             Append(log, "one", "two, which the disk said it had not taken");
         }
 
-        using (var segment = Segment.Create(Files, 2, new SegmentHeader(PersistenceId, 2, 0)))
+        using (var segment = Segment.Create(LocalFileSystem.Instance, Files, 2, new SegmentHeader(PersistenceId, 2, 0)))
         {
             Assert.Equal(1, segment.LastSequenceNr);
         }
@@ -350,7 +351,7 @@ public sealed class SegmentedLogTests : IDisposable
             Append(log, "one");
         }
 
-        Assert.Throws<InvalidDataException>(() => SegmentedLog.Open(Files, "raft/kv/n2", 4096, 0));
+        Assert.Throws<InvalidDataException>(() => SegmentedLog.Open(LocalFileSystem.Instance, Files, "raft/kv/n2", 4096, 0));
     }
 
     private static EventBody Body(string text)
@@ -368,7 +369,9 @@ public sealed class SegmentedLogTests : IDisposable
         [.. log.Read(from, to).Select(static record => Encoding.UTF8.GetString(record.Body.Span))];
 
     private SegmentedLog Open(long segmentSize = 1024 * 1024, long confirmed = 0) =>
-        SegmentedLog.Open(Files, PersistenceId, segmentSize, confirmed);
+        SegmentedLog.Open(LocalFileSystem.Instance, Files, PersistenceId, segmentSize, confirmed);
+
+    private SegmentedLog OpenReadOnly() => SegmentedLog.OpenReadOnly(LocalFileSystem.Instance, Files, PersistenceId, 0);
 
     private string SingleSegmentPath() => Assert.Single(Directory.GetFiles(Files));
 

@@ -9,8 +9,9 @@ namespace Raft.Actors.StateMachine.Integrity;
 /// Manages a replica's <c>marks</c> file, which holds its integrity flags, and its <c>quarantine</c> directory. Both are next
 /// to the <c>state</c> directory.
 /// </summary>
+/// <param name="fileSystem">The file system.</param>
 /// <param name="directory">The server's directory for the group. It is created on the first write.</param>
-internal sealed class ReplicaFiles(string directory) : IReplicaFiles
+internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : IReplicaFiles
 {
     public const string Quarantine = "quarantine";
     public const string SnapshotName = "state.raftbackup";
@@ -18,18 +19,23 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
     private const string StateName = "state";
     private const byte Format = 2;
 
+    public ReplicaFiles(string directory)
+        : this(LocalFileSystem.Instance, directory)
+    {
+    }
+
     private string MarksPath => Path.Combine(directory, "marks");
 
     public ReplicaMarks ReadMarks()
     {
-        if (!File.Exists(MarksPath))
+        if (!fileSystem.FileExists(MarksPath))
         {
             return ReplicaMarks.None;
         }
 
         try
         {
-            var file = new WireReader(File.ReadAllBytes(MarksPath));
+            var file = new WireReader(fileSystem.ReadAllBytes(MarksPath));
             JournalFormat.CheckVersion(file.Byte(), Format, "the marks of a replica");
             var reader = file.CheckedBody();
             return new ReplicaMarks(
@@ -68,40 +74,40 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
         writer.Bool(marks.IsDisputed);
         writer.Checksum();
         var bytes = writer.ToArray();
-        PrivateFiles.CreateRoot(directory);
-        AtomicFile.Replace(MarksPath, _ => bytes, isDurable: true);
+        fileSystem.CreateDirectory(directory, isRoot: true);
+        AtomicFile.Replace(fileSystem, MarksPath, _ => bytes, isDurable: true);
     }
 
     public string QuarantineState(ReplicaMarks marks)
     {
-        var state = new DirectoryInfo(Path.Combine(directory, StateName));
+        var state = Path.GetFullPath(Path.Combine(directory, StateName));
         var quarantine = CreateQuarantine();
         var target = Path.Combine(quarantine, StateName);
-        if (state.LinkTarget is { } linked)
+        if (fileSystem.GetLinkTarget(state) is { } linked)
         {
             throw new IOException(
-                $"cannot quarantine {state.FullName}: it is a link to {linked}, and the directory that replaces it would "
+                $"cannot quarantine {state}: it is a link to {linked}, and the directory that replaces it would "
                     + "not be on the link's disk");
         }
 
-        if (marks.IsQuarantined && Directory.Exists(target))
+        if (marks.IsQuarantined && fileSystem.DirectoryExists(target))
         {
-            state.Delete(recursive: true);
+            fileSystem.DeleteDirectory(state);
             return target;
         }
 
         // The order of these steps matters. After a crash between any two, an empty state cannot replace the quarantined
         // original, and the original cannot be mistaken for the leftover of a failed repair.
-        if (Directory.Exists(target))
+        if (fileSystem.DirectoryExists(target))
         {
-            Directory.Delete(target, recursive: true);
-            DurableDirectory.Sync(quarantine);
+            fileSystem.DeleteDirectory(target);
+            fileSystem.SyncDirectory(quarantine);
         }
 
         WriteMarks(marks with { IsQuarantined = true });
-        state.MoveTo(target);
-        DurableDirectory.Sync(quarantine);
-        DurableDirectory.Sync(directory);
+        fileSystem.Move(state, target);
+        fileSystem.SyncDirectory(quarantine);
+        fileSystem.SyncDirectory(directory);
         return target;
     }
 
@@ -112,43 +118,45 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
         var partial = $"{path}.partial";
 
         // A crash may have left the file. Creating it anew also ensures that a symbolic link is not followed.
-        File.Delete(partial);
+        fileSystem.Delete(partial);
         try
         {
-            using (var file = PrivateFiles.Create(partial))
+            using (var file = fileSystem.Create(partial))
             {
+                var length = 0L;
                 foreach (var bytes in content)
                 {
-                    file.Write(bytes.Span);
+                    file.Write(bytes.Span, length);
+                    length += bytes.Length;
                     yield return bytes.Length;
                 }
 
-                DurableFile.Sync(file.SafeFileHandle, partial);
+                file.Sync();
             }
 
-            File.Move(partial, path, overwrite: true);
-            DurableDirectory.Sync(quarantine);
+            fileSystem.Move(partial, path, overwrite: true);
+            fileSystem.SyncDirectory(quarantine);
         }
         finally
         {
-            File.Delete(partial);
+            fileSystem.Delete(partial);
         }
     }
 
     public long MeasureQuarantine()
     {
         // Deleting a link frees no space.
-        var options = new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint };
-        return new DirectoryInfo(Path.Combine(directory, Quarantine)) is { Exists: true, LinkTarget: null } quarantine
-            ? quarantine.EnumerateFiles("*", options).Sum(static file => file.Length)
+        var quarantine = Path.Combine(directory, Quarantine);
+        return fileSystem.DirectoryExists(quarantine) && fileSystem.GetLinkTarget(quarantine) is null
+            ? fileSystem.GetSize(quarantine)
             : 0;
     }
 
-    public void DeleteQuarantine() => Directory.Delete(CreateQuarantine(), recursive: true);
+    public void DeleteQuarantine() => fileSystem.DeleteDirectory(CreateQuarantine());
 
     public void RequireErasable()
     {
-        if (!ChunkFiles.ExistIn(directory) || Directory.EnumerateFiles(directory, "*.db").Any())
+        if (!ChunkFiles.ExistIn(fileSystem, directory) || fileSystem.GetFiles(directory, "*.db").Length > 0)
         {
             throw new NotSupportedException(
                 "its journal or its snapshots are in a database, which keeps deleted rows in its files. Replace the server "
@@ -156,9 +164,17 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
         }
     }
 
-    public bool HasSnapshotBefore(long number) =>
-        new ChunkFolder(Path.Combine(directory, ChunkFiles.Folder)).FindAtOrBelow(SnapshotKeys.SequenceNr(number, 0)) is not null;
+    public bool HasSnapshotBefore(long number)
+    {
+        var chunks = new ChunkFolder(fileSystem, Path.Combine(directory, ChunkFiles.Folder));
+        return chunks.FindAtOrBelow(SnapshotKeys.SequenceNr(number, 0)) is not null;
+    }
 
-    private string CreateQuarantine() =>
-        PrivateFiles.CreateDirectory(Path.Combine(PrivateFiles.CreateRoot(directory).FullName, Quarantine));
+    private string CreateQuarantine()
+    {
+        var quarantine = Path.GetFullPath(Path.Combine(directory, Quarantine));
+        fileSystem.CreateDirectory(directory, isRoot: true);
+        fileSystem.CreateDirectory(quarantine);
+        return quarantine;
+    }
 }

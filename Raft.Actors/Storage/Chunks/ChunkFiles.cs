@@ -5,14 +5,15 @@ using Raft.Settings;
 namespace Raft.Actors.Storage.Chunks;
 
 /// <summary>Stores a server's snapshots as chunk files in a subdirectory.</summary>
-internal sealed class ChunkFiles(string directory, string persistenceId) : ISnapshotFiles
+internal sealed class ChunkFiles(IFileSystem fileSystem, string directory, string persistenceId) : ISnapshotFiles
 {
     public const string Folder = "snapshots";
 
     private readonly string _folder = Path.Combine(directory, Folder);
 
     /// <summary>Returns whether a server's directory has the subdirectory for chunk files.</summary>
-    public static bool ExistIn(string directory) => Directory.Exists(Path.Combine(directory, Folder));
+    public static bool ExistIn(IFileSystem fileSystem, string directory) =>
+        fileSystem.DirectoryExists(Path.Combine(directory, Folder));
 
     /// <inheritdoc />
     public string SetUp(string pluginId, bool sharesThreads) => $$"""
@@ -28,9 +29,9 @@ internal sealed class ChunkFiles(string directory, string persistenceId) : ISnap
     /// <inheritdoc />
     public void PrepareForWriting()
     {
-        PrivateFiles.CreateDirectory(_folder);
-        DurableDirectory.Sync(directory);
-        new ChunkFolder(_folder).DeleteTemporaryFiles();
+        fileSystem.CreateDirectory(_folder);
+        fileSystem.SyncDirectory(directory);
+        new ChunkFolder(fileSystem, _folder).DeleteTemporaryFiles();
     }
 
     public void Dispose()

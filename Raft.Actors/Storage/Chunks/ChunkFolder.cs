@@ -15,7 +15,7 @@ internal readonly record struct StoredObject(int Serializer, string Manifest, Re
 /// A directory with one file per snapshot chunk, named by its sequence number. Each file is written atomically and starts
 /// with a checksum of its content.
 /// </summary>
-internal sealed class ChunkFolder(string path)
+internal sealed class ChunkFolder(IFileSystem fileSystem, string path)
 {
     private const string Extension = ".chunk";
     private const int HeaderSizeHint = 64;
@@ -35,24 +35,24 @@ internal sealed class ChunkFolder(string path)
         BinaryPrimitives.WriteUInt32LittleEndian(content, Crc32C.Of(content.AsSpan(sizeof(uint))));
 
         // The directory may have been deleted while the server was running. A later read detects the missing chunks.
-        if (!Directory.Exists(path))
+        if (!fileSystem.DirectoryExists(path))
         {
-            PrivateFiles.CreateDirectory(path);
-            DurableDirectory.Sync(Path.GetDirectoryName(path)!);
+            fileSystem.CreateDirectory(path);
+            fileSystem.SyncDirectory(Path.GetDirectoryName(path)!);
         }
 
-        AtomicFile.Replace(FileOf(sequenceNr), _ => content, isDurable: true);
+        AtomicFile.Replace(fileSystem, FileOf(sequenceNr), _ => content, isDurable: true);
     }
 
     /// <summary>Returns the highest stored sequence number at or below the given one, or null if there is none.</summary>
     public long? FindAtOrBelow(long sequenceNr)
     {
-        if (File.Exists(FileOf(sequenceNr)))
+        if (fileSystem.FileExists(FileOf(sequenceNr)))
         {
             return sequenceNr;
         }
 
-        if (Directory.Exists(path))
+        if (fileSystem.DirectoryExists(path))
         {
             return SequenceNrs().Where(found => found <= sequenceNr).Select(static found => (long?)found).Max();
         }
@@ -65,7 +65,7 @@ internal sealed class ChunkFolder(string path)
     /// <exception cref="IOException">The file cannot be read.</exception>
     public StoredObject Read(long sequenceNr)
     {
-        var content = File.ReadAllBytes(FileOf(sequenceNr));
+        var content = fileSystem.ReadAllBytes(FileOf(sequenceNr));
         if (content.Length <= sizeof(uint)
             || BinaryPrimitives.ReadUInt32LittleEndian(content) != Crc32C.Of(content.AsSpan(sizeof(uint))))
         {
@@ -81,25 +81,25 @@ internal sealed class ChunkFolder(string path)
     /// </summary>
     public void Delete(long sequenceNr)
     {
-        if (Directory.Exists(path))
+        if (fileSystem.DirectoryExists(path))
         {
-            File.Delete(FileOf(sequenceNr));
+            fileSystem.Delete(FileOf(sequenceNr));
         }
     }
 
     /// <summary>Deletes temporary files left by a crash.</summary>
     public void DeleteTemporaryFiles()
     {
-        foreach (var file in Directory.GetFiles(path, "*.new"))
+        foreach (var file in fileSystem.GetFiles(path, "*.new"))
         {
-            File.Delete(file);
+            fileSystem.Delete(file);
         }
     }
 
     /// <summary>Enumerates the sequence numbers of all stored chunks.</summary>
     public IEnumerable<long> SequenceNrs()
     {
-        foreach (var file in Directory.EnumerateFiles(path, "*" + Extension))
+        foreach (var file in fileSystem.GetFiles(path, "*" + Extension))
         {
             var name = Path.GetFileNameWithoutExtension(file.AsSpan());
             if (long.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var sequenceNr))

@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Akka.Persistence;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Chunks;
 
@@ -15,8 +16,13 @@ internal sealed class ChunkStore : UntypedActor
 
     /// <summary>Called by Akka.Persistence with the plugin's configuration section.</summary>
     public ChunkStore(Config config)
+        : this(LocalFileSystem.Instance, config)
     {
-        _folder = new ChunkFolder(config.GetString("directory"));
+    }
+
+    public ChunkStore(IFileSystem fileSystem, Config config)
+    {
+        _folder = new ChunkFolder(fileSystem, config.GetString("directory"));
         _owner = config.GetString("persistence-id");
     }
 

@@ -6,7 +6,12 @@ namespace Raft.Actors.Storage.Files;
 /// </summary>
 internal static class AtomicFile
 {
+    /// <summary>Atomically creates or replaces a file in the operating system's file system.</summary>
+    public static void Replace(string path, Func<string, byte[]> content, bool isDurable, bool isPublic = false) =>
+        Replace(LocalFileSystem.Instance, path, content, isDurable, isPublic);
+
     /// <summary>Atomically creates or replaces a file.</summary>
+    /// <param name="fileSystem">The file system.</param>
     /// <param name="path">The file's path. The temporary file has <c>.new</c> appended.</param>
     /// <param name="content">
     /// Produces the content. It is called with the temporary file's path after that file is created.
@@ -14,27 +19,27 @@ internal static class AtomicFile
     /// <param name="isDurable">Whether to fsync the file and its directory.</param>
     /// <param name="isPublic">Whether other users may read a new file. A replaced file keeps its owner and mode.</param>
     /// <exception cref="IOException">The write failed, or another process is creating the file concurrently.</exception>
-    public static void Replace(string path, Func<string, byte[]> content, bool isDurable, bool isPublic = false)
+    public static void Replace(
+        IFileSystem fileSystem, string path, Func<string, byte[]> content, bool isDurable, bool isPublic = false)
     {
         var tempPath = path + ".new";
 
         // A crash may have left a temporary file. If it is a symbolic link, this deletes only the link.
-        File.Delete(tempPath);
-        using (var file = PrivateFiles.Create(tempPath, isPublic))
+        fileSystem.Delete(tempPath);
+        using (var file = fileSystem.Create(tempPath, isPublic))
         {
-            file.Write(content(tempPath));
-            FileOwner.Of(path)?.ApplyTo(tempPath);
-            file.Flush();
+            file.Write(content(tempPath), 0);
+            fileSystem.CopyOwner(path, tempPath);
             if (isDurable)
             {
-                DurableFile.Sync(file.SafeFileHandle, tempPath);
+                file.Sync();
             }
         }
 
-        File.Move(tempPath, path, overwrite: true);
+        fileSystem.Move(tempPath, path, overwrite: true);
         if (isDurable)
         {
-            DurableDirectory.Sync(Path.GetDirectoryName(Path.GetFullPath(path))!);
+            fileSystem.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         }
     }
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Microsoft.Win32.SafeHandles;
 using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.Storage.Files;
@@ -22,37 +21,35 @@ internal sealed class ConfirmedMark : IDisposable
     private const int SlotBytes = 512;
     private const int SlotCount = 2;
 
-    private readonly string _path;
     private readonly string _persistenceId;
-    private readonly SafeFileHandle _file;
+    private readonly IFile _file;
     private long _last;
     private int _nextSlot;
 
-    private ConfirmedMark(string path, string persistenceId, long last)
+    private ConfirmedMark(IFileSystem fileSystem, string path, string persistenceId, long last)
     {
-        _path = path;
         _persistenceId = persistenceId;
         _last = last;
         var slot = Encode(last);
-        AtomicFile.Replace(path, _ => [.. slot, .. slot], isDurable: true);
-        _file = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
+        AtomicFile.Replace(fileSystem, path, _ => [.. slot, .. slot], isDurable: true);
+        _file = fileSystem.Open(path, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
     }
 
     /// <summary>
     /// Returns the last acknowledged sequence number from a directory's <c>confirmed</c> file, or 0 if the file is missing or
     /// invalid.
     /// </summary>
-    public static long Read(string directory, string persistenceId)
+    public static long Read(IFileSystem fileSystem, string directory, string persistenceId)
     {
         var path = Path.Combine(directory, FileName);
-        if (!File.Exists(path))
+        if (!fileSystem.FileExists(path))
         {
             return 0;
         }
 
         var bytes = new byte[SlotBytes * SlotCount];
-        using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-        var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
+        using var file = fileSystem.Open(path, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        var length = file.Read(bytes, 0);
         return Enumerable.Range(0, SlotCount)
             .Where(slot => (slot + 1) * SlotBytes <= length)
             .Max(slot => Decode(bytes.AsSpan(slot * SlotBytes, SlotBytes), persistenceId)) ?? 0;
@@ -61,15 +58,15 @@ internal sealed class ConfirmedMark : IDisposable
     /// <summary>
     /// Durably creates the <c>confirmed</c> file with the last sequence number that is known to be acknowledged.
     /// </summary>
-    public static ConfirmedMark Create(string directory, string persistenceId, long last) =>
-        new(Path.Combine(directory, FileName), persistenceId, last);
+    public static ConfirmedMark Create(IFileSystem fileSystem, string directory, string persistenceId, long last) =>
+        new(fileSystem, Path.Combine(directory, FileName), persistenceId, last);
 
     /// <summary>Records that the events up to a sequence number are acknowledged. Does not fsync.</summary>
     public void Record(long last)
     {
         if (last > _last)
         {
-            RandomAccess.Write(_file, Encode(last), _nextSlot * SlotBytes);
+            _file.Write(Encode(last), _nextSlot * SlotBytes);
             _nextSlot = (_nextSlot + 1) % SlotCount;
             _last = last;
         }
@@ -79,7 +76,7 @@ internal sealed class ConfirmedMark : IDisposable
     public void RecordAndSync(long last)
     {
         Record(last);
-        DurableFile.Sync(_file, _path);
+        _file.Sync();
     }
 
     public void Dispose() => _file.Dispose();

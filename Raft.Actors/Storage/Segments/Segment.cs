@@ -1,5 +1,4 @@
 using System.Buffers;
-using Microsoft.Win32.SafeHandles;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Segments;
@@ -16,11 +15,11 @@ internal sealed class Segment : IDisposable
 
     private static readonly byte[] Zeros = new byte[GrowBy];
 
-    private readonly SafeFileHandle _file;
+    private readonly IFile _file;
     private readonly List<SegmentIndexEntry> _index;
     private long _allocatedTo;
 
-    private Segment(string path, long ordinal, SafeFileHandle file, SegmentHeader header, SegmentScan scan)
+    private Segment(string path, long ordinal, IFile file, SegmentHeader header, SegmentScan scan)
     {
         Path = path;
         Ordinal = ordinal;
@@ -30,7 +29,7 @@ internal sealed class Segment : IDisposable
         LastSequenceNr = scan.LastSequenceNr;
         DeletedTo = scan.DeletedTo;
         End = scan.End;
-        _allocatedTo = RandomAccess.GetLength(file);
+        _allocatedTo = file.Length;
     }
 
     public string Path { get; }
@@ -58,22 +57,24 @@ internal sealed class Segment : IDisposable
     /// <exception cref="IOException">
     /// The file could not be created, or a file with that name exists and may contain data.
     /// </exception>
-    public static Segment Create(string directory, long ordinal, SegmentHeader header)
+    public static Segment Create(IFileSystem fileSystem, string directory, long ordinal, SegmentHeader header)
     {
         var path = System.IO.Path.Combine(directory, NameOf(ordinal));
-        if (File.Exists(path) && IsUnfinished(path, header.PersistenceId))
+        if (fileSystem.FileExists(path) && IsUnfinished(fileSystem, path, header.PersistenceId))
         {
             // Remove the file left by an earlier failed attempt to create this segment.
-            File.Delete(path);
+            fileSystem.Delete(path);
         }
 
-        var file = PrivateFiles.CreateHandle(path, FileShare.Read | FileShare.Delete);
+        // Reopen the new file, so that it can be deleted while it is open.
+        fileSystem.Create(path).Dispose();
+        var file = fileSystem.Open(path, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete);
         try
         {
             var bytes = header.Encode();
-            RandomAccess.Write(file, bytes, 0);
-            DurableFile.Sync(file, path);
-            DurableDirectory.Sync(directory);
+            file.Write(bytes, 0);
+            file.Sync();
+            fileSystem.SyncDirectory(directory);
             return new Segment(
                 path,
                 ordinal,
@@ -89,15 +90,17 @@ internal sealed class Segment : IDisposable
     }
 
     /// <summary>Opens a segment and verifies all its records, without modifying the file.</summary>
+    /// <param name="fileSystem">The file system.</param>
     /// <param name="path">The file's path.</param>
     /// <param name="ordinal">The segment's position in the sequence of segment files.</param>
     /// <param name="isLast">Whether this is the newest segment, whose last write may have been torn by a crash.</param>
     /// <param name="isReadOnly">Whether to open the file only for reading.</param>
     /// <param name="buffer">Holds the file while it is scanned.</param>
     /// <exception cref="InvalidDataException">The segment is damaged.</exception>
-    public static Segment Open(string path, long ordinal, bool isLast, bool isReadOnly, ArrayBufferWriter<byte> buffer)
+    public static Segment Open(
+        IFileSystem fileSystem, string path, long ordinal, bool isLast, bool isReadOnly, ArrayBufferWriter<byte> buffer)
     {
-        var bytes = ReadWhole(path, buffer);
+        var bytes = ReadWhole(fileSystem, path, buffer);
         if (SegmentHeader.TryDecode(bytes, out var from) is not { } header)
         {
             throw JournalDamage.Error($"{path} has no valid segment header: it is damaged, or not a journal segment");
@@ -113,16 +116,17 @@ internal sealed class Segment : IDisposable
                 $"{path} is damaged at byte {scan.End}, after event {scan.LastSequenceNr}, and {detail}");
         }
 
-        return OpenScanned(path, ordinal, header, scan, isReadOnly);
+        return OpenScanned(fileSystem, path, ordinal, header, scan, isReadOnly);
     }
 
     /// <summary>
     /// Opens the records after a segment's last damage, as a segment that starts with them. Returns null if no record is intact,
     /// or if the newest segment ends with damage.
     /// </summary>
-    public static Segment? OpenIntactEnd(string path, long ordinal, string persistenceId, bool isLast, bool isReadOnly)
+    public static Segment? OpenIntactEnd(
+        IFileSystem fileSystem, string path, long ordinal, string persistenceId, bool isLast, bool isReadOnly)
     {
-        var bytes = ReadWhole(path, new());
+        var bytes = ReadWhole(fileSystem, path, new());
         var stored = SegmentHeader.TryDecode(bytes, out var from);
         var header = stored;
         var scan = header is null ? null : SegmentScan.Of(bytes, header, from);
@@ -137,15 +141,15 @@ internal sealed class Segment : IDisposable
             return null;
         }
 
-        var segment = OpenScanned(path, ordinal, header, scan, isReadOnly);
+        var segment = OpenScanned(fileSystem, path, ordinal, header, scan, isReadOnly);
         segment.StartsAfterDamage = !ReferenceEquals(header, stored);
         return segment;
     }
 
-    private static Segment OpenScanned(string path, long ordinal, SegmentHeader header, SegmentScan scan, bool isReadOnly)
+    private static Segment OpenScanned(
+        IFileSystem fileSystem, string path, long ordinal, SegmentHeader header, SegmentScan scan, bool isReadOnly)
     {
-        var file = File.OpenHandle(
-            path, FileMode.Open, isReadOnly ? FileAccess.Read : FileAccess.ReadWrite, FileShare.Read | FileShare.Delete);
+        var file = fileSystem.Open(path, isReadOnly ? FileAccess.Read : FileAccess.ReadWrite, FileShare.Read | FileShare.Delete);
         try
         {
             return new Segment(path, ordinal, file, header, scan);
@@ -161,10 +165,10 @@ internal sealed class Segment : IDisposable
     /// Returns whether a crash interrupted the file's creation. The header is synced before the first event is written, so a
     /// file longer than a header may contain acknowledged events, regardless of its content.
     /// </summary>
-    public static bool IsUnfinished(string path, string persistenceId) =>
-        new FileInfo(path) is { LinkTarget: null } file
-        && file.Length <= SegmentHeader.LengthFor(persistenceId)
-        && SegmentHeader.TryDecode(File.ReadAllBytes(path), out _) is null;
+    public static bool IsUnfinished(IFileSystem fileSystem, string path, string persistenceId) =>
+        fileSystem.GetLinkTarget(path) is null
+        && fileSystem.GetSize(path) <= SegmentHeader.LengthFor(persistenceId)
+        && SegmentHeader.TryDecode(fileSystem.ReadAllBytes(path), out _) is null;
 
     public static string NameOf(long ordinal) => $"journal-{ordinal:D20}.seg";
 
@@ -175,21 +179,21 @@ internal sealed class Segment : IDisposable
     /// <param name="deletedTo">The sequence number up to which events are deleted after this write.</param>
     public void Append(ReadOnlySpan<byte> records, ReadOnlySpan<SegmentIndexEntry> offsets, long lastSequenceNr, long deletedTo)
     {
-        RandomAccess.Write(_file, records, End);
+        _file.Write(records, End);
         var end = End + records.Length;
         if (end > _allocatedTo)
         {
             // Preallocate space after a small write. Large writes extend the file themselves.
             if (records.Length < GrowBy / 8)
             {
-                RandomAccess.Write(_file, Zeros, end);
+                _file.Write(Zeros, end);
                 end += Zeros.Length;
             }
 
             _allocatedTo = end;
         }
 
-        DurableFile.Sync(_file, Path);
+        _file.Sync();
         foreach (var (sequenceNr, offset) in offsets)
         {
             SegmentIndexEntry.Add(_index, sequenceNr, End + offset);
@@ -208,8 +212,8 @@ internal sealed class Segment : IDisposable
     {
         if (End < _allocatedTo)
         {
-            RandomAccess.SetLength(_file, End);
-            DurableFile.Sync(_file, Path);
+            _file.Truncate(End);
+            _file.Sync();
             _allocatedTo = End;
         }
     }
@@ -251,24 +255,18 @@ internal sealed class Segment : IDisposable
         }
     }
 
-    private static ReadOnlySpan<byte> ReadWhole(string path, ArrayBufferWriter<byte> buffer)
+    private static ReadOnlySpan<byte> ReadWhole(IFileSystem fileSystem, string path, ArrayBufferWriter<byte> buffer)
     {
-        using var file = File.OpenRead(path);
-        if (file.Length > Array.MaxLength)
+        using var file = fileSystem.Open(path, FileAccess.Read, FileShare.Read);
+        var length = file.Length;
+        if (length > Array.MaxLength)
         {
             throw new InvalidDataException(
-                $"{path} has {file.Length} bytes, which is too large: it is damaged, or not a journal segment");
+                $"{path} has {length} bytes, which is too large: it is damaged, or not a journal segment");
         }
 
-        var bytes = buffer.GetSpan((int)file.Length)[..(int)file.Length];
-        file.ReadExactly(bytes);
-        return bytes;
-    }
-
-    public void Delete()
-    {
-        _file.Dispose();
-        File.Delete(Path);
+        var bytes = buffer.GetSpan((int)length)[..(int)length];
+        return file.Read(bytes, 0) == length ? bytes : throw new EndOfStreamException($"{path} ends before byte {length}");
     }
 
     public void Dispose() => _file.Dispose();
@@ -292,7 +290,7 @@ internal sealed class Segment : IDisposable
 
     private void ReadExactly(Span<byte> buffer, long position)
     {
-        if (RandomAccess.Read(_file, buffer, position) != buffer.Length)
+        if (_file.Read(buffer, position) != buffer.Length)
         {
             throw JournalDamage.Error($"{Path} ends before byte {position + buffer.Length}");
         }

@@ -1,18 +1,19 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Segments;
 
 /// <summary>
 /// The synced prefix of a segment. It is immutable, so another thread can verify it concurrently with later writes.
 /// </summary>
+/// <param name="FileSystem">The file system.</param>
 /// <param name="Path">The file's path.</param>
 /// <param name="Header">The segment's header.</param>
 /// <param name="End">The offset after the last synced record.</param>
-internal sealed record SegmentExtent(string Path, SegmentHeader Header, long End)
+internal sealed record SegmentExtent(IFileSystem FileSystem, string Path, SegmentHeader Header, long End)
 {
-    private const int BufferBytes = 64 * 1024;
     private const int StepBytes = 256 * 1024;
 
     /// <summary>Verifies the header and each record, in steps of about 256 KiB.</summary>
@@ -21,8 +22,7 @@ internal sealed record SegmentExtent(string Path, SegmentHeader Header, long End
     /// <exception cref="IOException">The file is missing, too short or unreadable.</exception>
     public IEnumerable<long> Verify()
     {
-        using var file = new FileStream(
-            Path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, BufferBytes);
+        using var file = FileSystem.OpenSequential(Path);
         var header = new byte[SegmentHeader.LengthFor(Header.PersistenceId)];
         file.ReadExactly(header);
         if (SegmentHeader.TryDecode(header, out _) != Header)
@@ -48,7 +48,7 @@ internal sealed record SegmentExtent(string Path, SegmentHeader Header, long End
     /// <summary>
     /// Verifies the record at the stream's position, and returns the expected sequence number of the next event.
     /// </summary>
-    private long VerifyRecord(FileStream file, long sequenceNr)
+    private long VerifyRecord(Stream file, long sequenceNr)
     {
         var offset = file.Position;
         Span<byte> fixedPart = stackalloc byte[RecordHeader.Size];

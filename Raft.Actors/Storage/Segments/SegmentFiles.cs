@@ -43,6 +43,9 @@ internal sealed class SegmentFiles(string directory, string persistenceId, long 
     {
     }
 
-    private SegmentedLog Open() =>
-        SegmentedLog.OpenReadOnly(directory, persistenceId, ConfirmedMark.Read(directory, persistenceId));
+    private SegmentedLog Open()
+    {
+        var confirmed = ConfirmedMark.Read(LocalFileSystem.Instance, directory, persistenceId);
+        return SegmentedLog.OpenReadOnly(LocalFileSystem.Instance, directory, persistenceId, confirmed);
+    }
 }

@@ -22,6 +22,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
 
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private readonly EventCodec _codec = new((ExtendedActorSystem)Context.System);
+    private readonly IFileSystem _fileSystem;
     private readonly string _directory;
     private readonly string _persistenceId;
     private readonly long _segmentSize;
@@ -31,7 +32,13 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
 
     /// <summary>Called by Akka.Persistence with the plugin's configuration section.</summary>
     public SegmentJournal(Config config)
+        : this(LocalFileSystem.Instance, config)
     {
+    }
+
+    public SegmentJournal(IFileSystem fileSystem, Config config)
+    {
+        _fileSystem = fileSystem;
         _directory = config.GetString("directory");
         _persistenceId = config.GetString("persistence-id");
         _segmentSize = config.GetByteSize("segment-size") ?? throw new ConfigurationException("segment-size is missing");
@@ -44,10 +51,11 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
 
     private SegmentedLog Open()
     {
-        var log = SegmentedLog.Open(_directory, _persistenceId, _segmentSize, ConfirmedMark.Read(_directory, _persistenceId));
+        var confirmed = ConfirmedMark.Read(_fileSystem, _directory, _persistenceId);
+        var log = SegmentedLog.Open(_fileSystem, _directory, _persistenceId, _segmentSize, confirmed);
         try
         {
-            _mark = ConfirmedMark.Create(_directory, _persistenceId, log.LastSequenceNr);
+            _mark = ConfirmedMark.Create(_fileSystem, _directory, _persistenceId, log.LastSequenceNr);
             if (log.HasSkippedDamage)
             {
                 _logger.Warning(
@@ -130,7 +138,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         {
             // An operator may have put the original files back since the damage was reported.
             return IsDamaged()
-                ? new JournalQuarantined(JournalQuarantine.Move(_directory))
+                ? new JournalQuarantined(JournalQuarantine.Move(_fileSystem, _directory))
                 : new JournalNotQuarantined("it is readable again");
         }
         catch (Exception exception)

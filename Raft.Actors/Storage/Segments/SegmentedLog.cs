@@ -16,6 +16,7 @@ namespace Raft.Actors.Storage.Segments;
 /// </remarks>
 internal sealed class SegmentedLog : IDisposable
 {
+    private readonly IFileSystem _fileSystem;
     private readonly string _directory;
     private readonly string _persistenceId;
     private readonly long _segmentSize;
@@ -28,8 +29,9 @@ internal sealed class SegmentedLog : IDisposable
     private bool _isReadOnly;
     private bool _mustRoll;
 
-    private SegmentedLog(string directory, string persistenceId, long segmentSize)
+    private SegmentedLog(IFileSystem fileSystem, string directory, string persistenceId, long segmentSize)
     {
+        _fileSystem = fileSystem;
         _directory = directory;
         _persistenceId = persistenceId;
         _segmentSize = segmentSize;
@@ -51,6 +53,7 @@ internal sealed class SegmentedLog : IDisposable
     /// Opens the log in an existing directory and verifies all segments. Only if they are intact does it truncate a torn
     /// write and delete a partially created segment.
     /// </summary>
+    /// <param name="fileSystem">The file system.</param>
     /// <param name="directory">The directory that contains the segments.</param>
     /// <param name="persistenceId">The persistence id that owns the events.</param>
     /// <param name="segmentSize">The size in bytes at which a new segment is started.</param>
@@ -60,23 +63,26 @@ internal sealed class SegmentedLog : IDisposable
     /// <exception cref="InvalidDataException">
     /// A segment is missing, damaged or owned by another persistence id. No file was modified.
     /// </exception>
-    public static SegmentedLog Open(string directory, string persistenceId, long segmentSize, long confirmed) =>
-        Open(new SegmentedLog(directory, persistenceId, segmentSize), confirmed);
+    public static SegmentedLog Open(
+        IFileSystem fileSystem, string directory, string persistenceId, long segmentSize, long confirmed) =>
+        Open(new SegmentedLog(fileSystem, directory, persistenceId, segmentSize), confirmed);
 
     /// <summary>
-    /// Opens and verifies the log like <see cref="Open(string, string, long, long)"/>, but never writes, truncates or deletes
-    /// a file.
+    /// Opens and verifies the log like <see cref="Open(IFileSystem, string, string, long, long)"/>, but never writes,
+    /// truncates or deletes a file.
     /// </summary>
     /// <exception cref="InvalidDataException">A segment is missing, damaged or owned by another persistence id.</exception>
-    public static SegmentedLog OpenReadOnly(string directory, string persistenceId, long confirmed) =>
-        Open(new SegmentedLog(directory, persistenceId, 0) { _isReadOnly = true }, confirmed);
+    public static SegmentedLog OpenReadOnly(IFileSystem fileSystem, string directory, string persistenceId, long confirmed) =>
+        Open(new SegmentedLog(fileSystem, directory, persistenceId, 0) { _isReadOnly = true }, confirmed);
 
     private static SegmentedLog Open(SegmentedLog log, long confirmed)
     {
         try
         {
-            var files = Directory.GetFiles(log._directory, Segment.Pattern).Order(StringComparer.Ordinal).ToList();
-            var unfinished = files.Count > 0 && Segment.IsUnfinished(files[^1], log._persistenceId) ? files[^1] : null;
+            var files = log._fileSystem.GetFiles(log._directory, Segment.Pattern).Order(StringComparer.Ordinal).ToList();
+            var unfinished = files is [.., var last] && Segment.IsUnfinished(log._fileSystem, last, log._persistenceId)
+                ? last
+                : null;
             files.Remove(unfinished!);
             log.Load(files, confirmed);
             if (!log._isReadOnly)
@@ -144,25 +150,26 @@ internal sealed class SegmentedLog : IDisposable
         var hasDeletedFile = _ignoredFiles.Count > 0;
         while (_ignoredFiles.TryDequeue(out var ignored))
         {
-            File.Delete(ignored);
+            _fileSystem.Delete(ignored);
         }
 
         while (_segments.Count > 1 && _segments[0].LastSequenceNr <= DeletedTo)
         {
-            _segments[0].Delete();
+            _segments[0].Dispose();
+            _fileSystem.Delete(_segments[0].Path);
             _segments.RemoveAt(0);
             hasDeletedFile = true;
         }
 
         if (hasDeletedFile)
         {
-            DurableDirectory.Sync(_directory);
+            _fileSystem.SyncDirectory(_directory);
         }
     }
 
     /// <summary>Returns the synced prefix of each segment, oldest first.</summary>
     public ImmutableArray<SegmentExtent> Extents() =>
-        [.. _segments.Select(static segment => new SegmentExtent(segment.Path, segment.Header, segment.End))];
+        [.. _segments.Select(segment => new SegmentExtent(_fileSystem, segment.Path, segment.Header, segment.End))];
 
     /// <summary>Closes a segment for further writes, so that <see cref="DeleteTo"/> can remove its file.</summary>
     /// <returns>The sequence number of its last event; null if the segment was deleted.</returns>
@@ -263,7 +270,7 @@ internal sealed class SegmentedLog : IDisposable
             return false;
         }
 
-        var segment = Segment.OpenIntactEnd(path, ordinal, _persistenceId, isLast: next is null, _isReadOnly);
+        var segment = Segment.OpenIntactEnd(_fileSystem, path, ordinal, _persistenceId, isLast: next is null, _isReadOnly);
         if (segment is null)
         {
             return false;
@@ -304,7 +311,7 @@ internal sealed class SegmentedLog : IDisposable
     {
         if (unfinished is not null)
         {
-            File.Delete(unfinished);
+            _fileSystem.Delete(unfinished);
         }
 
         if (_segments.Count > 0)
@@ -321,7 +328,7 @@ internal sealed class SegmentedLog : IDisposable
             throw JournalDamage.Error($"{_directory} is missing {Segment.NameOf(_segments[^1].Ordinal + 1)}");
         }
 
-        var segment = Segment.Open(path, ordinal, isLast, _isReadOnly, buffer);
+        var segment = Segment.Open(_fileSystem, path, ordinal, isLast, _isReadOnly, buffer);
         _segments.Add(segment);
         if (segment.Header.PersistenceId != _persistenceId)
         {
@@ -378,7 +385,8 @@ internal sealed class SegmentedLog : IDisposable
     private void Roll()
     {
         var ordinal = _segments.Count == 0 ? 1 : _segments[^1].Ordinal + 1;
-        _segments.Add(Segment.Create(_directory, ordinal, new SegmentHeader(_persistenceId, LastSequenceNr + 1, DeletedTo)));
+        var header = new SegmentHeader(_persistenceId, LastSequenceNr + 1, DeletedTo);
+        _segments.Add(Segment.Create(_fileSystem, _directory, ordinal, header));
         _mustRoll = false;
     }
 }

@@ -41,7 +41,7 @@ internal sealed class SqliteJournal : IJournalFiles
     /// <inheritdoc />
     public string? FindDamage()
     {
-        var confirmed = ConfirmedMark.Read(_directory, _persistenceId);
+        var confirmed = ConfirmedMark.Read(LocalFileSystem.Instance, _directory, _persistenceId);
         if (SqliteJournalCheck.FindFileProblem(Location) is { } problem)
         {
             return problem + Remedy;

@@ -24,7 +24,8 @@ internal sealed class SqliteMarkUpdater : IDisposable
     {
         _connection = connection;
         _persistenceId = persistenceId;
-        _mark = ConfirmedMark.Create(directory, persistenceId, SqliteJournalCheck.LastSequenceNr(connection, persistenceId));
+        var last = SqliteJournalCheck.LastSequenceNr(connection, persistenceId);
+        _mark = ConfirmedMark.Create(LocalFileSystem.Instance, directory, persistenceId, last);
         _timer = new Timer(_ => UpdateMark(isLast: false), null, Interval, Timeout.InfiniteTimeSpan);
     }
 
