@@ -79,7 +79,7 @@ internal static partial class MutationsCommand
             Build(copy, $"'{mutation.Name}'", mutation.Project, "--no-restore", "--no-dependencies");
             File.Copy(Path.Combine(copy, mutation.Project, Output, assembly), library, overwrite: true);
 
-            if (mutation.Kind == SimulationKind.Product)
+            if (mutation.Kind is SimulationKind.Product or SimulationKind.Storage)
             {
                 return DetectWithSeeds(copy, mutation, 1, seeds);
             }

@@ -21,6 +21,9 @@ internal enum SimulationKind
 
     /// <summary>A cluster with the library's features, its real clients and an operator.</summary>
     Product,
+
+    /// <summary>One server's journal, snapshot store and quarantines on a simulated file system. It does not shrink.</summary>
+    Storage,
 }
 
 /// <summary>The options for running a seed.</summary>
@@ -133,6 +136,11 @@ internal static class Simulation
         if (options.Kind == SimulationKind.Product)
         {
             return RunProduct(seed, options);
+        }
+
+        if (options.Kind == SimulationKind.Storage)
+        {
+            return new StorageRun(seed, new Trace(options.KeepsText)).Run();
         }
 
         var swarm = options.SwarmOf(seed);
