@@ -17,6 +17,7 @@ internal sealed class Segment : IDisposable
 
     private readonly IFile _file;
     private readonly List<SegmentIndexEntry> _index;
+    private readonly long _lastWriteStart;
     private long _allocatedTo;
 
     private Segment(string path, long ordinal, IFile file, SegmentHeader header, SegmentScan scan)
@@ -29,6 +30,7 @@ internal sealed class Segment : IDisposable
         LastSequenceNr = scan.LastSequenceNr;
         DeletedTo = scan.DeletedTo;
         End = scan.End;
+        _lastWriteStart = scan.LastWriteStart;
         _allocatedTo = file.Length;
     }
 
@@ -204,18 +206,22 @@ internal sealed class Segment : IDisposable
         DeletedTo = deletedTo;
     }
 
-    /// <summary>
-    /// Truncates the file after the last record, so that the remains of a torn write cannot be mistaken for a record after
-    /// later appends.
-    /// </summary>
-    public void TruncateTail()
+    /// <summary>Makes a newly opened segment durable up to its last record, and removes the rest.</summary>
+    public void Recover()
     {
+        // The remains of a torn write could be mistaken for a record after later appends.
         if (End < _allocatedTo)
         {
             _file.Truncate(End);
-            _file.Sync();
             _allocatedTo = End;
         }
+
+        // The last write may be only in the page cache, because the process died before its sync or the sync failed. Linux marks
+        // the pages clean in the second case, so another sync writes them only if they are written again.
+        var lastWrite = new byte[End - _lastWriteStart];
+        ReadExactly(lastWrite, _lastWriteStart);
+        _file.Write(lastWrite, _lastWriteStart);
+        _file.Sync();
     }
 
     /// <summary>Ignores the events from a sequence number on, because a later segment supersedes them.</summary>

@@ -13,6 +13,9 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
     /// <summary>The approximate distance between entries of the sparse index, in bytes.</summary>
     public const int IndexIntervalBytes = 64 * 1024;
 
+    /// <summary>The offset of the last write that has a valid record; 0 if the header was the last write.</summary>
+    public long LastWriteStart { get; init; }
+
     /// <summary>Scans a whole segment.</summary>
     /// <param name="bytes">The file's content.</param>
     /// <param name="header">The segment's header.</param>
@@ -22,6 +25,7 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
         var last = header.FirstSequenceNr - 1;
         var deletedTo = header.DeletedTo;
         var position = from;
+        var lastWriteStart = 0;
         var index = new List<SegmentIndexEntry>();
         while (TryReadIntact(bytes[position..], out var record)
             && (record.Kind == SegmentRecordKind.Deletion || record.SequenceNr == last + 1))
@@ -36,13 +40,14 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
                 SegmentIndexEntry.Add(index, last, position);
             }
 
+            lastWriteStart = record.PositionInBatch == 0 ? position : lastWriteStart;
             position += record.TotalLength;
         }
 
         var tail = IsFollowedByLaterWrite(bytes[position..], last) ? SegmentTail.FollowedByLaterWrite
             : TornWrite.IsPossible(bytes, position, last) ? SegmentTail.Free
             : SegmentTail.Damaged;
-        return new SegmentScan(last, deletedTo, position, index, tail);
+        return new SegmentScan(last, deletedTo, position, index, tail) { LastWriteStart = lastWriteStart };
     }
 
     /// <summary>Finds the first intact event from an offset on; null if there is none.</summary>

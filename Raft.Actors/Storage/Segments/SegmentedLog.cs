@@ -51,7 +51,7 @@ internal sealed class SegmentedLog : IDisposable
 
     /// <summary>
     /// Opens the log in an existing directory and verifies all segments. Only if they are intact does it truncate a torn
-    /// write and delete a partially created segment.
+    /// write, make the last write durable, and delete a partially created segment.
     /// </summary>
     /// <param name="fileSystem">The file system.</param>
     /// <param name="directory">The directory that contains the segments.</param>
@@ -316,7 +316,7 @@ internal sealed class SegmentedLog : IDisposable
 
         if (_segments.Count > 0)
         {
-            _segments[^1].TruncateTail();
+            _segments[^1].Recover();
         }
     }
 
