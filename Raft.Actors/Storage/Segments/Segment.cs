@@ -62,9 +62,9 @@ internal sealed class Segment : IDisposable
     public static Segment Create(IFileSystem fileSystem, string directory, long ordinal, SegmentHeader header)
     {
         var path = System.IO.Path.Combine(directory, NameOf(ordinal));
-        if (fileSystem.FileExists(path) && IsUnfinished(fileSystem, path, header.PersistenceId))
+        if (fileSystem.FileExists(path) && HasNoRecords(fileSystem, path, header.PersistenceId))
         {
-            // Remove the file left by an earlier failed attempt to create this segment.
+            // Remove the file left by an earlier failed attempt to create this segment. If a sync failed, its header is valid.
             fileSystem.Delete(path);
         }
 
@@ -168,9 +168,10 @@ internal sealed class Segment : IDisposable
     /// file longer than a header may contain acknowledged events, regardless of its content.
     /// </summary>
     public static bool IsUnfinished(IFileSystem fileSystem, string path, string persistenceId) =>
-        fileSystem.GetLinkTarget(path) is null
-        && fileSystem.GetSize(path) <= SegmentHeader.LengthFor(persistenceId)
-        && SegmentHeader.TryDecode(fileSystem.ReadAllBytes(path), out _) is null;
+        HasNoRecords(fileSystem, path, persistenceId) && SegmentHeader.TryDecode(fileSystem.ReadAllBytes(path), out _) is null;
+
+    private static bool HasNoRecords(IFileSystem fileSystem, string path, string persistenceId) =>
+        fileSystem.GetLinkTarget(path) is null && fileSystem.GetSize(path) <= SegmentHeader.LengthFor(persistenceId);
 
     public static string NameOf(long ordinal) => $"journal-{ordinal:D20}.seg";
 
