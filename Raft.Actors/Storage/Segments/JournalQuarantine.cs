@@ -11,6 +11,8 @@ internal static class JournalQuarantine
 {
     // A disk that keeps damaging journals needs an operator, and must not fill up with them.
     private const int MaxKept = 3;
+    private const string Folder = "quarantine";
+    private const string PartialSuffix = ".partial";
 
     /// <summary>Moves the files, and returns their new directory.</summary>
     /// <exception cref="IOException">The files cannot or must not be moved; the message says why.</exception>
@@ -21,9 +23,8 @@ internal static class JournalQuarantine
             throw new IOException("its snapshots are in a database, which cannot be moved while it is open");
         }
 
-        var quarantine = Path.Combine(directory, "quarantine");
-        var target = Enumerable.Range(1, MaxKept)
-            .Select(number => Path.Combine(quarantine, $"journal-{number}"))
+        var quarantine = Path.Combine(directory, Folder);
+        var target = TargetsIn(quarantine)
             .FirstOrDefault(path => !fileSystem.DirectoryExists(path) && !fileSystem.FileExists(path))
             ?? throw new IOException($"{quarantine} already has {MaxKept} damaged journals; check the disk, and move them away");
         var snapshots = Path.Combine(directory, ChunkFiles.Folder);
@@ -31,7 +32,7 @@ internal static class JournalQuarantine
         var segments = fileSystem.GetFiles(directory, Segment.Pattern).Order(StringComparer.Ordinal).ToArray();
         RequireRoom(fileSystem, directory, chunks.Concat(segments).Sum(fileSystem.GetSize));
 
-        var partial = $"{target}.partial";
+        var partial = target + PartialSuffix;
         var keptSnapshots = Path.Combine(partial, ChunkFiles.Folder);
         foreach (var path in new[] { quarantine, partial, keptSnapshots })
         {
@@ -51,6 +52,34 @@ internal static class JournalQuarantine
         fileSystem.SyncDirectory(quarantine);
         return target;
     }
+
+    /// <summary>
+    /// Completes a move that was interrupted after its last segment. Call it when the journal is empty: that is no damage, so
+    /// nothing else would continue the move, and the next damaged journal would collide with its files.
+    /// </summary>
+    public static void CompleteInterruptedMove(IFileSystem fileSystem, string directory)
+    {
+        var quarantine = Path.Combine(directory, Folder);
+        if (!fileSystem.DirectoryExists(quarantine) || fileSystem.GetLinkTarget(quarantine) is not null)
+        {
+            return;
+        }
+
+        // If a power loss undid the last move, its file would begin another quarantine.
+        fileSystem.SyncDirectory(directory);
+        foreach (var target in TargetsIn(quarantine))
+        {
+            if (fileSystem.DirectoryExists(target + PartialSuffix) && !fileSystem.DirectoryExists(target))
+            {
+                fileSystem.Move(target + PartialSuffix, target);
+            }
+        }
+
+        fileSystem.SyncDirectory(quarantine);
+    }
+
+    private static IEnumerable<string> TargetsIn(string quarantine) =>
+        Enumerable.Range(1, MaxKept).Select(number => Path.Combine(quarantine, $"journal-{number}"));
 
     // The leader's snapshot and log take about as much as the damaged ones. As much again is left for the disk's other users.
     private static void RequireRoom(IFileSystem fileSystem, string directory, long bytes)

@@ -55,6 +55,11 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         var log = SegmentedLog.Open(_fileSystem, _directory, _persistenceId, _segmentSize, confirmed);
         try
         {
+            if (log.Segments == 0)
+            {
+                JournalQuarantine.CompleteInterruptedMove(_fileSystem, _directory);
+            }
+
             _mark = ConfirmedMark.Create(_fileSystem, _directory, _persistenceId, log.LastSequenceNr);
             if (log.HasSkippedDamage)
             {
