@@ -36,7 +36,7 @@ internal interface IReplicaFiles
     /// repair and is deleted instead.
     /// </summary>
     /// <returns>The path of the quarantined state.</returns>
-    /// <exception cref="IOException">The state could not be moved and is still in its directory.</exception>
+    /// <exception cref="IOException">The state was not moved, or not durably. The call can be repeated.</exception>
     string QuarantineState(ReplicaMarks marks);
 
     /// <summary>

@@ -90,7 +90,9 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
                     + "not be on the link's disk");
         }
 
-        if (marks.IsQuarantined && fileSystem.DirectoryExists(target))
+        // If a sync failed after the move, only the stored flag is set, and the caller retries with a new, empty state.
+        var isRepairUnfinished = marks.IsQuarantined || ReadMarks().IsQuarantined;
+        if (isRepairUnfinished && fileSystem.DirectoryExists(target))
         {
             fileSystem.DeleteDirectory(state);
             return target;
