@@ -138,6 +138,9 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
 
             fileSystem.Move(partial, path, overwrite: true);
             fileSystem.SyncDirectory(quarantine);
+
+            // The quarantine itself may be new.
+            fileSystem.SyncDirectory(directory);
         }
         finally
         {
