@@ -103,9 +103,10 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
         if (fileSystem.DirectoryExists(target))
         {
             fileSystem.DeleteDirectory(target);
-            fileSystem.SyncDirectory(quarantine);
         }
 
+        // An interrupted attempt may have deleted the earlier state without this sync.
+        fileSystem.SyncDirectory(quarantine);
         WriteMarks(marks with { IsQuarantined = true });
         fileSystem.Move(state, target);
         fileSystem.SyncDirectory(quarantine);
