@@ -286,6 +286,25 @@ public sealed class SegmentedLogTests : IDisposable
             inputs: 300);
     }
 
+    /// <summary>A deletion record ends with zeros. If they begin a sector, the record resembles a torn write.</summary>
+    [Fact]
+    public void Corrupt_deletion_record_does_not_truncate_the_write_after_it()
+    {
+        const int DeletionStart = TornWrite.SectorBytes - RecordHeader.Size + 4;
+        using (var log = Open())
+        {
+            Append(log, new string('x', DeletionStart - SegmentHeader.LengthFor(PersistenceId) - RecordHeader.Size));
+            log.DeleteTo(1);
+            Append(log, "acknowledged");
+        }
+
+        var damaged = File.ReadAllBytes(SingleSegmentPath());
+        damaged[DeletionStart + 4] ^= 1;
+        FileContent.Replace(SingleSegmentPath(), damaged);
+
+        Assert.Throws<InvalidDataException>(() => Open().Dispose());
+    }
+
     [Fact]
     public void Log_with_a_missing_middle_segment_is_rejected()
     {

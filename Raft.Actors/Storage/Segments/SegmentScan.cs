@@ -78,7 +78,7 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
         {
             if (bytes[position + 8] == (byte)SegmentRecordKind.Event
                 && RecordHeader.TryRead(bytes[position..], out var record)
-                && record.SequenceNr - record.PositionInBatch > last + 1
+                && IsOfLaterWrite(record, last)
                 && record.SequenceNr <= maxSequenceNr
                 && TryReadIntact(bytes[position..], out _))
             {
@@ -88,6 +88,10 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
 
         return false;
     }
+
+    // A torn write would begin with the next event. If that event comes later, the invalid record before it was a deletion.
+    private static bool IsOfLaterWrite(RecordHeader record, long last) =>
+        record.SequenceNr - record.PositionInBatch > last + 1 || (record.SequenceNr == last + 1 && record.PositionInBatch == 0);
 
     private static bool TryReadIntact(ReadOnlySpan<byte> bytes, out RecordHeader header) =>
         RecordHeader.TryRead(bytes, out header)
