@@ -75,6 +75,25 @@ public sealed class CoveredDamageTests : IDisposable
     }
 
     [Fact]
+    public void Skipped_segment_is_removed_by_the_next_deletion_after_a_failed_one()
+    {
+        Write(segmentSize: 1);
+        File.Delete(_directory[Segment.NameOf(2)]);
+        using var log = SegmentedLog.Open(LocalFileSystem.Instance, _directory.Path, Id, 1, LastEvent);
+        var skipped = _directory[Segment.NameOf(1)];
+
+        // A directory under the file's name fails the deletion.
+        File.Move(skipped, _directory["aside"]);
+        Directory.CreateDirectory(skipped);
+        Assert.Throws<UnauthorizedAccessException>(() => log.DeleteTo(3));
+        Directory.Delete(skipped);
+        File.Move(_directory["aside"], skipped);
+        log.DeleteTo(4);
+
+        Assert.False(File.Exists(skipped));
+    }
+
+    [Fact]
     public void Node_recovers_every_entry_of_a_journal_that_starts_right_after_its_snapshot()
     {
         var node = new NodeComponentFixture(isEmpty: true);

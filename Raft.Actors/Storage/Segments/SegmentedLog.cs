@@ -148,9 +148,10 @@ internal sealed class SegmentedLog : IDisposable
         Write(LastSequenceNr, sequenceNr);
 
         var hasDeletedFile = _ignoredFiles.Count > 0;
-        while (_ignoredFiles.TryDequeue(out var ignored))
+        while (_ignoredFiles.TryPeek(out var ignored))
         {
             _fileSystem.Delete(ignored);
+            _ignoredFiles.Dequeue();
         }
 
         while (_segments.Count > 1 && _segments[0].LastSequenceNr <= DeletedTo)
