@@ -42,6 +42,22 @@ public sealed class SimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Fixed_storage_seeds_violate_no_invariant_and_are_reproducible()
+    {
+        var options = new SimulationOptions { Kind = SimulationKind.Storage };
+        var results = SeedThreads.From(1).Take(16).Select(seed => Run.Run(seed, options)).ToList();
+
+        results.ForEach(result => AssertNoViolation(result));
+        HashSet<string> expected =
+        [
+            "unacknowledged batch recovered", "covered damage skipped", "scrubbed segment replaced", "erasure",
+            "quarantine retried", "state quarantine repeated after its move",
+        ];
+        Assert.Superset(expected, results.SelectMany(static result => result.Faults.Keys).ToHashSet());
+        Assert.All(results.Take(3), result => Assert.Equal(result.Hash, Run.Run(result.Seed, options).Hash));
+    }
+
+    [Fact]
     public void Fixed_seeds_with_consistency_checks_raise_no_false_alarm()
     {
         var results = SeedThreads.From(1).Take(4).Select(static seed => Run.Run(seed)).ToList();
