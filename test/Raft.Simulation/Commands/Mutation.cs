@@ -146,6 +146,26 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "_planner.NextDeleteTo(Math.Min(_compacted, state.Log.BaseIndex))", "_planner.NextDeleteTo(machine.LastApplied + 1)"),
         new("configuration of a snapshot ignored", "Node/Membership/ConfigurationHistory.cs",
             "            _appended.Insert(0, (index, configuration));\n", "            _ = configuration;\n"),
+        ForStorage("a write is acknowledged without a sync", "Storage/Segments/Segment.cs",
+            "_file.Sync();\n        foreach", "foreach"),
+        ForStorage("a new segment's directory is not synced", "Storage/Segments/Segment.cs",
+            "fileSystem.SyncDirectory(directory);", ""),
+        ForStorage("a segment is written again after a failure", "Storage/Segments/SegmentedLog.cs",
+            "_mustRoll = true;\n            throw;", "throw;"),
+        ForStorage("the deletion of segments is not synced", "Storage/Segments/SegmentedLog.cs",
+            "_fileSystem.SyncDirectory(_directory);", ""),
+        ForStorage("any invalid last record counts as a torn write", "Storage/Segments/SegmentScan.cs",
+            ": SegmentTail.Damaged;", ": SegmentTail.Free;"),
+        ForStorage("a snapshot covers the entries after it", "Storage/Segments/SnapshotCoverage.cs",
+            "firstIndex <= firstNeeded", "firstIndex <= firstNeeded + 1"),
+        ForStorage("a file is renamed without a sync", "Storage/Files/AtomicFile.cs", "file.Sync();", ""),
+        ForStorage("the newest segment is quarantined first", "Storage/Segments/JournalQuarantine.cs",
+            ".Order(StringComparer.Ordinal)", ".OrderDescending(StringComparer.Ordinal)"),
+        ForStorage("a state is quarantined before its flag is stored", "StateMachine/Integrity/ReplicaFiles.cs",
+            "WriteMarks(marks with { IsQuarantined = true });\n        fileSystem.Move(state, target);",
+            "fileSystem.Move(state, target);\n        WriteMarks(marks with { IsQuarantined = true });"),
+        ForStorage("regression: a write whose sync failed is only synced again", "Storage/Segments/Segment.cs",
+            "_file.Write(lastWrite, _lastWriteStart);", ""),
         new("wrong base term after log compaction", "Storage/Log/RaftLog.cs", "BaseTerm = TermAt(index)!.Value;",
             "BaseTerm = LastTerm;"),
         new("first entry after a restored snapshot skipped", "StateMachine/SnapshotRestorer.cs",
@@ -538,6 +558,9 @@ internal sealed record Mutation(string Name, string File, string Original, strin
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>
         new(name, file, original, replacement) { Kind = SimulationKind.Product };
+
+    private static Mutation ForStorage(string name, string file, string original, string replacement) =>
+        new($"storage: {name}", file, original, replacement) { Kind = SimulationKind.Storage };
 
     private static Mutation ForTyped(string name, string file, string original, string replacement) =>
         ForProduct(name, file, original, replacement) with { Needs = "typed" };
