@@ -314,7 +314,7 @@ public sealed class RoundTripTests
         return (items, new ReadOnlyCollection<int>(items));
     }
 
-    private static object Sliced<T>(Func<byte[], T> both) => Box(both([1, 2, 3]));
+    private static Boxed<T> Sliced<T>(Func<byte[], T> both) => Box(both([1, 2, 3]));
 
     private static object Keys()
     {

@@ -28,7 +28,7 @@ catch (UsageException exception)
           run [--kind KIND] [--seeds N] [--time S] [--from SEED] [--parallel P] [--seconds S] [--until-violation] [--overlaps]
               runs N seeds of --seconds virtual seconds each (default: 1000 seeds of 60 s), P at a time;
               with --time, starts no seed after that many real seconds; exits with 1 if an invariant is violated;
-              the seeds alternate between the kinds product, consensus and durable, unless one is named;
+              the seeds alternate between the kinds product, consensus, durable and storage, unless one is named;
                   --with NAME,NAME skips the seeds whose cluster lacks one of these features, faults or actions
           replay SEED [--kind KIND]
               runs one seed and prints its trace

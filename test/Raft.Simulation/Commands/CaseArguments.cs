@@ -37,7 +37,7 @@ internal static class CaseArguments
     {
         null => null,
         var name when Enum.TryParse<SimulationKind>(name, ignoreCase: true, out var kind) && Enum.IsDefined(kind) => kind,
-        var name => throw new UsageException($"there is no kind '{name}'; use product, consensus or durable"),
+        var name => throw new UsageException($"there is no kind '{name}'; use product, consensus, durable or storage"),
     };
 
     /// <summary>Formats the command line that reproduces a case.</summary>
