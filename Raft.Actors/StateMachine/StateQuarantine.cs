@@ -56,6 +56,8 @@ internal sealed class StateQuarantine(
     {
         try
         {
+            // If the end of the last repair is not stored, this state would be deleted as that repair's leftover.
+            marks.Flush();
             var target = replica.Files.QuarantineState(marks.Current);
             marks.Save(marks.Current with { IsQuarantined = true });
             condition.CancelQuarantine();

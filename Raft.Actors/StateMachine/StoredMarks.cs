@@ -16,13 +16,9 @@ internal sealed class StoredMarks(ReplicaContext replica)
     {
         try
         {
-            if (marks != Current || !_areMarksStored)
-            {
-                Current = marks;
-                _areMarksStored = false;
-                replica.Files.WriteMarks(marks);
-                _areMarksStored = true;
-            }
+            _areMarksStored &= marks == Current;
+            Current = marks;
+            Flush();
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -31,6 +27,17 @@ internal sealed class StoredMarks(ReplicaContext replica)
             replica.Log.Warning(
                 "{Server} failed to store its integrity marks in raft.storage.directory: {Reason}",
                 replica.Settings.PersistenceId, exception.Message);
+        }
+    }
+
+    /// <summary>Stores the flags unless they are stored already.</summary>
+    /// <exception cref="IOException">The write failed.</exception>
+    public void Flush()
+    {
+        if (!_areMarksStored)
+        {
+            replica.Files.WriteMarks(Current);
+            _areMarksStored = true;
         }
     }
 }

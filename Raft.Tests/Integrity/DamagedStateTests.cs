@@ -153,6 +153,36 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
         await AwaitConsistent(200);
     }
 
+    [Fact]
+    public async Task State_is_not_deleted_as_a_leftover_because_the_end_of_its_last_repair_was_not_stored()
+    {
+        var (leader, follower) = await StartWithState();
+        var obstacle = PathOf(follower.Id, "marks.new");
+        BuildOf(follower.Id).BeforeCommit = () =>
+        {
+            if (File.Exists(QuarantinedFile(follower)))
+            {
+                Directory.CreateDirectory(obstacle);
+            }
+        };
+        BuildOf(follower.Id).IsDamaged = true;
+        await ReadStale(follower);
+        await AssertRepaired(follower);
+        BuildOf(follower.Id).BeforeCommit = null;
+        await Apply(leader, "pay");
+        await AwaitConsistent(200);
+        await Ask<SnapshotTaken>(follower, new TakeSnapshot());
+        Assert.Equal(200, BitConverter.ToInt64(File.ReadAllBytes(PathOf(follower.Id, "state", DurableBalanceMachine.FileName))));
+
+        BuildOf(follower.Id).IsDamaged = true;
+        await ReadStale(follower);
+        await ElapseTime(TimeSpan.FromSeconds(3));
+        Directory.Delete(obstacle);
+
+        await AwaitStatus(follower, static status => status.Integrity.Repairs == 2);
+        Assert.Equal(200, BitConverter.ToInt64(File.ReadAllBytes(QuarantinedFile(follower))));
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
