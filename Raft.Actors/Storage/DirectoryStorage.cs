@@ -150,8 +150,8 @@ internal sealed class DirectoryStorage : GroupStorage
     private static string Root(RaftStorageSettings settings) =>
         Path.TrimEndingDirectorySeparator(Path.GetFullPath(settings.Directory));
 
-    private static DirectoryStorage OpenChecked(
-        RaftStorageSettings settings, string group, ServerId server, Func<DirectoryStorage> open)
+    /// <summary>Accesses a server's directory, and reports a failure as an error in <c>raft.storage.directory</c>.</summary>
+    public static T OpenChecked<T>(RaftStorageSettings settings, string group, ServerId server, Func<T> open)
     {
         RaftSettings.Check(
             group is not ("." or ".."), "raft.group", group, "is not a valid directory name; choose another");

@@ -12,6 +12,10 @@ internal static class JournalDirectory
     /// <summary>The file name of a SQLite journal.</summary>
     public const string DatabaseFileName = "journal.db";
 
+    /// <summary>The advice for a setting that no longer leads to the server's journal.</summary>
+    public const string Remedy = "Nothing was changed. Set it back, or replace one server at a time "
+        + "(docs/operations/maintenance.md, Change the storage provider)";
+
     /// <summary>Returns the provider that wrote a directory's journal, or null if there is no journal.</summary>
     /// <exception cref="RaftConfigurationException">The directory contains journals of two providers.</exception>
     public static StorageProvider? Detect(string directory)
@@ -47,8 +51,14 @@ internal static class JournalDirectory
         {
             throw new RaftConfigurationException(
                 $"raft.storage.provider = '{NameOf(configured)}': {directory} contains a journal of the provider "
-                + $"'{NameOf(existing)}', which the server would ignore. Nothing was changed. Set the provider back, or replace "
-                + "the server (docs/operations/maintenance.md, Change the storage provider)");
+                + $"'{NameOf(existing)}', which the server would ignore. {Remedy}");
+        }
+
+        if (configured != StorageProvider.Postgres && DatabaseMarker.Read(directory) is { } database)
+        {
+            throw new RaftConfigurationException(
+                $"raft.storage.provider = '{NameOf(configured)}': {directory} belongs to a journal of the provider "
+                + $"'postgres', in {database}, which the server would ignore. {Remedy}");
         }
     }
 

@@ -36,7 +36,7 @@ public sealed record RaftStorageSettings
     /// </summary>
     /// <remarks>
     /// The directory must be on a local disk. Neither SQLite's write-ahead log nor the lock against a second process works on
-    /// a network file system.
+    /// a network file system. With PostgreSQL, it records which database holds them.
     /// </remarks>
     public string Directory { get; init; } = RaftSettingsReader.Defaults.GetString("storage.directory");
 
@@ -88,7 +88,7 @@ public sealed record RaftStorageSettings
         RaftSettings.Check(
             SegmentSize is >= 64 * 1024 and <= 1024 * 1024 * 1024, "raft.storage.segment-size", SegmentSize, "use 64KiB to 1GiB");
         RaftSettings.Check(
-            Provider == StorageProvider.Postgres || !string.IsNullOrWhiteSpace(Directory), "raft.storage.directory", Directory,
+            !string.IsNullOrWhiteSpace(Directory), "raft.storage.directory", Directory,
             "specify a directory on a local disk that this process can write to");
         RaftSettings.Check(
             Provider != StorageProvider.Postgres || !string.IsNullOrWhiteSpace(ConnectionString),

@@ -70,7 +70,7 @@ public sealed class ChildProcess : IDisposable
             return Partitions.PartitionKillTests.RunServer();
         }
 
-        if (arguments is not ["hold-storage", var provider, var location, var group, var server])
+        if (arguments is not ["hold-storage", var provider, var directory, var connectionString, var group, var server])
         {
             Console.Error.WriteLine("This is a test assembly; run it with: dotnet test");
             return 2;
@@ -80,8 +80,8 @@ public sealed class ChildProcess : IDisposable
             new RaftStorageSettings
             {
                 Provider = Enum.Parse<StorageProvider>(provider),
-                Directory = location,
-                ConnectionString = location,
+                Directory = directory,
+                ConnectionString = connectionString,
             },
             new ServerId(server),
             group);
@@ -91,9 +91,9 @@ public sealed class ChildProcess : IDisposable
     }
 
     /// <summary>Starts a process that opens a server's storage, and returns once the storage is open.</summary>
-    public static ChildProcess HoldStorage(StorageProvider provider, string location, string group, string server)
+    public static ChildProcess HoldStorage(RaftStorageSettings settings, string group, string server)
     {
-        var child = Start("hold-storage", provider.ToString(), location, group, server);
+        var child = Start("hold-storage", settings.Provider.ToString(), settings.Directory, settings.ConnectionString, group, server);
         if (child._process.StandardOutput.ReadLine() != "open")
         {
             var error = child._process.StandardError.ReadToEnd();

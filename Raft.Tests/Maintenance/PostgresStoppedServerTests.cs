@@ -8,10 +8,14 @@ using static Raft.Tests.Maintenance.StoppedServerContract;
 namespace Raft.Tests.Maintenance;
 
 [Collection(PostgresGroup.Name)]
-public sealed class PostgresStoppedServerTests(PostgresFixture postgres)
+public sealed class PostgresStoppedServerTests(PostgresFixture postgres) : IDisposable
 {
+    private readonly TemporaryDirectory _directory = new();
+
     private RaftStorageSettings Settings =>
-        new() { Provider = StorageProvider.Postgres, ConnectionString = postgres.ConnectionString };
+        new() { Provider = StorageProvider.Postgres, ConnectionString = postgres.ConnectionString, Directory = _directory.Path };
+
+    public void Dispose() => _directory.Dispose();
 
     [PostgresFact]
     public Task Journal_of_a_stopped_server_is_readable() => AssertJournalIsReadableAsync(Settings, JournalContract.NewGroup());

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Npgsql;
+using Raft.Actors.Servers.Maintenance;
 using Raft.Settings;
 using Raft.Sql.Postgres;
 using Raft.Tests.Infrastructure;
@@ -8,12 +9,16 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Storage;
 
 [Collection(PostgresGroup.Name)]
-public sealed class PostgresStorageTests(PostgresFixture postgres)
+public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
 {
     private static readonly ServerId N1 = new("n1");
 
+    private readonly TemporaryDirectory _directory = new();
+
     private RaftStorageSettings Settings =>
-        new() { Provider = StorageProvider.Postgres, ConnectionString = postgres.ConnectionString };
+        new() { Provider = StorageProvider.Postgres, ConnectionString = postgres.ConnectionString, Directory = _directory.Path };
+
+    public void Dispose() => _directory.Dispose();
 
     [PostgresFact]
     public Task Journal_writes_recovers_and_deletes_events() => JournalContract.WritesRecoversAndDeletes(Settings);
@@ -96,7 +101,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
     public void Second_process_is_rejected_until_the_first_is_killed()
     {
         var group = JournalContract.NewGroup();
-        using var child = ChildProcess.HoldStorage(StorageProvider.Postgres, postgres.ConnectionString, group, "n1");
+        using var child = ChildProcess.HoldStorage(Settings, group, "n1");
         var refusal = Assert.Throws<JournalInUseException>(() => RaftStorage.Open(Settings, N1, group));
         Assert.StartsWith($"another process (raft pid {child.Id} on ", refusal.Message, StringComparison.Ordinal);
         Assert.Contains($"is running server n1 of group {group} on database ", refusal.Message, StringComparison.Ordinal);
@@ -159,6 +164,57 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
         Assert.Contains("runs with synchronous_commit=off", refusal.Message, StringComparison.Ordinal);
     }
 
+    [PostgresFact]
+    public void Switch_to_a_local_provider_is_refused_until_the_directory_is_moved_aside()
+    {
+        RaftStorage.Open(Settings, N1, "kv").Dispose();
+
+        foreach (var provider in new[] { "files", "sqlite" })
+        {
+            var local = Settings with { Provider = Enum.Parse<StorageProvider>(provider, ignoreCase: true) };
+            var refusal = Assert.Throws<RaftConfigurationException>(() => RaftStorage.Open(local, N1, "kv"));
+            Assert.StartsWith($"raft.storage.provider = '{provider}'", refusal.Message, StringComparison.Ordinal);
+            Assert.Contains("'postgres', in schema public of database ", refusal.Message, StringComparison.Ordinal);
+        }
+
+        RaftStorage.Open(Settings, N1, "kv").Dispose();
+        Directory.Move(_directory["kv", "n1"], _directory["aside"]);
+        RaftStorage.Open(Settings with { Provider = StorageProvider.Files }, N1, "kv").Dispose();
+    }
+
+    [PostgresFact]
+    public void Switch_to_another_database_is_refused_until_the_marker_is_deleted()
+    {
+        var before = new NpgsqlConnectionStringBuilder(CreateDatabase());
+        var after = new NpgsqlConnectionStringBuilder(CreateDatabase());
+        var switched = Settings with { ConnectionString = after.ConnectionString };
+        RaftStorage.Open(Settings with { ConnectionString = before.ConnectionString }, N1, "kv").Dispose();
+
+        var refusal = Assert.Throws<RaftConfigurationException>(() => RaftStorage.Open(switched, N1, "kv"));
+        var offline = Assert.Throws<RaftConfigurationException>(() => StoppedServer.Open(switched, N1, "kv"));
+
+        Assert.Contains(before.Database!, refusal.Message, StringComparison.Ordinal);
+        Assert.Contains(after.Database!, refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(refusal.Message, offline.Message);
+        File.Delete(_directory["kv", "n1", "database"]);
+        RaftStorage.Open(switched, N1, "kv").Dispose();
+    }
+
+    [PostgresFact]
+    public void Search_path_is_refused_only_if_it_leads_to_other_tables()
+    {
+        var database = CreateDatabase();
+        RaftStorage.Open(Settings with { ConnectionString = database }, N1, "kv").Dispose();
+        Execute(database, "CREATE SCHEMA other");
+
+        RaftStorage.Open(Settings with { ConnectionString = $"{database};Search Path=other,public" }, N1, "kv").Dispose();
+        var refusal = Assert.Throws<RaftConfigurationException>(
+            () => RaftStorage.Open(Settings with { ConnectionString = $"{database};Search Path=other" }, N1, "kv"));
+
+        Assert.Contains("schema other", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("schema public", refusal.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Unreachable_database_is_reported_without_the_password()
     {
@@ -203,8 +259,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
         Assert.NotEqual(PostgresGroupStorage.LockKey("raft/kv/n1"), PostgresGroupStorage.LockKey("raft/kv/n2"));
     }
 
-    private static RaftStorageSettings Unreachable(string connectionString) =>
-        new() { Provider = StorageProvider.Postgres, ConnectionString = connectionString };
+    private RaftStorageSettings Unreachable(string connectionString) => Settings with { ConnectionString = connectionString };
 
     private static void Execute(string connectionString, string sql)
     {

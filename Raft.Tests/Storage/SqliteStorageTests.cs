@@ -216,7 +216,7 @@ public sealed class SqliteStorageTests : IDisposable
     [Fact]
     public void Second_process_is_rejected_until_the_first_is_killed()
     {
-        using var child = ChildProcess.HoldStorage(StorageProvider.Sqlite, Settings.Directory, "kv", "n1");
+        using var child = ChildProcess.HoldStorage(Settings, "kv", "n1");
         var refusal = Assert.Throws<JournalInUseException>(() => RaftStorage.Open(Settings, N1, "kv"));
         Assert.StartsWith($"another process (pid {child.Id}, started ", refusal.Message, StringComparison.Ordinal);
         child.Kill();

@@ -48,13 +48,22 @@ internal sealed class PostgresGroupStorage : GroupStorage
     public override string Location { get; }
 
     public static PostgresGroupStorage Open(RaftStorageSettings settings, string group, ServerId server, SqlPlugins plugins) =>
-        Open(settings, group, server, plugins, CreateTables);
+        Open(settings, group, server, plugins, (connection, schema) =>
+        {
+            var isRecorded = DatabaseMarker.Verify(settings, group, server, schema);
+            CreateTables(connection);
+            if (!isRecorded)
+            {
+                DatabaseMarker.Write(settings, group, server, schema);
+            }
+        });
 
     /// <summary>Opens the existing storage of a stopped server, without creating tables.</summary>
     public static PostgresGroupStorage OpenExisting(
         RaftStorageSettings settings, string group, ServerId server, SqlPlugins plugins) =>
-        Open(settings, group, server, plugins, connection =>
+        Open(settings, group, server, plugins, (connection, schema) =>
         {
+            DatabaseMarker.Verify(settings, group, server, schema);
             if (!HasTables(connection))
             {
                 throw new RaftConfigurationException(
@@ -64,7 +73,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
         });
 
     private static PostgresGroupStorage Open(
-        RaftStorageSettings settings, string group, ServerId server, SqlPlugins plugins, Action<NpgsqlConnection> prepare)
+        RaftStorageSettings settings, string group, ServerId server, SqlPlugins plugins, Action<NpgsqlConnection, string> prepare)
     {
         var target = WithDefaults(settings.ConnectionString);
         var location = $"database {target.Database ?? target.Username} at {target.Host}:{target.Port}";
@@ -74,7 +83,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
             connection.Open();
             RequireDurability(connection, location);
             AcquireLock(connection, group, server, location);
-            prepare(connection);
+            prepare(connection, $"schema {FindSchema(connection)} of {location}");
             return new PostgresGroupStorage(group, server, target, location, connection, plugins);
         }
         catch (Exception error)
@@ -291,6 +300,20 @@ internal sealed class PostgresGroupStorage : GroupStorage
         }
 
         transaction.Commit();
+    }
+
+    // The search path may come from the role or the database, so the connection string does not tell the schema.
+    private static string? FindSchema(NpgsqlConnection connection)
+    {
+        using var command = new NpgsqlCommand(
+            $"""
+            SELECT coalesce(
+                (SELECT nspname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+                 WHERE c.oid = to_regclass('{JournalTable.Name}')),
+                current_schema())::text
+            """,
+            connection);
+        return command.ExecuteScalar() as string;
     }
 
     private static bool HasTables(NpgsqlConnection connection)
