@@ -188,8 +188,10 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     public void StartEpoch(LogEntry entry, EpochCause cause)
     {
         var epoch = Sessions.StartEpoch(entry, cause);
+
+        // The feed comes first, because a state machine may pass the epoch on to it as a restore.
+        replica.Changes?.StartEpoch(epoch);
         epoch.StartIn(Machine);
-        replica.Changes?.Restored(epoch.Revision);
     }
 
     public void PublishDispute() => replica.Node.Tell(new DisputeChanged(Sessions.Dispute?.Check, Sessions.ConfirmedBuild));

@@ -128,7 +128,8 @@ internal sealed class EntryApplier(
 
             // An epoch starts between two batches, so that all earlier commands have been applied.
             var previousTerm = lastIndex > state.LastApplied ? committed.Log.SlotAt(lastIndex).Term : state.LastAppliedTerm;
-            if (IsForcedRecovery(entry, previousTerm) && (lastIndex > state.LastApplied || !TryStartRecoveryEpoch(entry)))
+            if (FindEpochCause(entry, previousTerm) is { } cause
+                && (lastIndex > state.LastApplied || !TryStartEpoch(entry, cause)))
             {
                 break;
             }
@@ -264,11 +265,24 @@ internal sealed class EntryApplier(
     private static bool IsForcedRecovery(LogEntry entry, long previousTerm) =>
         entry.Kind == EntryKind.Configuration && TermLimits.IsRecoveryBetween(previousTerm, entry.Term);
 
-    private bool TryStartRecoveryEpoch(LogEntry entry)
+    /// <summary>Returns why an entry starts an epoch, or null if it starts none. A restore starts its own.</summary>
+    private EpochCause? FindEpochCause(LogEntry entry, long previousTerm)
+    {
+        if (IsForcedRecovery(entry, previousTerm))
+        {
+            return EpochCause.Recovery;
+        }
+
+        // A new group cannot know whether it replaces a lost one. Its first entry has no timestamp, but its first leader's has.
+        var startsFirstEpoch = state.Sessions.RevisionOffset == 0 && entry.Timestamp > 0;
+        return startsFirstEpoch ? EpochCause.Bootstrap : null;
+    }
+
+    private bool TryStartEpoch(LogEntry entry, EpochCause cause)
     {
         try
         {
-            state.StartEpoch(entry, EpochCause.Recovery);
+            state.StartEpoch(entry, cause);
             return true;
         }
         catch (Exception exception)

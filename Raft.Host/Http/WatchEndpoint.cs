@@ -9,8 +9,8 @@ using Raft.Collections.StateMachine;
 namespace Raft.Host.Http;
 
 /// <summary>
-/// <c>GET /watch?from=&amp;prefix=</c>: streams committed key changes from a log index as server-sent events, in order and
-/// without gaps. Any server can serve the stream as it applies the changes. An event's id is its log index. A disconnected
+/// <c>GET /watch?from=&amp;prefix=</c>: streams committed key changes from a revision as server-sent events, in order and
+/// without gaps. Any server can serve the stream as it applies the changes. An event's id is its revision. A disconnected
 /// client resumes with <c>Last-Event-ID</c>, or with <c>from</c> set to the last id plus one.
 /// </summary>
 /// <param name="feed">The change feed.</param>
@@ -110,7 +110,7 @@ internal sealed class WatchEndpoint(
             isBeyondLog = from > next;
         }
 
-        if (isBeyondLog || from <= feed.CompactedIndex)
+        if (isBeyondLog || feed.IsCompacted(from))
         {
             throw Refused(
                 StatusCodes.Status410Gone,

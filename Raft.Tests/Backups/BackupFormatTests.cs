@@ -122,9 +122,10 @@ public sealed class BackupFormatTests
 
         new Epoch(EpochCause.Restore, Revision: 2, Timestamp: 5, LogTime: 10) { Index = 2 }.StartIn(target);
         target.Apply(new Command(3, 1, default, null, SlotEnvelope.Wrap(1, []), 0) { LogTime = 11 });
-        target.Apply(new Command(4, 1, default, null, SlotEnvelope.Wrap(2, []), 0) { LogTime = 12 });
+        target.Apply(new Command(4, 1, default, null, SlotEnvelope.Wrap(2, []), Timestamp: 9) { LogTime = 12 });
 
-        Assert.Equal([(5002, 7001), (4, 12)], clocks);
+        // Slot 2 is new, and starts from the clock.
+        Assert.Equal([(5002, 7001), (9001, 12)], clocks);
     }
 
     [Fact]

@@ -42,8 +42,8 @@ public sealed class BackupProcessTests(ITestOutputHelper output)
             leader.Kill();
             leader.Start();
             await WriteAsync(group);
-            var status = await (await group.LeaderAsync()).Client.StatusAsync();
-            var listing = await group.ConvergedAsync(status!.CommitIndex);
+            var last = await (await group.LeaderAsync()).Client.GetAsync("last");
+            var listing = await group.ConvergedAsync(last.Index);
             Assert.Equal([.. Enumerable.Range(0, 20).Select(static i => $"k{i:D2}"), "last"], listing.Keys.Keys);
             Assert.Equal($"7 {value}", (await group.Hosts[0].Client.GetAsync("k07")).Text);
         }

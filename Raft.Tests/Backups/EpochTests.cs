@@ -83,6 +83,34 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
         }
     }
 
+    [Theory]
+    [Trait("Category", LongTest.Category)]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task New_group_issues_no_number_of_the_lost_one_and_refuses_them_all(int partitions)
+    {
+        Start("lost", partitions);
+        var lost = await WriteAsync(after: 0);
+        await StopAsync();
+        Start("new", partitions);
+
+        var first = await WriteAsync(after: 0);
+
+        // The new log outgrows the lost one.
+        for (var events = 1; events < 5; events++)
+        {
+            await WriteAsync(events);
+        }
+
+        var watch = await Assert.ThrowsAsync<RaftRequestException>(() => NextChangeAsync(lost.Version));
+        Assert.IsType<ChangesCompacted>(watch.Failure);
+        await Assert.ThrowsAsync<RaftPersistenceException>(() => ReadEventsAsync(lost.Offset));
+        Assert.True(first.Token > lost.Token, $"{first} after {lost}");
+        Assert.True(first.Version > lost.Version, $"{first} after {lost}");
+        Assert.True(first.Offset > lost.Offset, $"{first} after {lost}");
+        Assert.Equal(first.Version, await NextChangeAsync(after: 0));
+    }
+
     [Fact]
     [Trait("Category", LongTest.Category)]
     public async Task Recovery_ends_the_sessions_and_its_epoch_survives_a_snapshot()
@@ -233,6 +261,22 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
         reset.Ask<NotAccepted>(EventsAfter(1));
         lost.BackupCommands(1000).ForEach(command => reset.Apply(command));
         Assert.Equal(2, Assert.Single(reset.Ask<EventPage>(EventsAfter(1)).Events).Position);
+    }
+
+    [Fact]
+    public void New_group_that_repeats_an_import_refuses_the_offsets_of_the_lost_one()
+    {
+        using Replica lost = new(), fresh = new();
+        var import = new RestoreItems(Guid.NewGuid(), 0, [], [], [], ImportRange.StartOf(1)) { IsImport = true };
+
+        foreach (var (replica, timestamp) in new[] { (lost, Now), (fresh, Now + 1000) })
+        {
+            replica.Log.Apply(new Command(1, 1, EntityCodec.Encode(import), null, default, timestamp));
+            replica.Apply(Replica.Append("a", 0, 2));
+            replica.Commit();
+        }
+
+        fresh.Ask<NotAccepted>(EventsAfter(lost.Store.Totals.LastPosition));
     }
 
     public Task InitializeAsync() => Task.CompletedTask;

@@ -53,6 +53,7 @@ public sealed class KillTests(ITestOutputHelper output)
             Assert.All(
                 group.Hosts,
                 static host => Assert.DoesNotContain("Cannot find serializer", host.Output, StringComparison.Ordinal));
+            var committed = (await group.Hosts[0].Client.StatusAsync())!.CommitIndex;
             var exits = await Task.WhenAll(group.Hosts.Select(static host => host.TerminateAsync()));
             Assert.All(exits, static code => Assert.Equal(0, code));
 
@@ -61,7 +62,7 @@ public sealed class KillTests(ITestOutputHelper output)
             Assert.All(
                 logs,
                 log => Assert.Equal(
-                    logs[0].Where(write => write.Index <= load.LastIndex), log.Where(write => write.Index <= load.LastIndex)));
+                    logs[0].Where(write => write.Index <= committed), log.Where(write => write.Index <= committed)));
         }
     }
 }

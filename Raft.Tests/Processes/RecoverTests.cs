@@ -26,10 +26,11 @@ public sealed class RecoverTests(ITestOutputHelper output)
             Directory.Delete(host.Options.Directory, recursive: true);
         }
 
+        var committed = (await survivor.Client.StatusAsync())!.CommitIndex;
         Assert.Equal(0, await survivor.TerminateAsync());
         var before = JsonDocument.Parse(Run(group, survivor, 0, "offline", "inspect", "--json", "--last", "5")).RootElement;
         Assert.Empty(before.GetProperty("problems").EnumerateArray());
-        Assert.True(before.GetProperty("lastIndex").GetInt64() >= load.LastIndex);
+        Assert.True(before.GetProperty("lastIndex").GetInt64() >= committed);
         Assert.Equal(5, before.GetProperty("entries").GetArrayLength());
 
         Assert.Contains(

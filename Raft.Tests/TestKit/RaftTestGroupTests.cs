@@ -33,6 +33,9 @@ public sealed class RaftTestGroupTests
         group.Kill(offline);
         group.Apply(new Deposit("bob", 1));
         group.TakeSnapshot(group.Leader);
+
+        // The start of the first epoch was reported too.
+        restores = 0;
         group.Start(offline);
         group.WaitForAgreement();
         Assert.Equal(1, restores);

@@ -9,6 +9,19 @@ public sealed class ChangeFeedTests
 {
     private readonly ChangeFeed _feed = new(maxBytes: 1000);
 
+    [Theory]
+    [InlineData(EpochCause.Bootstrap, false)]
+    [InlineData(EpochCause.Restore, true)]
+    public void Epoch_refuses_earlier_revisions_except_the_start_of_a_new_group(EpochCause cause, bool isStartCompacted)
+    {
+        _feed.StartEpoch(new Epoch(cause, Revision: 5000, Timestamp: 5, LogTime: 0));
+
+        Assert.Equal(isStartCompacted, _feed.IsCompacted(1));
+        Assert.True(_feed.IsCompacted(2));
+        Assert.True(_feed.IsCompacted(5000));
+        Assert.False(_feed.IsCompacted(5001));
+    }
+
     [Fact]
     public void Changes_are_read_in_order_from_any_index()
     {

@@ -69,6 +69,7 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
         }
 
         var committed = (await StatusOf(leader)).CommitIndex;
+        var revision = _feeds[leader.Id].Last;
         var server = Servers.First(other => other != leader);
         await StopAsync(server);
 
@@ -82,7 +83,7 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
         Assert.True((await StatusOf(server)).CommitIndex < committed);
         Network.Heal();
         var next = Assert.IsType<ChangesRead>(await pendingRead).Next;
-        Assert.True(next > committed, $"the watch starts at {next}, but {committed} was already committed");
+        Assert.True(next > revision, $"the watch starts at {next}, but {revision} was already committed");
 
         await Apply(leader, "new");
         var read = await Ask<ChangesRead>(server, new ReadChanges(next, default) { Wait = WaitTimeout });
@@ -122,9 +123,9 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
         var refused = await Assert.ThrowsAsync<RaftRequestException>(() => StreamAsync(client, "none"));
         Assert.IsType<ChangesCompacted>(refused.Failure);
 
-        // Recover as the error advises: read the state, then watch from the index after it.
+        // Recover as the error advises: read the state, then watch from the revision after it.
         var state = await client.ReadAsync(new ReadOnlyMemory<byte>(Bytes("all")));
-        client.Watch(subscriber, state.Index + 1);
+        client.Watch(subscriber, state.Revision + 1);
         await client.ApplyAsync(Bytes("next"), TimeSpan.FromSeconds(20));
         await subscriber.ExpectMsgAsync<WatchStarted>();
         Assert.Equal("next", Text((await subscriber.ExpectMsgAsync<KeysChanged>()).Changes[0].Value!.Value));
@@ -166,7 +167,7 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
         public object? Apply(in Command command)
         {
             var result = inner.Apply(in command);
-            feed.Applied(command.Index, new KeyChange(command.Index, new byte[] { 1 }, command.Bytes.ToArray()));
+            feed.Applied(command, new KeyChange(command.Revision, new byte[] { 1 }, command.Bytes.ToArray()));
             return result;
         }
 

@@ -102,6 +102,7 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
             """;
         var subject = new MachineUnderTest(factory, Queries, IgnoredFields, null, null) { ComparesSnapshots = false };
         var machine = factory();
+        log.FirstEpoch?.StartIn(machine);
         var results = new Queue<ObservedResult>(observed.OrderBy(static result => result.Index));
         foreach (var entry in log.Entries)
         {

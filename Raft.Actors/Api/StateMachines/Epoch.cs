@@ -1,6 +1,6 @@
 namespace Raft;
 
-/// <summary>The kind of rewind that started an <see cref="Epoch"/>.</summary>
+/// <summary>The event that started an <see cref="Epoch"/>.</summary>
 public enum EpochCause
 {
     /// <summary>A backup replaced the state.</summary>
@@ -10,18 +10,23 @@ public enum EpochCause
     /// The state may lack acknowledged commands: its group or partition was recovered from a survivor, reset, or rebuilt.
     /// </summary>
     Recovery,
+
+    /// <summary>
+    /// The group, or a slot of a partitioned group, is new and its state is empty. It may replace a lost one of the same name.
+    /// </summary>
+    Bootstrap,
 }
 
 /// <summary>
-/// The start of a new history after a rewind. Clients may still hold tokens, versions and offsets of the history that was lost
-/// (docs/internals/architecture.md, Epochs).
+/// The start of a history, in a new group or after a rewind. Clients may still hold tokens, versions and offsets of a history
+/// that was lost (docs/internals/architecture.md, Epochs).
 /// </summary>
-/// <param name="Cause">The kind of rewind.</param>
+/// <param name="Cause">The event that started the epoch.</param>
 /// <param name="Revision">
 /// The epoch's first revision. It is above the <see cref="Command.Revision"/> of every lost command, and below that of every
 /// later one.
 /// </param>
-/// <param name="Timestamp">The time of the rewind, in milliseconds since the Unix epoch.</param>
+/// <param name="Timestamp">The time of that event, in milliseconds since the Unix epoch.</param>
 /// <param name="LogTime">The <see cref="Command.LogTime"/> from which the epoch continues.</param>
 public readonly record struct Epoch(EpochCause Cause, long Revision, long Timestamp, long LogTime)
 {
@@ -60,7 +65,7 @@ public readonly record struct Epoch(EpochCause Cause, long Revision, long Timest
             Term = command.Term,
         };
 
-    /// <summary>Notifies a state machine. Every kind of rewind ends here.</summary>
+    /// <summary>Notifies a state machine. Every kind of epoch ends here.</summary>
     internal void StartIn(IStateMachine machine)
     {
         if (machine is IRestoreObserver observer)

@@ -24,7 +24,7 @@ internal interface IOutboxQueue
 /// <summary>Identifies an outbox message on all replicas, and across replays, restores and slot moves.</summary>
 /// <param name="Revision">The revision of the command that sent the message.</param>
 /// <param name="Position">The number of messages that the command had sent before.</param>
-/// <param name="Timestamp">The command's timestamp. A group that is bootstrapped again reuses revisions, but not times.</param>
+/// <param name="Timestamp">The command's timestamp.</param>
 /// <param name="Slot">The hash slot, because each slot counts its own revisions; 0 in an unpartitioned group.</param>
 internal readonly record struct OutboxId(long Revision, int Position, long Timestamp, int Slot = 0)
 {

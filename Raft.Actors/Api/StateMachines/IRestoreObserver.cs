@@ -18,8 +18,8 @@ public interface IRestoreObserver
     }
 
     /// <summary>
-    /// Called when history was rewound by a restore or a forced recovery. Like a command, it is called at the same log index on
-    /// every server and in every replay, and may change the state deterministically.
+    /// Called before a new group's first command, and when history was rewound by a restore or a forced recovery. Like a command,
+    /// it is called at the same log index on every server and in every replay, and may change the state deterministically.
     /// </summary>
     /// <param name="epoch">The new epoch.</param>
     /// <remarks>

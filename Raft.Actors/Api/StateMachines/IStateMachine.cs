@@ -44,8 +44,8 @@ public readonly record struct Command(
     public long LogTime { get; init; }
 
     /// <summary>
-    /// A number that increases with every command and is never used again. Use it for versions and fencing tokens. It equals
-    /// <see cref="Index"/> until history is rewound: indexes are then reused, whereas the revision jumps (<see cref="Epoch"/>).
+    /// A number that increases with every command and is never used again. Use it for versions and fencing tokens. It starts
+    /// from the clock in each <see cref="Epoch"/>, whereas a new or rewound group reuses every <see cref="Index"/>.
     /// </summary>
     public long Revision => Index + RevisionOffset;
 

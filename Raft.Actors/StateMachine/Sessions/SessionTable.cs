@@ -82,7 +82,7 @@ internal sealed class SessionTable(PayloadCodec codec)
     /// <summary>The timestamp at which <see cref="Time"/> was reached, in milliseconds since the Unix epoch.</summary>
     public long Timestamp => _timestamp;
 
-    /// <summary>The revision of an entry minus its index. It differs in each epoch, and is 0 in the first.</summary>
+    /// <summary>The revision of an entry minus its index. It differs in each epoch, and is 0 before the first.</summary>
     public long RevisionOffset { get; private set; }
 
     /// <summary>

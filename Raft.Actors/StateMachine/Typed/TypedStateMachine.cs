@@ -240,8 +240,8 @@ public abstract class TypedStateMachine
     }
 
     /// <summary>
-    /// Reacts to a restore or a forced recovery, which has rewound history. Like a handler, it may change the state
-    /// deterministically. By default it does nothing.
+    /// Reacts to the start of a new group, and to a restore or a forced recovery, which has rewound history. Like a handler, it
+    /// may change the state deterministically. By default it does nothing.
     /// </summary>
     /// <param name="epoch">The new epoch. Advance your own counters with <see cref="Epoch.ContinueAfter"/>.</param>
     protected virtual void OnEpochStarted(Epoch epoch)

@@ -33,6 +33,9 @@ public sealed class ChangeFeed(long maxBytes)
     private long _bytes;
     private long _compactedIndex;
     private long _last;
+
+    // The revision at which the state was new and empty; 0 unless this feed has seen that.
+    private long _origin;
     private TaskCompletionSource _more = CreateCompletionSource();
     private Action? _onMore;
 
@@ -145,6 +148,31 @@ public sealed class ChangeFeed(long maxBytes)
         }
     }
 
+    /// <summary>Records the start of an epoch. Earlier revisions belong to another history.</summary>
+    internal void StartEpoch(Epoch epoch)
+    {
+        lock (_lock)
+        {
+            if (epoch.Cause == EpochCause.Bootstrap)
+            {
+                _origin = epoch.Revision;
+            }
+
+            Restored(epoch.Revision);
+        }
+    }
+
+    /// <summary>Returns whether a watcher that continues at a revision would miss changes.</summary>
+    internal bool IsCompacted(long from)
+    {
+        lock (_lock)
+        {
+            // A watcher at revision 1 has seen only the empty state, with which every group starts.
+            var readsWholeHistory = from == 1 && _compactedIndex == _origin;
+            return from <= _compactedIndex && !readsWholeHistory;
+        }
+    }
+
     /// <summary>
     /// Reads a bounded batch of changes, starting at an index. The changes of one command are never split across batches.
     /// </summary>
@@ -170,7 +198,7 @@ public sealed class ChangeFeed(long maxBytes)
         {
             more = _more.Task;
             next = from;
-            if (from <= _compactedIndex)
+            if (IsCompacted(from))
             {
                 return FeedState.Compacted;
             }

@@ -57,7 +57,8 @@ public sealed class EntityBackupTests
         await File.WriteAllBytesAsync(damaged, bytes);
 
         var part = Assert.Single(Assert.Single(written.Groups).Parts);
-        Assert.Equal<(long?, long?)>((200, 205), (part.Events, part.LastOffset));
+        var firstOffset = (await old.EventsAsync())[0].Position;
+        Assert.Equal<(long?, long?)>((200, firstOffset + 204), (part.Events, part.LastOffset));
         await Assert.ThrowsAsync<IOException>(() => old.System.Runtime.Backups.WriteAsync(file));
         await AssertRestoreRefusedAsync(old, "not of this backup");
         await Assert.ThrowsAsync<InvalidDataException>(() => fresh.System.RestoreAsync(damaged));

@@ -37,6 +37,8 @@ public sealed class JournalImportTests
             "UPDATE journal SET created = sequence_number, manifest = 'System.String'", database);
         await setTimestamps.ExecuteNonQueryAsync();
         await server.ApplyAsync(Replica.Append("taken", 0, 1));
+        var firstOffset = (await server.EventsAsync())[0].Position;
+        var lastImported = Offset.Sequence(firstOffset + 518);
         var (source, options) = (ImportSource.Sql(), new ImportOptions());
 
         // One entity wrote events before the import, so the group's offsets overlap the source's.
@@ -62,7 +64,7 @@ public sealed class JournalImportTests
         Assert.InRange(missing, 1, 18);
         var others = source.Where(static entity => entity != "taken");
         Assert.Equal(
-            new ImportReport(3, 0, 0, 0, missing, 1, Offset.Sequence(519)),
+            new ImportReport(3, 0, 0, 0, missing, 1, lastImported),
             await JournalImport.RunAsync(system, [others], options));
         var conflict = await Assert.ThrowsAsync<RaftPersistenceException>(
             () => JournalImport.RunAsync(system, [source], options));
@@ -73,7 +75,7 @@ public sealed class JournalImportTests
         await server.ApplyAsync(Replica.Append("long", 525, 1));
         await new SnapshotClient(server.System.Groups.All[0]).DeleteAsync("long", SnapshotRange.All);
         Assert.Equal(
-            new ImportReport(0, 2, 1, 0, 0, 0, Offset.Sequence(519)), await JournalImport.RunAsync(system, [others], options));
+            new ImportReport(0, 2, 1, 0, 0, 0, lastImported), await JournalImport.RunAsync(system, [others], options));
     }
 
     [Fact]
@@ -94,7 +96,9 @@ public sealed class JournalImportTests
         var refusal = await Assert.ThrowsAsync<RaftPersistenceException>(
             () => application.ToListAsync(application.Queries.CurrentAllEvents(Offset.Sequence(10))));
         Assert.Contains("the journal that was imported", refusal.Message, StringComparison.Ordinal);
-        Assert.Equal(Offset.Sequence(1_000_000_000_000_000 + report.Events), report.LastOffset);
+        var firstOffset = (await server.EventsAsync())[0].Position;
+        Assert.InRange(firstOffset, 1_000_000_000_000_000, 2_000_000_000_000_000);
+        Assert.Equal(Offset.Sequence(firstOffset + report.Events - 1), report.LastOffset);
         Assert.Empty(await application.ToListAsync(application.Queries.CurrentAllEvents(report.LastOffset)));
     }
 

@@ -54,8 +54,8 @@ internal static class QueryRules
         }
 
         return new(
-            $"offset {offset} belongs to events that were lost when the group was restored from a backup, recovered or reset. "
-            + $"Rebuild the projection, or undo what it processed after offset {gap.After} and resume from its last "
+            $"offset {offset} belongs to events that were lost when the group was restored from a backup, recovered, reset or "
+            + $"replaced. Rebuild the projection, or undo what it processed after offset {gap.After} and resume from its last "
             + "remaining event");
     }
 

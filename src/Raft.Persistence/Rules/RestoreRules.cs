@@ -53,6 +53,9 @@ internal static class RestoreRules
         if (items.IsImport)
         {
             store.Totals = store.Totals with { Gaps = items.Gaps.With(new OffsetGap(0, store.Totals.LastPosition)) };
+
+            // A lost group may have imported the same journal, and issued offsets in the same range.
+            StartEpoch(store, new Epoch { Cause = EpochCause.Bootstrap, Timestamp = timestamp, Term = term });
         }
         else if (!store.Totals.IsRestoring)
         {

@@ -17,7 +17,7 @@ internal readonly record struct TermGap(long Term, OffsetGap Offsets)
     /// </summary>
     public const long OffsetsPerTerm = 100_000;
 
-    /// <summary>The term of a group's first election, whose offsets start at 1. The bootstrap takes term 1.</summary>
+    /// <summary>The term of a group's first election, which skips no offsets. The bootstrap takes term 1.</summary>
     public const long FirstTerm = 2;
 
     /// <summary>The most terms that one gap counts, so that a faulty term cannot exhaust the offsets.</summary>

@@ -19,6 +19,9 @@ internal sealed class AppliedLog(Func<object, string> describe)
     /// <summary>The number of snapshot restores.</summary>
     public int Restores { get; set; }
 
+    /// <summary>The epoch with which the group started; null until then.</summary>
+    public Epoch? FirstEpoch { get; set; }
+
     /// <summary>Formats a command or query. Raw bytes are normalized to <c>byte[]</c> first.</summary>
     public string Describe(object request) => describe(request is ReadOnlyMemory<byte> bytes ? bytes.ToArray() : request);
 

@@ -53,11 +53,19 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
         }
     }
 
-    public void OnEpochStarted(Epoch epoch) => (machine as IRestoreObserver)?.OnEpochStarted(epoch);
+    public void OnEpochStarted(Epoch epoch)
+    {
+        if (epoch.Cause == EpochCause.Bootstrap)
+        {
+            log.FirstEpoch = epoch;
+        }
+
+        (machine as IRestoreObserver)?.OnEpochStarted(epoch);
+    }
 
     public void OnRestored(long index)
     {
-        log.Restores++;
+        log.Restores += index == log.FirstEpoch?.Revision ? 0 : 1;
         (machine as IRestoreObserver)?.OnRestored(index);
     }
 }

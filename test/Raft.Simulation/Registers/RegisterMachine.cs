@@ -220,6 +220,12 @@ internal sealed class RegisterMachine(
 
     public void OnEpochStarted(Epoch epoch)
     {
+        // The model starts from an empty state, and takes its tokens and versions from the revisions.
+        if (epoch.Cause == EpochCause.Bootstrap)
+        {
+            return;
+        }
+
         Locks?.OnEpochStarted(epoch);
         replaced(_lastIndex, _restored, _registers, DigestOf(_registers, Locks));
     }

@@ -35,7 +35,13 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IResto
 
     public void OnConfiguration(long index, Configuration configuration) => Map = MapRules.ApplyConfiguration(Map, configuration);
 
-    public void OnEpochStarted(Epoch epoch) => Map = MapRules.Forget(Map, epoch.Timestamp);
+    public void OnEpochStarted(Epoch epoch)
+    {
+        if (epoch.Cause != EpochCause.Bootstrap)
+        {
+            Map = MapRules.Forget(Map, epoch.Timestamp);
+        }
+    }
 
     public void OnRestored(long revision)
     {

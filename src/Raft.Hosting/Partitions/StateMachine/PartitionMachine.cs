@@ -155,7 +155,7 @@ internal sealed partial class PartitionMachine
             return SlotEnvelope.Refusal;
         }
 
-        var slot = _slots[number] is { Machine: not null } filled ? filled : _slots[number] = new Slot(_factory(), 0, 0);
+        var slot = _slots[number] is { Machine: not null } filled ? filled : _slots[number] = StartSlot(command);
         Feeds?.Signal(number, command.Revision);
         var feed = Feeds?.CatchUp(slot.Machine!, slot.LastIndex);
 
@@ -167,6 +167,19 @@ internal sealed partial class PartitionMachine
         // The state machine need not report a command that changes nothing.
         feed?.Applied(slot.LastIndex, change: null);
         return SlotEnvelope.WrapResult(result);
+    }
+
+    /// <summary>Creates a slot's state for its first command, in a new epoch, because a lost group may have had it.</summary>
+    private Slot StartSlot(in Command command)
+    {
+        var epoch = new Epoch(EpochCause.Bootstrap, 0, command.Timestamp, command.LogTime)
+        {
+            Index = command.Index - 1,
+            Term = command.Term,
+        };
+        var slot = new Slot(_factory(), 0, 0).StartEpoch(epoch);
+        Feeds?.FeedOf(slot.Machine!).StartEpoch(epoch with { Revision = slot.LastIndex });
+        return slot;
     }
 
     private bool Open(OpenPartition open)

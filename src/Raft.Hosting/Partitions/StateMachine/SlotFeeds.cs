@@ -22,7 +22,7 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, RaftSet
 
     /// <summary>
     /// The feed that reports which slot received a command. Each key is a <see cref="SlotEnvelope"/> with the slot number,
-    /// and the indexes are the partition's log indexes.
+    /// and the indexes are the partition's revisions.
     /// </summary>
     public ChangeFeed Signals { get; } = new(settings.Watch.MaxBytes / FeedSizeDivisor);
 
@@ -36,15 +36,17 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, RaftSet
 
     public void Signal(int slot, long index) => Signals.Applied(index, new KeyChange(index, SlotEnvelope.Wrap(slot, []), null));
 
+    public ChangeFeed FeedOf(IStateMachine machine) => _feeds.TryGetValue(machine, out var feed)
+        ? feed
+        : throw new InvalidOperationException("the slot's state machine has no change feed");
+
     /// <summary>
     /// Returns the feed of a slot's state machine. The feed sees every command, so if it is behind the slot's revision, a
     /// restore, a move or an epoch has intervened, and it discards its history.
     /// </summary>
     public ChangeFeed CatchUp(IStateMachine machine, long revision)
     {
-        var feed = _feeds.TryGetValue(machine, out var found)
-            ? found
-            : throw new InvalidOperationException("the slot's state machine has no change feed");
+        var feed = FeedOf(machine);
         feed.Restored(revision);
         return feed;
     }
