@@ -486,6 +486,11 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         ForProduct("recovery: a forced recovery starts no epoch", "StateMachine/EntryApplier.cs",
             "(previousTerm, entry.Term)", "(previousTerm, previousTerm)")
             with { Needs = "locks,recover" },
+        ForProduct("recovery: a new group's revisions start at 1", "StateMachine/EntryApplier.cs",
+            "entry.Timestamp > 0", "entry.Timestamp < 0")
+            with { Needs = "typed,new group" },
+        ForPartitions("recovery: a new slot's revisions start at 1", "StateMachine/PartitionMachine.cs",
+            "0, command.Timestamp,", "0, 0,") with { Needs = "dictionary,new group" },
         ForHosting(
             "recovery: lock owners outlive a rewind", "Locks/StateMachine/Coordinator.cs", "State = State.RevokeOwners();", "")
             with { Needs = "locks,recover" },

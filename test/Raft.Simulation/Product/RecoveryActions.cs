@@ -83,6 +83,26 @@ internal static class RecoveryActions
         });
     }
 
+    /// <summary>Loses all disks, and bootstraps an empty group of the same name while clients keep their revisions.</summary>
+    public static async Task BootstrapAgainAsync(StepRun run)
+    {
+        if (PickService(run, static _ => true) is not { } service)
+        {
+            return;
+        }
+
+        await ExclusivelyAsync(run, service, async () =>
+        {
+            await CloseAsync(service);
+            var rewind = BeginRewind(service, service.Keys, static _ => []);
+            service.Deploy();
+            await run.Cluster.UntilAsync(() => service.DataGroups is [_, ..] groups && groups.TrueForAll(IsLed));
+            rewind.End = run.Cluster.Now;
+        });
+
+        static bool IsLed(ReplicaGroup group) => group.Leader is not null;
+    }
+
     /// <summary>Loses all replicas of a group but one, which may lag, and recovers the group from that one.</summary>
     public static async Task RecoverAsync(StepRun run)
     {

@@ -40,6 +40,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("restore", IsFault: false, RecoveryActions.RestoreAsync),
         new("wrong restore", IsFault: false, RecoveryActions.RestoreWrongArchiveAsync),
         new("new cluster", IsFault: false, RecoveryActions.RestoreIntoNewClusterAsync),
+        new("new group", IsFault: false, RecoveryActions.BootstrapAgainAsync),
         new("recover", IsFault: false, RecoveryActions.RecoverAsync),
         new("first volumes", IsFault: false, PodActions.LoseFirstVolumesAsync),
         new("volumes return", IsFault: false, PodActions.ReturnVolumesAsync),
