@@ -13,9 +13,10 @@ public sealed class ValueCopierTests
     {
         var cell = new Cell();
         byte[] bytes = [4];
+        byte[] sliced = [5];
         var state = new State(
             [cell], [cell], new() { [1] = [2] }, new() { [1] = new(cell) }, [3], bytes, [new("a")],
-            [cell], [cell], bytes, (1, cell));
+            [cell], [cell], sliced, (1, cell));
         var before = JsonSerializer.Serialize(state, WithFields);
 
         var copy = (State)ValueCopier.TryCopy(state)!;
@@ -25,6 +26,7 @@ public sealed class ValueCopierTests
         state.Sorted.Clear();
         state.Set.Clear();
         bytes[0]++;
+        sliced[0]++;
 
         Assert.Equal(before, JsonSerializer.Serialize(copy, WithFields));
         Assert.Same(state.Names, copy.Names);
