@@ -126,16 +126,19 @@ public sealed class HostileBytesTests
         });
 
     [Theory]
-    [InlineData("j.e", "05FFFFFFFFFFFFFFFF7F01")]
-    [InlineData("j.e", "05FFFFFFFF0701")]
-    [InlineData("r.s", "0301670161FFFFFFFF07")]
-    [InlineData("f.ir", "03FFFFFFFF07")]
-    [InlineData("p.ae", "0301670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
-        + "00000000FFFFFFFF0701")]
+    [InlineData("j.e", "06FFFFFFFFFFFFFFFF7F01")]
+    [InlineData("j.e", "06FFFFFFFF0701")]
+    [InlineData("r.s", "020167FFFFFFFF07")]
+    [InlineData("f.ir", "02FFFFFFFF07")]
+    [InlineData("p.ae", "0401670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
+        + "0000000000FFFFFFFF0701")]
     public void Huge_length_or_count_is_rejected_without_a_large_allocation(string manifest, string hex)
     {
         var bytes = Convert.FromHexString(hex);
-        Assert.Throws<MalformedMessageException>(() => Serializer.Read(bytes, manifest));
+        var failure = Assert.Throws<MalformedMessageException>(() => Serializer.Read(bytes, manifest));
+
+        // With an outdated first byte, the message would be rejected before its length is read.
+        Assert.DoesNotMatch("version|format", failure.Message);
         var before = GC.GetAllocatedBytesForCurrentThread();
         Assert.Throws<MalformedMessageException>(() => Serializer.Read(bytes, manifest));
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 20_000);
