@@ -37,8 +37,11 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
             {
                 await UntilAsync(members, () => members.All(static member => LastValue(member, "members") == "5"));
 
+                // The cluster may form before the group has elected a leader.
+                HostProcess leader = null!;
+                await UntilAsync(members, () => (leader = members.FirstOrDefault(IsLeader)!) is not null);
+
                 // In every other round the group's leader is on the minority side.
-                var leader = members.Single(member => member.Id == LastValue(members[0], "leader"));
                 var others = members.Remove(leader).Shuffle().ToArray();
                 HostProcess[] minority = cut % 2 == 1 ? [leader, others[0]] : others[..2];
                 var majority = members.Except(minority).ToArray();
@@ -56,6 +59,7 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
                     $"partition {cut}: {(Survives(minority) ? "two" : "three")} survived, the leader was {leader.Id}");
                 network.Heal();
 
+                bool IsLeader(HostProcess member) => member.Id == LastValue(members[0], "leader");
                 bool Survives(HostProcess[] side) => side.All(member =>
                     LastValue(member, "incarnation") == incarnations[member] && LastValue(member, "members") == $"{side.Length}");
                 bool IsDown(HostProcess[] side) => side.All(member => LastValue(member, "incarnation") != incarnations[member]);
