@@ -36,6 +36,6 @@ public sealed class CopiedDiskTests(ITestOutputHelper output)
         Directory.Delete(host.Options.DataDirectory, recursive: true);
         host.Start();
         await group.ConvergedAsync(second.Index);
-        Assert.Contains("after the backup", (await host.Client.GetAsync("key", stale: true)).Text, StringComparison.Ordinal);
+        Assert.Contains("after the backup", (await host.Client.GetAsync("key", "stale")).Text, StringComparison.Ordinal);
     }
 }

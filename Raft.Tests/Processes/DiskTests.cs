@@ -164,7 +164,7 @@ public sealed class DiskTests(ITestOutputHelper output)
 
         // The damaged server serves neither a status nor stale reads, and the others continue without it.
         Assert.Null(await victim.Client.StatusAsync());
-        Assert.Equal(503, (await victim.Client.GetAsync("w0-000003", stale: true)).Status);
+        Assert.Equal(503, (await victim.Client.GetAsync("w0-000003", "stale")).Status);
         await load.ProgressAsync(group);
         await group.LeaderAsync([.. group.Hosts.Where(host => host != victim)]);
         Assert.False(victim.HasExited);

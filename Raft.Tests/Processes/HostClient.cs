@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.ServerSentEvents;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
@@ -92,11 +93,11 @@ internal sealed class HostClient : IDisposable
     /// Reads a key. The response's index is the key's version, or 0 if the key does not exist. The outcome is Done for 200
     /// and 404.
     /// </summary>
-    public async Task<HostResponse> GetAsync(string key, bool stale = false)
+    public async Task<HostResponse> GetAsync(string key, string? consistency = null)
     {
         try
         {
-            using var response = await _http.GetAsync($"/kv/{key}" + (stale ? "?consistency=stale" : string.Empty));
+            using var response = await _http.GetAsync($"/kv/{key}" + (consistency is null ? null : $"?consistency={consistency}"));
             var text = await response.Content.ReadAsStringAsync();
             return response.StatusCode is HttpStatusCode.OK or HttpStatusCode.NotFound
                 ? new HostResponse((int)response.StatusCode, KnownOutcome.Done, IndexOf(response), text)
@@ -106,6 +107,32 @@ internal sealed class HostClient : IDisposable
             when (failure is HttpRequestException or TaskCanceledException or IOException or SocketException)
         {
             return new HostResponse(0, KnownOutcome.NotDone, 0, failure.Message);
+        }
+    }
+
+    /// <summary>Streams the writes from a revision until the stream ends, and returns the status; 0 if it broke.</summary>
+    public async Task<int> WatchAsync(long from, Action<JsonElement> onPut, CancellationToken cancellation)
+    {
+        try
+        {
+            var target = FormattableString.Invariant($"/watch?from={from}");
+            using var response = await _http.GetAsync(target, HttpCompletionOption.ResponseHeadersRead, cancellation);
+            await using var stream = await response.Content.ReadAsStreamAsync(cancellation);
+            await foreach (var item in SseParser.Create(stream).EnumerateAsync(cancellation))
+            {
+                if (item.EventType == "put")
+                {
+                    using var document = JsonDocument.Parse(item.Data);
+                    onPut(document.RootElement);
+                }
+            }
+
+            return (int)response.StatusCode;
+        }
+        catch (Exception failure)
+            when (failure is HttpRequestException or OperationCanceledException or IOException or SocketException)
+        {
+            return 0;
         }
     }
 

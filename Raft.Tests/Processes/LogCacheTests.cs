@@ -40,7 +40,7 @@ public sealed class LogCacheTests(ITestOutputHelper output)
         follower.Start();
 
         await group.ConvergedAsync(index);
-        Assert.Equal("value-150", (await follower.Client.GetAsync("k150", stale: true)).Text);
+        Assert.Equal("value-150", (await follower.Client.GetAsync("k150", "stale")).Text);
         Assert.Equal(isDamaged, follower.Output.Contains("installed a snapshot", StringComparison.Ordinal));
         Assert.Equal(isDamaged, leader.Output.Contains("repaired its storage", StringComparison.Ordinal));
         leader.Kill();

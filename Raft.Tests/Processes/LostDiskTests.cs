@@ -78,7 +78,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         await group.ConvergedAsync(written.Index);
         foreach (var host in group.Hosts)
         {
-            Assert.Contains("acknowledged 19", (await host.Client.GetAsync("key", stale: true)).Text, StringComparison.Ordinal);
+            Assert.Contains("acknowledged 19", (await host.Client.GetAsync("key", "stale")).Text, StringComparison.Ordinal);
         }
     }
 
@@ -154,7 +154,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
 
         await group.LeaderAsync();
         await group.ConvergedAsync(written.Index);
-        Assert.Contains("acknowledged", (await group["n1"].Client.GetAsync("key", stale: true)).Text, StringComparison.Ordinal);
+        Assert.Contains("acknowledged", (await group["n1"].Client.GetAsync("key", "stale")).Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -228,7 +228,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         await group.EventuallyAsync(
             async () => Assert.Equal(KnownOutcome.Done, (await firstServer.Client.PutAsync("other", "goes on")).Outcome));
         await group.ConvergedAsync(written.Index);
-        Assert.Contains("acknowledged", (await firstServer.Client.GetAsync("key", stale: true)).Text, StringComparison.Ordinal);
+        Assert.Contains("acknowledged", (await firstServer.Client.GetAsync("key", "stale")).Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -275,7 +275,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         group["n3"].Start();
         await group.LeaderAsync();
         await group.ConvergedAsync(written.Index);
-        Assert.Contains("goes on", (await group["n3"].Client.GetAsync("key", stale: true)).Text, StringComparison.Ordinal);
+        Assert.Contains("goes on", (await group["n3"].Client.GetAsync("key", "stale")).Text, StringComparison.Ordinal);
     }
 
     /// <summary>

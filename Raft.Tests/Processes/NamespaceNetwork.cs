@@ -132,6 +132,7 @@ internal sealed class NamespaceNetwork : IDisposable
 {
     private readonly NetworkNamespace _switch = new();
     private readonly List<NetworkNamespace> _hosts = [];
+    private readonly List<NetworkNamespace> _refusing = [];
 
     public NamespaceNetwork(int size = 3)
     {
@@ -162,8 +163,21 @@ internal sealed class NamespaceNetwork : IDisposable
     public void Cut(int from, int to) =>
         _switch.Run("nft", $"add rule bridge chaos forward ip saddr {Address(from)} ip daddr {Address(to)} drop");
 
+    /// <summary>
+    /// Resets and refuses the connections of some hosts to another, as if its process had died. That host is told nothing.
+    /// </summary>
+    public void Refuse(IEnumerable<int> from, int to)
+    {
+        var rules = "add table ip refusals; add chain ip refusals output { type filter hook output priority 0; }; "
+            + $"add rule ip refusals output ip daddr {Address(to)} meta l4proto tcp reject with tcp reset";
+        _refusing.AddRange(from.Select(number => this[number]));
+        Parallel.ForEach(_refusing, host => host.Run("nft", rules));
+    }
+
     public void Heal()
     {
+        _refusing.ForEach(static host => host.Run("nft", "delete table ip refusals"));
+        _refusing.Clear();
         _switch.Run("nft", "flush chain bridge chaos forward");
         for (var number = 1; number <= Size; number++)
         {

@@ -130,7 +130,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         {
             foreach (var key in keys)
             {
-                Assert.Equal($"value of {key}", (await host.Client.GetAsync(key, stale: true)).Text);
+                Assert.Equal($"value of {key}", (await host.Client.GetAsync(key, "stale")).Text);
             }
 
             Assert.Equal(keys, (await host.Client.ListAsync("key-")).Keys.Keys);
