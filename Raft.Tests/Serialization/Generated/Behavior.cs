@@ -84,7 +84,7 @@ internal sealed class Behavior
         }
 
         var type = value!.GetType();
-        var isUnordered = type.Namespace == "System.Collections.Frozen"
+        var isUnordered = type is { IsArray: false, Namespace: "System.Collections.Frozen" }
             || type.Name is "ImmutableHashSet`1" or "ImmutableDictionary`2" or "ConcurrentDictionary`2";
         var texts = parts.Select(Describe);
         var references = _references.GetValueOrDefault(value) > 1 ? $"x{_references[value]}" : null;
