@@ -61,8 +61,15 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
     public bool IsRecovering
     {
         get => Rules.IsSuspended;
-        set => Rules.IsSuspended = value;
+        set
+        {
+            RecoveredAt = IsRecovering ? cluster.Now : RecoveredAt;
+            Rules.IsSuspended = value;
+        }
     }
+
+    /// <summary>When the last recovery ended; null if there was none.</summary>
+    public TimeSpan? RecoveredAt { get; private set; }
 
     /// <summary>Whether the operator keeps the clients away.</summary>
     public bool IsClosed { get; set; }

@@ -20,6 +20,9 @@ internal sealed class SimulatedCluster : ClientEnvironment
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
+    // Discovery judges by responses that may be four rounds old.
+    private static readonly TimeSpan DiscoveryLag = TimeSpan.FromSeconds(12);
+
     private readonly SeededRandom _ids;
     private long _lastNumber;
 
@@ -165,7 +168,7 @@ internal sealed class SimulatedCluster : ClientEnvironment
             Trace(incarnation?.Name ?? string.Empty, $"{entry.LogLevel()} {entry.Message}");
         }
 
-        if (entry is Warning && !Services.Exists(static service => service.IsRecovering)
+        if (entry is Warning && !Services.Exists(service => service.IsRecovering || Now - service.RecoveredAt < DiscoveryLag)
             && $"{entry.Message}".Contains("offline recover", StringComparison.Ordinal))
         {
             Report($"a server advises a forced recovery, although no majority is lost; {entry.Message}");

@@ -50,6 +50,11 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("recover map", IsFault: false, RecoveryActions.RecoverMapAsync),
     ];
 
+    // These may lose the state that records an epoch. The next one then begins at the clock, which must not have gone back
+    // (docs/operations/troubleshooting.md, After a rewind).
+    private static readonly ImmutableArray<string> NeedRightClocks =
+        ["new cluster", "new group", "recover", "first volumes", "volumes return", "reset", "rebuild", "recover map"];
+
     // Until then the groups are still bootstrapping, and most steps would find nothing to act on.
     private static readonly TimeSpan FirstAt = TimeSpan.FromSeconds(4);
 
@@ -59,11 +64,12 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
     public static Schedule DrawSchedule(ulong seed, TimeSpan duration)
     {
         var steps = new List<Step>();
-        foreach (var kind in Kinds)
+        var stepsClocks = SeededRandom.Stream(seed, "clocks").Chance(0.15);
+        foreach (var kind in Kinds.Where(kind => !stepsClocks || !NeedRightClocks.Contains(kind.Name)))
         {
             var random = SeededRandom.Stream(seed, $"step {kind.Name}");
             var isCommon = kind.Name is "backup" or "split" or "merge" or "divergence";
-            var isDrawn = random.Chance(isCommon ? 0.6 : 0.3);
+            var isDrawn = kind.Name == "clock step" ? stepsClocks : random.Chance(isCommon ? 0.6 : 0.3);
             var interval = TimeSpan.FromSeconds(isCommon ? random.Pick(6, 15) : random.Pick(8, 20, 40));
             for (var at = FirstAt + random.Around(interval); isDrawn && at < duration; at += random.Around(interval))
             {
