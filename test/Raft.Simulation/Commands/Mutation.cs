@@ -551,7 +551,8 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         ForProduct("deployment: the verdict hides a dispute", "Servers/Health/GroupHealth.cs",
             "if (Dispute is not { } dispute)", "if (Dispute is not { Index: < 0 } dispute)") with { Needs = "divergence" },
         ForProduct("deployment: a first start advises a forced recovery", "Servers/Discovery/LostMajority.cs",
-            " && !configuration.MatchesJournal(server.Id, server.Journal)", " && status.Term > 1"),
+            " && !configuration.MatchesJournal(server.Id, server.Journal)", " && status.Term > 1")
+            with { Needs = "slow start,discovery" },
         ForProduct("deployment: an election advises a forced recovery", "Servers/Health/GroupHealth.cs",
             "state is not (MemberState.Empty or MemberState.Unreachable)", "state < MemberState.Lagging"),
         ForProduct("deployment: contact does not end a suspicion", "Node/State/LeaderTracker.cs",

@@ -10,6 +10,19 @@ internal static class PodActions
     // Two elections, and a lookup of the names.
     private static readonly TimeSpan TimeToMeet = TimeSpan.FromSeconds(7);
 
+    /// <summary>Cuts the first candidate of a new group off, while the other servers are still empty.</summary>
+    public static async Task StallFirstElectionAsync(StepRun run)
+    {
+        var service = run.Pick(run.Cluster.Services)!;
+        await run.AwaitAsync(() => service.Root.Replicas.Any(static one => one.Node?.Term > 1));
+        if (service.Root.Elections <= 1 && !service.IsRewinding
+            && service.Root.Replicas.FirstOrDefault(static one => one.Node is { Term: > 1, Log.LastIndex: 1 or 2 }) is { } first)
+        {
+            run.Begin($"{first.Id}");
+            await ClusterFaults.IsolateAsync(run, [service], first.Id, share: 1);
+        }
+    }
+
     /// <summary>
     /// Loses the volumes of the servers that once bootstrapped the group, and recovers it from a later one. The recovery
     /// restarts all pods, and the survivor's comes late.

@@ -42,6 +42,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("new cluster", IsFault: false, RecoveryActions.RestoreIntoNewClusterAsync),
         new("new group", IsFault: false, RecoveryActions.BootstrapAgainAsync),
         new("recover", IsFault: false, RecoveryActions.RecoverAsync),
+        new("slow start", IsFault: false, PodActions.StallFirstElectionAsync),
         new("first volumes", IsFault: false, PodActions.LoseFirstVolumesAsync),
         new("volumes return", IsFault: false, PodActions.ReturnVolumesAsync),
         new("demote", IsFault: false, PodActions.DemoteAsync),
@@ -71,7 +72,8 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
             var isCommon = kind.Name is "backup" or "split" or "merge" or "divergence";
             var isDrawn = kind.Name == "clock step" ? stepsClocks : random.Chance(isCommon ? 0.6 : 0.3);
             var interval = TimeSpan.FromSeconds(isCommon ? random.Pick(6, 15) : random.Pick(8, 20, 40));
-            for (var at = FirstAt + random.Around(interval); isDrawn && at < duration; at += random.Around(interval))
+            var first = kind.Name == "slow start" ? TimeSpan.FromSeconds(1) : FirstAt + random.Around(interval);
+            for (var at = first; isDrawn && at < duration; at += random.Around(interval))
             {
                 steps.Add(new Step(kind, random.NextBits()) { Kind = kind.Name, At = at });
             }
