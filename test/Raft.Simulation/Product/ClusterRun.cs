@@ -151,6 +151,16 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
     /// <summary>Checks that a healthy leader stays while one follower after another loses its connection for a moment.</summary>
     private async Task CheckLeaderStaysAsync(ReplicaGroup group)
     {
+        // A replica that is retired meanwhile would send false hints to all followers at once, and they may depose a leader.
+        var hints = cluster.World.Hints;
+        cluster.World.Hints = null;
+        await cluster.DelayAsync(TimeSpan.FromSeconds(2));
+        await SendHintsInTurnAsync(group);
+        cluster.World.Hints = hints;
+    }
+
+    private async Task SendHintsInTurnAsync(ReplicaGroup group)
+    {
         if (group.Leader is not { Node.Term: var term } leader)
         {
             return;

@@ -121,7 +121,11 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     private async Task DeliverAsync(Replica replica, OutboxDelivery delivery)
     {
         var (name, list, _) = (SecondRelease.Bulletin)TypedPayloads.Decode<SecondRelease.Bulletin>(delivery.Payload)!;
-        var term = replica.Node?.Term ?? 0;
+
+        // A state machine that was blocked a moment ago may not have heard yet that its node was deposed.
+        var blockedUntil = replica.Server.Incarnation!.BlockedUntil;
+        var isCatchingUp = blockedUntil > 0 && Cluster.Now.Ticks < blockedUntil + TimeSpan.TicksPerSecond;
+        var term = isCatchingUp ? 0 : replica.Node?.Term ?? 0;
         Keys.Find(key => key.Name == name)!.Observe(list, TimeSpan.Zero, "a message");
         if (FindViolation(replica.Group, term, delivery.Id, list) is { } violation)
         {
