@@ -79,7 +79,9 @@ public sealed class AdmissionTests(ITestOutputHelper output) : GroupTest(output,
         await Task.WhenAll(admitted.Select(ResponseTo));
         await AssertResponsesMatchState(admitted);
         Assert.DoesNotContain("refused", leader.Applied);
-        Assert.Equal(0, (await StatusOf(leader)).InFlight);
+
+        // The state machine responds to a client before it reports its progress to the node.
+        await Eventually(async () => Assert.Equal(0, (await StatusOf(leader)).InFlight));
     }
 
     [Fact]

@@ -76,7 +76,7 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
         Output.WriteLine($"{retained} bytes are retained for {applied} applied commands");
         Assert.InRange(retained, long.MinValue, 80_000_000 + (applied * 20_000L));
         Assert.Equal((leader.Id, term), ((await Leader()).Id, (await StatusOf(leader)).Term));
-        Assert.Equal(0, (await StatusOf(leader)).InFlight);
+        await Eventually(async () => Assert.Equal(0, (await StatusOf(leader)).InFlight));
     }
 
     private static int MailboxSizeOf(IActorRef actor) => ((ActorRefWithCell)actor).Underlying.NumberOfMessages;
