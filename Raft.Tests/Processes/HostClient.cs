@@ -97,7 +97,8 @@ internal sealed class HostClient : IDisposable
     {
         try
         {
-            using var response = await _http.GetAsync($"/kv/{key}" + (consistency is null ? null : $"?consistency={consistency}"));
+            var query = consistency is null ? null : $"?consistency={consistency}";
+            using var response = await _http.GetAsync($"/kv/{key}{query}");
             var text = await response.Content.ReadAsStringAsync();
             return response.StatusCode is HttpStatusCode.OK or HttpStatusCode.NotFound
                 ? new HostResponse((int)response.StatusCode, KnownOutcome.Done, IndexOf(response), text)

@@ -23,7 +23,8 @@ internal static class HistoryJudge
         var watches = history.Where(static one => one.Kind is EventKind.WatchStart or EventKind.Change);
         return
         [
-            .. applied.Select(one => CheckValue(one, writes.GetValueOrDefault(one.Value!), versions[one.Value!])).OfType<string>(),
+            .. applied.Select(one => CheckValue(one, writes.GetValueOrDefault(one.Value!), versions[one.Value!]))
+                .OfType<string>(),
             .. versions.Values.GroupBy(static one => one.Version).Where(static same => same.Count() > 1)
                 .Select(static same => $"a version was issued twice: {string.Join(" and ", same)}"),
             .. observations.Concat(lateWrites).GroupBy(static one => one.Key).SelectMany(CheckRealTime),
