@@ -199,7 +199,7 @@ public sealed class BankTests : IDisposable
     /// <summary>Corrupts a file of the leader or of a random server, and waits until the group is healthy again.</summary>
     private async Task DamageAsync(Application auditor, string group, int round, Random random)
     {
-        var before = await AwaitHealthyAsync(auditor, group, "the group is healthy");
+        var before = await AwaitHealthyAsync(auditor, group, "the group is healthy", mayBeDamaged: false);
         var victim = round % 2 == 0 ? int.Parse(before[0].LeaderId.Value, provider: null) : random.Next(3);
         var directory = Path.Combine(_processes[victim].Options.DataDirectory, group, $"{victim}");
         var database = Path.Combine(directory, "state", "entities.db");
@@ -219,14 +219,14 @@ public sealed class BankTests : IDisposable
 
         var damage = FileDamage.Inflict(files[random.Next(files.Length)], random);
         await StepAsync($"{victim} ({before[victim].Role}): {damage}", MoreTransfersAsync());
-        var after = await AwaitHealthyAsync(auditor, group, "the group is healthy again");
+        var after = await AwaitHealthyAsync(auditor, group, "the group is healthy again", mayBeDamaged: true);
         _output.WriteLine($"repairs: {string.Join(", ", after.Select(static status => status.Integrity.Repairs))}");
     }
 
     /// <summary>
     /// Waits until a new replica consistency check finds all three replicas equal and no server reports an integrity problem.
     /// </summary>
-    private async Task<RaftStatus[]> AwaitHealthyAsync(Application auditor, string group, string description)
+    private async Task<RaftStatus[]> AwaitHealthyAsync(Application auditor, string group, string description, bool mayBeDamaged)
     {
         var healthy = CheckAsync();
         await StepAsync(description, healthy);
@@ -239,8 +239,24 @@ public sealed class BankTests : IDisposable
             var client = RaftClient.Start(system, settings with { Timeout = StepTimeout }, $"verify-{Guid.NewGuid():N}");
             while (true)
             {
-                var check = await client.VerifyReplicasAsync(cancellationToken: _cancellation.Token);
-                Assert.True(check.Outcome is CheckOutcome.Consistent or CheckOutcome.Inconclusive, check.Summary);
+                ConsistencyCheck check;
+                try
+                {
+                    check = await client.VerifyReplicasAsync(cancellationToken: _cancellation.Token);
+                }
+                catch (RaftRequestException failure) when (failure.Outcome == Outcome.Unknown)
+                {
+                    // A leader that finds its damage gives up its leadership, also while it commits the start of the check.
+                    _output.WriteLine(failure.Message);
+                    continue;
+                }
+
+                // The check scrubs each state first, so it may find the damage before the server's own scrubber does.
+                _output.WriteLine(check.Summary);
+                Assert.True(
+                    check.Outcome is CheckOutcome.Consistent or CheckOutcome.Inconclusive
+                    || (mayBeDamaged && check.Outcome == CheckOutcome.Damaged),
+                    check.Summary);
                 var statuses = await Task.WhenAll(_branches.Select(branch => StatusAsync(auditor, branch, group, 0)));
                 if (check.Replicas.All(static replica => replica.Outcome == ReplicaOutcome.Agrees)
                     && statuses.All(static status => status.Integrity.Problem is null && !status.LeaderId.IsNone))
