@@ -1,3 +1,4 @@
+using Raft.Actors.Protocol.Serialization;
 using Raft.Simulation.Product;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
 
@@ -33,6 +34,22 @@ public sealed class ReturnedMajorityTests
         Assert.False(Twice.Abandons(Once, Second + 1, 120));
         Assert.True(Twice.Abandons(Once, Second + 1, 121));
         Assert.True(Once.Abandons(rival, Second - 3, 91));
+    }
+
+    [Fact]
+    public void Server_that_missed_many_recoveries_is_recognized_or_rejects_the_terms_of_the_group()
+    {
+        var history = Once;
+        for (var count = 2L; count <= 300; count++)
+        {
+            history = history.Add(new ForcedRecovery(count << TermLimits.ElectionBits, history.Term, 100 + count));
+
+            var isRejected = TermLimits.GetInvalidReason(history.Term, current: uint.MaxValue, hasEntries: true) is not null;
+            Assert.True(isRejected || history.Abandons(RecoveryHistory.None, 5, 101), $"after {count} recoveries");
+        }
+
+        var configuration = new Configuration([new Server(new ServerId("n1"), "address")]) { Recoveries = history };
+        Assert.Equal(history, ConfigurationCodec.Decode(ConfigurationCodec.Encode(configuration)).Recoveries);
     }
 
     [Theory]

@@ -9,8 +9,11 @@ internal readonly record struct ForcedRecovery(long Term, long LastLogTerm, long
 /// </summary>
 internal sealed class RecoveryHistory(ImmutableArray<ForcedRecovery> all) : IEquatable<RecoveryHistory>
 {
-    /// <summary>Every peer message carries the history, so only this many recoveries are kept.</summary>
-    public const int MaxLength = 8;
+    /// <summary>
+    /// Every peer message carries the history, so only this many recoveries are kept. A server that has missed more of them
+    /// rejects the group's terms as implausible, and so keeps its entries too.
+    /// </summary>
+    public const int MaxLength = 260;
 
     public static RecoveryHistory None { get; } = new([]);
 

@@ -13,6 +13,7 @@ internal static class ConfigurationCodec
 
     // The smallest encoded server, in bytes: a one-character ID, an empty address, the suffrage and the journal.
     private const int MinimumServerSize = 12;
+    private const int MinimumRecoverySize = 3;
 
     /// <summary>Writes a configuration as the data of a log entry.</summary>
     public static EncodedPayload Encode(Configuration configuration)
@@ -82,7 +83,7 @@ internal static class ConfigurationCodec
 
     public static void WriteRecoveries(ref WireWriter writer, RecoveryHistory recoveries)
     {
-        writer.Byte((byte)recoveries.All.Length);
+        writer.Index(recoveries.All.Length);
         foreach (var recovery in recoveries.All)
         {
             writer.Index(recovery.Term);
@@ -93,13 +94,24 @@ internal static class ConfigurationCodec
 
     public static RecoveryHistory ReadRecoveries(ref WireReader reader)
     {
-        var recoveries = RecoveryHistory.None;
-        for (int remaining = reader.Choice(RecoveryHistory.MaxLength, "number of recoveries"); remaining > 0; remaining--)
+        var count = reader.Count(MinimumRecoverySize);
+        if (count == 0)
         {
-            recoveries = recoveries.Add(new ForcedRecovery(reader.Index(), reader.Index(), reader.Index()));
+            return RecoveryHistory.None;
         }
 
-        return recoveries;
+        if (count > RecoveryHistory.MaxLength)
+        {
+            throw new MalformedMessageException($"{count} recoveries exceed the limit of {RecoveryHistory.MaxLength}");
+        }
+
+        var recoveries = new ForcedRecovery[count];
+        for (var i = 0; i < count; i++)
+        {
+            recoveries[i] = new ForcedRecovery(reader.Index(), reader.Index(), reader.Index());
+        }
+
+        return new RecoveryHistory(ImmutableCollectionsMarshal.AsImmutableArray(recoveries));
     }
 
     private static Server ReadServer(ref WireReader reader) =>
