@@ -17,6 +17,22 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    public async Task Leave_fails_when_no_quorum_returns()
+    {
+        using var group = new HostGroup(output);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        var others = group.Hosts.Where(host => host != leader).ToList();
+        others.ForEach(static host => host.Kill());
+
+        var (code, printed, error) = await HostCommands.RunAsync("member", "leave", "--url", $"{leader.Options.Http}");
+
+        Assert.Equal(1, code);
+        Assert.Contains("no quorum has returned", error);
+        Assert.DoesNotContain("may be stopped", printed);
+    }
+
+    [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
     public async Task Every_command_works_even_when_a_server_is_down()
     {

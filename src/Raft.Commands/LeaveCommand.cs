@@ -13,7 +13,7 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    // Stopping a server of a group that stays down takes nothing away, and may be the first step of its recovery.
+    // Stopping a server may be the first step of a recovery, so a hook must not wait for ever in a group that stays down.
     private static readonly TimeSpan MaxWaitWithoutQuorum = TimeSpan.FromMinutes(1);
 
     private string? _lastReason;
@@ -33,7 +33,7 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
 
             using var server = new FailoverHttpClient([url], ServerOptions.MembershipChangeTimeout);
             var leave = new LeaveCommand(server, parsed.Output(), cancellationToken);
-            var id = await leave.WaitUntilSpareAsync();
+            var (id, outage) = await leave.WaitUntilSpareAsync();
             if (parsed.GetValue(forGood) || (parsed.GetValue(statefulSet) is { } name && await leave.IsScaledAwayAsync(name, id)))
             {
                 // Replicas may have nowhere to go, so the server keeps its other votes until they have moved.
@@ -42,6 +42,12 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
                 {
                     await leave.RemoveAsync(id, group);
                 }
+            }
+            else if (outage is not null)
+            {
+                await parsed.Error().WriteLineAsync(
+                    $"{outage}, so it is unknown whether the next one needs {id}; see 'raftctl status' before you stop it");
+                return ExitCode.Failure;
             }
             else if (await leave.FindFragileGroupAsync(id) is { } fragile)
             {
@@ -57,8 +63,8 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
         return command;
     }
 
-    /// <returns>The server's id.</returns>
-    private async Task<string> WaitUntilSpareAsync()
+    /// <returns>The server's id, and the outage that ended the wait; null if the server is spare.</returns>
+    private async Task<(string Id, string? Outage)> WaitUntilSpareAsync()
     {
         var outage = new Stopwatch();
         while (true)
@@ -68,7 +74,7 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
             var groups = cluster["groups"]!.AsArray().Where(group => names.Contains((string?)group!["name"])).ToList();
             if (groups.Count == 0)
             {
-                return $"{cluster["server"]}";
+                return ($"{cluster["server"]}", null);
             }
 
             if (groups.Exists(static group => (bool)group!["hasQuorum"]!))
@@ -77,8 +83,7 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
             }
             else if (outage.Elapsed >= MaxWaitWithoutQuorum)
             {
-                await output.WriteLineAsync($"no quorum has returned for a minute in {string.Join(", ", names)}");
-                return $"{cluster["server"]}";
+                return ($"{cluster["server"]}", $"no quorum has returned for a minute in {string.Join(", ", names)}");
             }
             else
             {
