@@ -150,6 +150,19 @@ public sealed class RebuildPlanTests
         Assert.Equal(9000, OpenPartition.Of(map, map.Find(1)!).Fence);
     }
 
+    [Theory]
+    [InlineData(9000, null)]
+    [InlineData(7, 9000L)]
+    public void Rebuild_continues_above_the_moves_of_the_lost_map_although_the_clock_is_behind(long concluded, long? openMove)
+    {
+        var plan = Plan((1, Claim(0, 512, concluded) with { OpenMove = openMove }), (2, Claim(512, 1024)), (3, Claim(0, 0)));
+
+        var rebuilt = MapRules.Apply(Map, plan.ToCommand(), timestamp: 50).Map!;
+
+        Assert.Equal(9001, ((OpenPartition)plan.AlignmentOf(2)).Fence);
+        Assert.Equal(9001, rebuilt.Generation);
+    }
+
     private static Ownership Claim(int first, int end, long concluded = 0) =>
         new([.. Enumerable.Range(first, end - first)], [], null, concluded, new Members(1, [new Member("a", "address", true)]));
 

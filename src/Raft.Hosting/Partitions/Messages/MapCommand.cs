@@ -100,7 +100,11 @@ internal sealed record ReportReplicas(string Server, FoundReplicas Found) : Serv
 internal sealed record AdoptReplicas : MapCommand;
 
 /// <summary>Ends a rebuild with what the partitions have reported (<see cref="Ownership"/>).</summary>
-internal sealed record CompleteRebuild(ImmutableArray<int> Owners, ImmutableArray<Partition> Partitions) : MapCommand;
+internal sealed record CompleteRebuild(ImmutableArray<int> Owners, ImmutableArray<Partition> Partitions) : MapCommand
+{
+    /// <summary>The fence that the partitions were given, and so the lowest generation with which the map may continue.</summary>
+    public long Fence { get; init; }
+}
 
 /// <summary>Reads the partition map. The result contains the map only if it differs from the caller's cached one.</summary>
 /// <param name="Known">The generation of the cached map.</param>

@@ -93,6 +93,12 @@ public sealed record PartitionMap
         && !AwaitsTarget(id) && !IsRebuilding;
 
     /// <summary>
+    /// Whether a partition must be repaired if it is lost. A merge's source has no slots once its last move is committed, but
+    /// that move cannot end without it.
+    /// </summary>
+    internal bool IsNeeded(Partition partition) => partition.IsBootstrapped && !IsUnused(partition.Id);
+
+    /// <summary>
     /// Whether a partition is the source of a committed, cancelled move whose target has not taken over yet. Until then the
     /// source keeps its data.
     /// </summary>

@@ -9,7 +9,7 @@ internal sealed record LostPartition(Partition Partition, int Slots, ImmutableAr
     /// <summary>Returns what is left of a partition, or null with the reason why it does not count as lost.</summary>
     public static LostPartition? Find(PartitionMap map, Survey survey, int id, out string refusal)
     {
-        if (map.Find(id) is not { IsBootstrapped: true } partition || map.IsUnused(id))
+        if (map.Find(id) is not { } partition || !map.IsNeeded(partition))
         {
             refusal = map.NeedsRebuild && !map.IsRebuilding
                 ? PartitionMap.RebuildAdvice

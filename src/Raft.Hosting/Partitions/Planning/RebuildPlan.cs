@@ -10,6 +10,7 @@ internal sealed class RebuildPlan
     private readonly IReadOnlyDictionary<int, Ownership> _claims;
     private readonly int[] _owners = new int[Slots.Count];
     private readonly int _unclaimed;
+    private readonly long _fence;
 
     /// <summary>Assigns the slots that a partition claims.</summary>
     /// <param name="map">The map that is being rebuilt.</param>
@@ -18,6 +19,10 @@ internal sealed class RebuildPlan
     {
         _map = map;
         _claims = claims;
+
+        // The generation came from the clock, which may be behind the one that gave the lost map its generation.
+        var lastMove = claims.Values.Select(static claim => Math.Max(claim.Concluded, claim.OpenMove ?? 0)).Append(0).Max();
+        _fence = lastMove > map.Generation ? lastMove + 1 : map.Generation;
 
         // A partition that took over a slot, by a move or a reset, has concluded a later move than the previous owner. Fixed
         // partitions know no moves, but a reset gives them a higher ID.
@@ -75,7 +80,7 @@ internal sealed class RebuildPlan
             }
         }
 
-        return new CompleteRebuild([.. owners], [.. partitions.OrderBy(static partition => partition.Id)]);
+        return new CompleteRebuild([.. owners], [.. partitions.OrderBy(static partition => partition.Id)]) { Fence = _fence };
     }
 
     /// <summary>
@@ -86,7 +91,7 @@ internal sealed class RebuildPlan
         ? new StartPartitionEpoch()
         : new OpenPartition([.. Enumerable.Range(0, Slots.Count).Where(slot => _owners[slot] == partition)])
         {
-            Fence = _map.Generation,
+            Fence = _fence,
         };
 
     // A recovered source may have lost the freeze of a move, and a recovered target its conclusion.

@@ -34,7 +34,7 @@ internal static partial class MapRules
             MergePartitions merge => Merge(map with { ReshapingError = null }, merge),
 
             AdoptReplicas => Adopt(map, timestamp),
-            CompleteRebuild rebuild => Complete(map, rebuild),
+            CompleteRebuild rebuild => Complete(map with { Generation = Math.Max(map.Generation, rebuild.Fence) }, rebuild),
             CancelReshaping => new(DetachMove(map) with { Reshaping = null, ReshapingError = null }),
             AbandonReshaping abandon when map is { Reshaping: not null, Move: { IsCommitted: false } move }
                 && move.Id == abandon.Move => new(map with { Reshaping = null, ReshapingError = abandon.Reason }),
@@ -229,16 +229,12 @@ internal static partial class MapRules
             }),
         RecoverPartition recover when map.FindServer(recover.Server) is not { IsMember: true } =>
             Refuse($"{recover.Server} is not a member of the map's group; add it again first"),
-        RecoverPartition recover when IsNeeded(map, partition) && partition.Replicas.Contains(recover.Server) =>
+        RecoverPartition recover when map.IsNeeded(partition) && partition.Replicas.Contains(recover.Server) =>
             new(Recover(map, partition.Id, recover.Server)),
-        ResetPartition when IsNeeded(map, partition) => new(Reset(map, partition.Id)),
+        ResetPartition when map.IsNeeded(partition) => new(Reset(map, partition.Id)),
         RetirePartition when map.IsUnused(partition.Id) => new(Replace(map, partition, null)),
         _ => Outdated,
     };
-
-    // A merge's source has no slots once its last move is committed, but that move cannot end without it.
-    private static bool IsNeeded(PartitionMap map, Partition partition) =>
-        partition.IsBootstrapped && !map.IsUnused(partition.Id);
 
     // A partition's initial servers never change before it is bootstrapped, because two different lists could bootstrap two
     // groups. A server that must still delete its old replica of the partition is rejected, because it would delete the new
