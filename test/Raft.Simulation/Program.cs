@@ -42,7 +42,7 @@ catch (UsageException exception)
               prints the trace hashes of N seeds, for comparison with those of another process
           hashes --check [--parallel P]
               runs the seeds in Traces/hashes.txt; exits with 1 if a hash differs from that file
-          mutations [--seeds N] [--only TEXT]
+          mutations [--kind KIND] [--seeds N] [--only TEXT]
               injects bugs into a copy of the library, one at a time, and counts the seeds needed to detect each;
               exits with 1 if a bug is not detected
         """);

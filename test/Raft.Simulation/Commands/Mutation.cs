@@ -528,6 +528,14 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "        replica.Changes?.Restored(Revision);\n", string.Empty),
         ForPartitions("typed watch: a slot's feed misses a move", "StateMachine/SlotFeeds.cs", "feed.Restored(revision);", "")
             with { Needs = "typed" },
+        ForProduct("deployment: a removed server that still runs is added again", "Servers/Discovery/DiscoveryPlanner.cs",
+            "policy.Readmits && server.IsNewcomer && ", "policy.Readmits && ") with { Needs = "discovery,remove" },
+        ForProduct("deployment: survivors are ranked by index before term", "Servers/Health/GroupHealth.cs",
+            "(member.Status!.LastLogTerm, member.Status.LastLogIndex)",
+            "(member.Status!.LastLogIndex, member.Status.LastLogTerm)") with { Needs = "cut" },
+        ForHosting("deployment: a lock that survives a recovery gets no new time to live",
+            "Locks/StateMachine/CoordinationState.cs", "owner.Renew(Now) with { IsRevoked", "owner with { IsRevoked")
+            with { Needs = "locks,recover" },
         ForProduct("deployment: survivors do not prevent a bootstrap", "Node/Identity/GroupBootstrapper.cs",
             "state.Identity.AddSurvivor(survivor);", string.Empty) with { Needs = "first volumes,large,list" },
         ForProduct("deployment: no time to hear of survivors", "Node/RaftNode.Recovery.cs",
@@ -557,9 +565,9 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "state is not (MemberState.Empty or MemberState.Unreachable)", "state < MemberState.Lagging"),
         ForProduct("deployment: contact does not end a suspicion", "Node/State/LeaderTracker.cs",
             "        IsSuspected = false;\n", string.Empty),
-        ForPartitions("deployment: a merge's lost source cannot be recovered", "StateMachine/MapRules.cs",
-            "partition.IsBootstrapped && !map.IsUnused(partition.Id);",
-            "map.IsRebuilding || CheckServing(map, partition.Id) is null;") with { Needs = "sharded,recover" },
+        ForPartitions("deployment: a merge's lost source cannot be recovered", "Model/PartitionMap.cs",
+            "partition.IsBootstrapped && !IsUnused(partition.Id);",
+            "partition.IsBootstrapped && (IsRebuilding || Owners.Contains(partition.Id));") with { Needs = "sharded,recover" },
     ];
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>

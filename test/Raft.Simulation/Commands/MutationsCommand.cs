@@ -17,9 +17,12 @@ internal static partial class MutationsCommand
 
     public static int Run(string[] args)
     {
-        var arguments = new Arguments(args, "--seeds", "--only");
+        var arguments = new Arguments(args, "--seeds", "--only", "--kind");
         var seeds = arguments.Number("--seeds") ?? 2000;
         var only = (arguments.Text("--only") ?? string.Empty).Split(',');
+        var kind = CaseArguments.KindOf(arguments);
+        var selected = Mutation.All.Where(mutation => kind is null || mutation.Kind == kind)
+            .Where(mutation => only.Any(part => mutation.Name.Contains(part, StringComparison.OrdinalIgnoreCase)));
         var root = Root();
         var copy = Directory.CreateTempSubdirectory("raft-mutations-").FullName;
         var missed = 0;
@@ -29,8 +32,7 @@ internal static partial class MutationsCommand
             Copy(root, copy);
             Build(copy, "the unmodified library", Simulation);
             Console.WriteLine("| bug | seeds | found as |\n|---|---|---|");
-            foreach (var mutation in Mutation.All.Where(
-                mutation => only.Any(part => mutation.Name.Contains(part, StringComparison.OrdinalIgnoreCase))))
+            foreach (var mutation in selected)
             {
                 Detection? detection;
                 try

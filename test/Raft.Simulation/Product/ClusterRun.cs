@@ -88,7 +88,9 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             Services.Add(service);
             service.Start();
             cluster.Spawn(() => Runbook.ChangeMembersAsync(service));
-            cluster.Spawn(new VerdictRules(service).RunAsync);
+            var verdictRules = new VerdictRules(service);
+            cluster.Spawn(verdictRules.RunAsync);
+            cluster.Spawn(verdictRules.CheckSurvivorsAsync);
         }
     }
 

@@ -62,20 +62,25 @@ internal sealed class Deployment(Service service)
         var contacts = isRoot
             ? _servers[observer].Process.ContactsOf(service.Name).Prepend(self)
             : state.Map.AddressesOf(state.Map.Find(group.Id)!.Replicas);
-        var health = await GroupHealth.SurveyAsync(group.Name, self, [.. contacts], AskAsync);
+        var health = await GroupHealth.SurveyAsync(
+            group.Name, self, [.. contacts], address => AskAsync(observer, group, address));
         return health with { OtherHistory = isRoot ? ReportOf(observer)?.OtherHistory : null };
+    }
 
-        async Task<RaftStatus?> AskAsync(string address)
+    /// <summary>Returns a server's status in the service's own group, whichever links are cut; null if it is down.</summary>
+    public Task<RaftStatus?> AskLocallyAsync(ServerId server) =>
+        AskAsync(server, service.Root, service.ProcessOf(server).Address);
+
+    private async Task<RaftStatus?> AskAsync(ServerId observer, ReplicaGroup group, string address)
+    {
+        try
         {
-            try
-            {
-                var server = state.Connect(observer, group.Id, address);
-                return await server.AskRemoteAsync(new GetStatus(), StatusTimeout, CancellationToken.None) as RaftStatus;
-            }
-            catch (AskTimeoutException)
-            {
-                return null;
-            }
+            var server = service.State.Connect(observer, group.Id, address);
+            return await server.AskRemoteAsync(new GetStatus(), StatusTimeout, CancellationToken.None) as RaftStatus;
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
         }
     }
 

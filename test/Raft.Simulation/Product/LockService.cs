@@ -1,5 +1,6 @@
 using Raft.Locks;
 using Raft.Locks.Client;
+using Raft.Locks.Messages;
 
 namespace Raft.Simulation.Product;
 
@@ -31,6 +32,12 @@ internal sealed class LockService(SimulatedCluster cluster, string name, int par
             _clients.Add(new CoordinationClient(
                 buckets, new() { TimeToLive = TimeToLive }, Cluster.Time, () => $"owner-{Cluster.NextNumber()}"));
         }
+
+        if (!IsPartitioned)
+        {
+            var group = new CoordinationGroup(Connect(ClientSettings)(string.Empty));
+            Cluster.Spawn(() => AbandonRepeatedlyAsync(group));
+        }
     }
 
     protected override async Task<bool> CallAsync(int caller)
@@ -58,6 +65,60 @@ internal sealed class LockService(SimulatedCluster cluster, string name, int par
     protected override object QueryOf(KeyHistory key) => throw new NotSupportedException("locks have no keys");
 
     protected override long[] Decode(object result) => throw new NotSupportedException("locks have no keys");
+
+    private async Task AbandonRepeatedlyAsync(CoordinationGroup group)
+    {
+        while (!Cluster.IsHealed)
+        {
+            await Cluster.PauseAsync();
+            if (!IsClosed)
+            {
+                await CountAsync(AbandonAsync(group, $"abandoned-{Cluster.NextNumber()}"));
+            }
+        }
+    }
+
+    /// <summary>Acquires a lock for a process that is cut off at once, and so neither renews nor releases it.</summary>
+    private async Task AbandonAsync(CoordinationGroup group, string lockName)
+    {
+        var start = Cluster.Now;
+        var enter = new Enter(lockName, (long)TimeToLive.TotalMilliseconds);
+        if (await group.ApplyAsync(enter, TimeToLive, default) is Entered
+            && await group.ApplyAsync(new Acquire(lockName, lockName, 0), TimeToLive, default) is Granted)
+        {
+            Cluster.Spawn(() => CheckTimeToLiveAsync(group, lockName, start));
+            await Cluster.UntilAsync(() => IsClosed, TimeToLive / 2);
+        }
+    }
+
+    /// <summary>Checks that a grant lasts for its time to live, and for another one if it survives a recovery.</summary>
+    private async Task CheckTimeToLiveAsync(CoordinationGroup group, string lockName, TimeSpan start)
+    {
+        var heldAt = start;
+        while (true)
+        {
+            await Cluster.DelayAsync(TimeSpan.FromSeconds(1));
+            var readAt = Cluster.Now;
+            var read = group.InspectAsync(lockName, default);
+            if (!await Cluster.TryAsync(read))
+            {
+                continue;
+            }
+
+            if ((await read).Holders.Count == 0)
+            {
+                break;
+            }
+
+            heldAt = readAt;
+        }
+
+        var renewedAt = Root.RecoveredOfflineAt is { } recovery && recovery > start ? recovery : start;
+        if (Cluster.Now < renewedAt + TimeToLive && !Rewinds.Exists(rewind => rewind.End >= heldAt))
+        {
+            Cluster.Report($"a lock expired early; {lockName} was valid until {(renewedAt + TimeToLive).TotalSeconds} s");
+        }
+    }
 
     private async Task HoldAsync(HeldResource resource)
     {

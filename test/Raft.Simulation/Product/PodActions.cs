@@ -62,6 +62,47 @@ internal static class PodActions
     }
 
     /// <summary>
+    /// Damages or empties the disks of all voters but one, which may lag. The model permits no loss until the operator recovers
+    /// the group, so until then it must refuse whatever it cannot serve correctly.
+    /// </summary>
+    public static Task StrikeMajorityAsync(StepRun run) => AloneAsync(run, static _ => true, async service =>
+    {
+        var cluster = run.Cluster;
+        var group = service.Root;
+        var survivor = run.Pick(group.Voters)!;
+        await ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1, 1));
+        if (!CanSurvive(survivor))
+        {
+            return;
+        }
+
+        service.IsRecovering = true;
+        foreach (var replica in group.Voters.Except([survivor]))
+        {
+            var process = service.ProcessOf(replica.Id);
+            process.Kill();
+            if (run.Random.Chance(0.5))
+            {
+                service.State.MountEmptyDisk(replica.Server);
+            }
+            else
+            {
+                replica.Disk.IsJournalDamaged = true;
+            }
+
+            process.StartProcess();
+        }
+
+        await cluster.DelayAsync(TimeToMeet);
+        var rewind = BeginRewind(service, service.Keys, key => service.Peek(survivor, key));
+        Lose(group, survivor);
+        group.Accept(survivor.Id);
+        RecoverOffline(survivor);
+        await cluster.UntilAsync(() => group.Leader is not null);
+        rewind.End = cluster.Now;
+    });
+
+    /// <summary>
     /// Recovers a group from one server, which may lag, and then starts the others with their volumes. They may serve while they
     /// cannot reach that server, so the model needs a service that promises nothing else across a recovery.
     /// </summary>
@@ -136,6 +177,38 @@ internal static class PodActions
                 await cluster.PauseAsync();
             }
         }
+    }
+
+    /// <summary>Removes a member whose pod keeps running. Discovery may add it again only after it has restarted.</summary>
+    public static async Task RemoveAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        if (cluster.Plan.Discovery is null
+            || PickService(run, static one => !one.IsPartitioned && Runbook.HasWantedMembers(one)) is not { } service
+            || run.Pick(service.Root.Voters.Where(static one => one.HasKnownLeader)) is not { } removed)
+        {
+            return;
+        }
+
+        await ExclusivelyAsync(run, service, async () =>
+        {
+            var incarnation = removed.Server.IncarnationCount;
+            var request = new RemoveServer(removed.Id) { PreviousIndex = service.Root.Leader!.Node!.Value.ConfigurationIndex };
+            if (!await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(request)))
+            {
+                return;
+            }
+
+            await run.WaitAsync();
+            if (removed.Server.IncarnationCount == incarnation && service.Root.Leader?.Node is { } leader
+                && leader.CommitIndex == leader.Log.LastIndex && leader.Configuration.Contains(removed.Id))
+            {
+                cluster.Report($"a server that the operator has removed was added again; {service.Root}");
+            }
+
+            service.ProcessOf(removed.Id).Kill();
+            service.ProcessOf(removed.Id).StartProcess();
+        });
     }
 
     /// <summary>

@@ -47,6 +47,9 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
     /// <summary>The configuration of the last leader.</summary>
     public Configuration KnownConfiguration { get; private set; } = Configuration.Empty;
 
+    /// <summary>When the operator last ran <c>offline recover</c>; null if never.</summary>
+    public TimeSpan? RecoveredOfflineAt { get; private set; }
+
     private SimulatedCluster Cluster => service.Cluster;
 
     public Replica this[ServerId server] => ReplicaOn(state.ServerOf(partition, server));
@@ -67,8 +70,11 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
     }
 
     /// <summary>Records the last entry of the log that a forced recovery keeps.</summary>
-    public void OnRecovered(long lastTerm, long lastIndex) =>
+    public void OnRecovered(long lastTerm, long lastIndex)
+    {
         _keptByRecovery[lastTerm >> TermLimits.ElectionBits] = (lastTerm, lastIndex);
+        RecoveredOfflineAt = Cluster.Now;
+    }
 
     public void OnServed(Replica replica, string what)
     {

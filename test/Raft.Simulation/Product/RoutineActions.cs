@@ -14,6 +14,11 @@ internal static class RoutineActions
     public static async Task BackUpAsync(StepRun run)
     {
         var cluster = run.Cluster;
+        if (cluster.Services.Exists(static service => service.IsPartitioned) && run.Random.Chance(0.3))
+        {
+            await run.AwaitMoveAsync();
+        }
+
         if (cluster.Services.FindAll(static service => service.Backup is not null) is [_, ..] services)
         {
             run.Begin();

@@ -44,8 +44,10 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("recover", IsFault: false, RecoveryActions.RecoverAsync),
         new("slow start", IsFault: false, PodActions.StallFirstElectionAsync),
         new("first volumes", IsFault: false, PodActions.LoseFirstVolumesAsync),
+        new("double fault", IsFault: false, PodActions.StrikeMajorityAsync),
         new("volumes return", IsFault: false, PodActions.ReturnVolumesAsync),
         new("demote", IsFault: false, PodActions.DemoteAsync),
+        new("remove", IsFault: false, PodActions.RemoveAsync),
         new("reset", IsFault: false, RecoveryActions.ResetAsync),
         new("rebuild", IsFault: false, RecoveryActions.RebuildMapAsync),
         new("recover map", IsFault: false, RecoveryActions.RecoverMapAsync),
@@ -54,7 +56,10 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
     // These may lose the state that records an epoch. The next one then begins at the clock, which must not have gone back
     // (docs/operations/troubleshooting.md, After a rewind).
     private static readonly ImmutableArray<string> NeedRightClocks =
-        ["new cluster", "new group", "recover", "first volumes", "volumes return", "reset", "rebuild", "recover map"];
+    [
+        "new cluster", "new group", "recover", "first volumes", "double fault", "volumes return", "reset", "rebuild",
+        "recover map",
+    ];
 
     // Until then the groups are still bootstrapping, and most steps would find nothing to act on.
     private static readonly TimeSpan FirstAt = TimeSpan.FromSeconds(4);

@@ -27,6 +27,34 @@ internal sealed class VerdictRules(Service service)
         }
     }
 
+    /// <summary>
+    /// Keeps checking from which server the verdict would advise a recovery if the leader were lost now. Real losses are too rare
+    /// to meet the short time in which a deposed leader has the longest log.
+    /// </summary>
+    public async Task CheckSurvivorsAsync()
+    {
+        while (true)
+        {
+            var elections = service.Root.Elections;
+            await Cluster.UntilAsync(() => service.Root.Elections != elections);
+            await Cluster.PauseAsync();
+            var statuses = await Task.WhenAll(Cluster.Members.Select(service.Deployment.AskLocallyAsync));
+            var followers = statuses.OfType<RaftStatus>().Where(static status => status.Role != RaftRole.Leader);
+            var health = GroupHealth.Of(service.Name, [.. followers]);
+            var survivors = health.Members.Where(static one => one.State == MemberState.Leaderless)
+                .Select(static one => one.Status!).ToList();
+            if (survivors.Find(one => health.NewestSurvivors.Contains(one.ServerId)) is { } advised
+                && survivors.Find(other => LacksEntriesOf(advised, other)) is { } better)
+            {
+                Cluster.Report($"the verdict advises the wrong survivor; {advised.ServerId} instead of {better.ServerId}");
+            }
+        }
+    }
+
+    // The other's last entry may have been acknowledged, unless a later leader has written to the advised log (paper, 5.4.1).
+    private static bool LacksEntriesOf(RaftStatus advised, RaftStatus other) => other.LastLogTerm > advised.LastLogTerm
+        || (other.LastLogTerm == advised.LastLogTerm && other.LastLogIndex > advised.LastLogIndex);
+
     private static bool IsIntactVoter(MemberHealth member) =>
         member.Server.Suffrage == Suffrage.Voter && member.Status?.Journal == member.Server.Journal;
 
