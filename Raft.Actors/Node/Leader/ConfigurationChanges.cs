@@ -118,7 +118,7 @@ internal sealed class ConfigurationChanges(
 
     /// <summary>
     /// Promotes the nonvoter that is catching up, once it has nearly caught up and responds to heartbeats. If the catch-up
-    /// times out, the client is told so, and <see cref="LostJournalHandler"/> starts another.
+    /// times out, the client is told so, and <see cref="SuffrageReconciler"/> starts another.
     /// </summary>
     public void PromoteIfCaughtUp()
     {

@@ -24,7 +24,7 @@ internal sealed class LeaderRole
     private readonly LeadershipTransferTracker _leadershipTransfer;
     private readonly StateMachineProxy _machine;
     private readonly LeaderState _leadership;
-    private readonly LostJournalHandler _lostJournals;
+    private readonly SuffrageReconciler _suffrage;
     private readonly CommandVersionGate _versionGate;
     private readonly LeaderRequestRouter _requests;
     private readonly ForwardedCommands _forwarded;
@@ -55,7 +55,7 @@ internal sealed class LeaderRole
         var disks = new DiskReserveGate(state, machine, _leadership, Followers);
         Admission = new AdmissionController(state, outbox, machine, _leadership, proposals, types, _versionGate, disks);
         Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, leadershipTransfer, Admission, types, machine);
-        _lostJournals = new LostJournalHandler(state, outbox, Followers, Changes);
+        _suffrage = new SuffrageReconciler(state, outbox, Followers, Changes);
         TransferInitiator = new LeadershipTransferInitiator(
             state, outbox, machine, _leadership, Followers, leadershipTransfer, proposals);
         var skips = new SkipRequests(state, outbox, machine, _leadership, Followers, Admission);
@@ -356,7 +356,7 @@ internal sealed class LeaderRole
     {
         if (!_leadershipTransfer.IsInProgress && Changes.BlockedReason is null)
         {
-            _lostJournals.OnTick();
+            _suffrage.OnTick();
         }
 
         if (!_leadershipTransfer.IsInProgress && Changes.BlockedReason is null && _versionGate.NextConfiguration() is { } next)

@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Leader;
 /// Demotes a voter that has lost its journal (docs/internals/architecture.md, Identity), and resumes every promotion that the
 /// configuration records. It makes one configuration change at a time.
 /// </summary>
-internal sealed class LostJournalHandler(NodeState state, Outbox outbox, Followers followers, ConfigurationChanges changes)
+internal sealed class SuffrageReconciler(NodeState state, Outbox outbox, Followers followers, ConfigurationChanges changes)
 {
     private int _promotions;
 
