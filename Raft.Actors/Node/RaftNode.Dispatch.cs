@@ -49,6 +49,16 @@ internal sealed partial class RaftNode
             wasSolicited = true;
         }
 
+        if (message is RecoveryDiscovered discovered)
+        {
+            if (!IsAwaitingStateMachine)
+            {
+                TryExcludeAbandoned(discovered.Server, discovered.Group, discovered.Recoveries);
+            }
+
+            return;
+        }
+
         var peerMessage = message as IPeerMessage;
         if (peerMessage is not null && (IsAwaitingStateMachine || _peerValidator.TryReject(peerMessage, wasSolicited)))
         {

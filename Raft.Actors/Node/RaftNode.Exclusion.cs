@@ -17,20 +17,21 @@ internal sealed partial class RaftNode
     /// Excludes this server if a peer's forced recovery has abandoned some of its entries. They may have been acknowledged, and
     /// exist nowhere else, so only an operator may let the leader overwrite them.
     /// </summary>
-    private bool TryExcludeAbandoned(PeerHeader peer)
+    private bool TryExcludeAbandoned(PeerHeader peer) => peer.Term >= peer.Identity.Recoveries.Term
+        && TryExcludeAbandoned(peer.From, peer.Identity.Group, peer.Identity.Recoveries);
+
+    private bool TryExcludeAbandoned(ServerId peer, GroupIdentity group, RecoveryHistory recoveries)
     {
         var log = _state.Log;
-        var recoveries = peer.Identity.Recoveries;
         if (!recoveries.Abandons(_state.Configuration.Recoveries, log.LastTerm, log.LastIndex)
-            || peer.Identity.Group != _state.Identity.Group || peer.Term < recoveries.Term
-            || _state.Safety.ReadmittedAt == (log.LastTerm, log.LastIndex))
+            || group != _state.Identity.Group || _state.Safety.ReadmittedAt == (log.LastTerm, log.LastIndex))
         {
             return false;
         }
 
         // With this term, a readmitted server cannot continue the abandoned history either.
         StepDownTo(recoveries.Term);
-        Exclude($"the group of {peer.From} was recovered by force from a log that lacks entries of this server, whose log ends "
+        Exclude($"the group of {peer} was recovered by force from a log that lacks entries of this server, whose log ends "
             + $"at {log.LastIndex}/{log.LastTerm}; they may have been acknowledged");
         return true;
     }

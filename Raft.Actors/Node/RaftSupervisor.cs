@@ -191,7 +191,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 // Peers address the supervisor rather than the node; see RemotePeerResolver.
                 _node?.Forward(peerMessage);
                 break;
-            case SurvivorDiscovered:
+            case SurvivorDiscovered or RecoveryDiscovered:
                 _node?.Forward(message);
                 break;
             case ReloadSettings reload when !_isStopping:

@@ -37,6 +37,10 @@ internal sealed record ServerDescription(
 /// <summary>From discovery to its own empty node: another server has the group's data. There is no response.</summary>
 internal sealed record SurvivorDiscovered(ServerId Server) : Akka.Event.IDeadLetterSuppression;
 
+/// <summary>From discovery to its own node: another server's log has these forced recoveries. There is no response.</summary>
+internal sealed record RecoveryDiscovered(ServerId Server, GroupIdentity Group, RecoveryHistory Recoveries)
+    : Akka.Event.IDeadLetterSuppression;
+
 /// <summary>
 /// Requests an empty server's bootstrap vote on behalf of discovery. The vote is cast in term 1, which never has a leader; it
 /// is durable, cast once and never revoked. A coordinator that has the votes of all servers in a configuration, including its

@@ -52,6 +52,23 @@ public sealed class ReturnedMajorityTests
         Assert.Equal(history, ConfigurationCodec.Decode(ConfigurationCodec.Encode(configuration)).Recoveries);
     }
 
+    [Fact]
+    public void Leader_stops_when_discovery_finds_a_recovery_that_has_abandoned_its_entries() =>
+        Run("ledger", 0, async (cluster, service) =>
+        {
+            var leader = service.Root.Leader!;
+            var node = leader.Node!.Value;
+            service.IsRecovering = true;
+            service.Root.OnRecovered(1, 1);
+            var recoveries = RecoveryHistory.None.Add(new ForcedRecovery(Second, 1, 1));
+
+            service.State.NetworkOf(0).SupervisorOf(leader.Server.Incarnation!)
+                .Tell(new RecoveryDiscovered(new ServerId("n9"), node.Configuration.Identity, recoveries));
+            await cluster.PauseAsync();
+
+            Assert.Contains("the group of n9 was recovered by force", leader.Node!.Value.BrokenSafety, StringComparison.Ordinal);
+        });
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

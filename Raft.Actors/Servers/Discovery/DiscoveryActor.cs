@@ -166,6 +166,11 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
                 MissedRemoval.FindEvidence(status, discovered), OtherHistory.Find(status, discovered));
             _environment.Report?.Invoke(report);
             Warn(report.OtherHistory ?? report.MissedRemoval ?? LostMajority.FindRemedy(status, discovered));
+            if (OtherHistory.FindRecovery(status, discovered) is { } recovery)
+            {
+                _environment.Raft.Tell(recovery, Self);
+            }
+
             AdvanceBootstrap(status, discovered, now);
             ReconcileMembership(status, discovered, now);
         }

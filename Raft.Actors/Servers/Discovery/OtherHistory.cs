@@ -34,4 +34,18 @@ internal static class OtherHistory
                 + $"it does not list, and keep their directories {Page}"
             : null;
     }
+
+    /// <summary>
+    /// Returns a recovery that has abandoned this server's entries, or null. Once the recovered group has replaced its survivor,
+    /// the two histories share no member and exchange no peer message, so only discovery can stop the old one.
+    /// </summary>
+    public static RecoveryDiscovered? FindRecovery(RaftStatus status, ImmutableArray<DiscoveredServer> discovered)
+    {
+        var own = status.Configuration;
+        return discovered.Where(server => server.Configuration.Identity == own.Identity
+                && server.Configuration.Recoveries.Abandons(own.Recoveries, status.LastLogTerm, status.LastLogIndex))
+            .Select(static server => new RecoveryDiscovered(
+                server.Id, server.Configuration.Identity, server.Configuration.Recoveries))
+            .FirstOrDefault();
+    }
 }

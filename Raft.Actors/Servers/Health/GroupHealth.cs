@@ -52,6 +52,9 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     /// <summary>What discovery has found of another history of the group; null if there is none.</summary>
     public string? OtherHistory { get; init; }
 
+    /// <summary>The status of the server that asked, if it is out of service and does not know that it is no member.</summary>
+    public RaftStatus? Outsider { get; init; }
+
     /// <summary>The check in which no state had a majority, until an operator has decided it; otherwise null.</summary>
     public ConsistencyCheck? Dispute =>
         (Leader ?? Newest(Members.Select(static member => member.Status).OfType<RaftStatus>()))?.Integrity.LastCheck
@@ -95,6 +98,11 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             if (OtherHistory is not null)
             {
                 return OtherHistory;
+            }
+
+            if (failed.Count == 0 && Outsider is not null)
+            {
+                return $"{Outsider.ServerId} is no longer a member, and is not serving: {Outsider.NotServing}";
             }
 
             if (failed.Count == 0)
@@ -142,7 +150,10 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             next = [.. known.Except(statuses.Keys)];
             if (next.Count == 0)
             {
-                return health;
+                var own = statuses.GetValueOrDefault(self);
+                var isOutsider = own is { NotServing: not null } && own.Configuration.Contains(own.ServerId)
+                    && health.Members.All(member => member.Server.Id != own.ServerId);
+                return isOutsider ? health with { Outsider = own } : health;
             }
         }
     }

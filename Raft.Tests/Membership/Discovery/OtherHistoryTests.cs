@@ -24,6 +24,35 @@ public sealed class OtherHistoryTests
         Assert.StartsWith("n2 has continued", Find(Before, 6, Recovered, (RecoveryTerm, 101)), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(100, false)]
+    [InlineData(101, true)]
+    public void Node_is_told_of_a_discovered_recovery_only_if_that_has_abandoned_its_entries(long lastIndex, bool isTold)
+    {
+        var status = Statuses.Of("n2", RaftRole.Leader, 5, Two) with
+        {
+            Configuration = Before,
+            LastLogTerm = 5,
+            LastLogIndex = lastIndex,
+        };
+        var stranger = new DiscoveredServer(new("n9"), "akka.tcp://raft@n9:1", TimeSpan.Zero, IsEmpty: false, Recovered);
+
+        Assert.Equal(isTold, OtherHistory.FindRecovery(status, [stranger]) is not null);
+    }
+
+    [Fact]
+    public async Task Verdict_of_an_excluded_server_is_not_that_of_the_recovered_group()
+    {
+        var leader = Statuses.Of("n1", RaftRole.Leader, RecoveryTerm, Two[0]) with { LastLogIndex = 101 };
+        var excluded = Statuses.Of("n2", RaftRole.Follower, RecoveryTerm, Two) with { NotServing = "it is excluded" };
+
+        var health = await GroupHealth.SurveyAsync(
+            "test", Two[1].Address, [Two[1].Address],
+            address => Task.FromResult<RaftStatus?>(address == Two[0].Address ? leader : excluded));
+
+        Assert.Equal("n2 is no longer a member, and is not serving: it is excluded", health.Problem);
+    }
+
     [Fact]
     public void Second_group_of_the_same_name_makes_the_verdict_degraded()
     {

@@ -10,6 +10,8 @@ internal static class PodActions
     // Two elections, and a lookup of the names.
     private static readonly TimeSpan TimeToMeet = TimeSpan.FromSeconds(7);
 
+    private static readonly TimeSpan TimeToSeeLeader = TimeSpan.FromSeconds(3);
+
     /// <summary>Cuts the first candidate of a new group off, while the other servers are still empty.</summary>
     public static async Task StallFirstElectionAsync(StepRun run)
     {
@@ -192,8 +194,15 @@ internal static class PodActions
 
         await ExclusivelyAsync(run, service, async () =>
         {
+            // A pod counts as restarted until its discovery, which polls the node, has seen a leader.
             var incarnation = removed.Server.IncarnationCount;
-            var request = new RemoveServer(removed.Id) { PreviousIndex = service.Root.Leader!.Node!.Value.ConfigurationIndex };
+            await cluster.UntilAsync(HasNoLeader, TimeToSeeLeader);
+            if (HasNoLeader() || service.Root.Leader?.Node is not { } before)
+            {
+                return;
+            }
+
+            var request = new RemoveServer(removed.Id) { PreviousIndex = before.ConfigurationIndex };
             if (!await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(request)))
             {
                 return;
@@ -209,6 +218,8 @@ internal static class PodActions
             service.ProcessOf(removed.Id).Kill();
             service.ProcessOf(removed.Id).StartProcess();
         });
+
+        bool HasNoLeader() => removed.Node is not { LeaderId.IsNone: false };
     }
 
     /// <summary>
