@@ -56,17 +56,29 @@ public sealed class ReturnedMajorityTests
     public void Leader_stops_when_discovery_finds_a_recovery_that_has_abandoned_its_entries() =>
         Run("ledger", 0, async (cluster, service) =>
         {
-            var leader = service.Root.Leader!;
-            var node = leader.Node!.Value;
+            var group = service.Root;
+            var rewind = RecoveryActions.BeginRewind(service, service.Keys, static _ => []);
             service.IsRecovering = true;
-            service.Root.OnRecovered(1, 1);
-            var recoveries = RecoveryHistory.None.Add(new ForcedRecovery(Second, 1, 1));
+            cluster.Kill(N2);
+            cluster.Kill(N3);
+            RecoveryActions.RecoverOffline(group[N1]);
+            await cluster.UntilAsync(() => group[N1].Node is { Role: RaftRole.Leader });
+            var recovered = group[N1].Node!.Value.Configuration;
+            cluster.Kill(N1);
+            cluster.Start(N2);
+            cluster.Start(N3);
+            await cluster.UntilAsync(() => group.Leader is not null);
+            var leader = group.Leader!;
 
-            service.State.NetworkOf(0).SupervisorOf(leader.Server.Incarnation!)
-                .Tell(new RecoveryDiscovered(new ServerId("n9"), node.Configuration.Identity, recoveries));
+            service.State.NetworkOf(group.Id).SupervisorOf(leader.Server.Incarnation!)
+                .Tell(new RecoveryDiscovered(new ServerId("n9"), recovered.Identity, recovered.Recoveries));
             await cluster.PauseAsync();
 
             Assert.Contains("the group of n9 was recovered by force", leader.Node!.Value.BrokenSafety, StringComparison.Ordinal);
+            cluster.Start(N1);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(7));
+            rewind.End = cluster.Now;
+            service.IsRecovering = false;
         });
 
     [Theory]
