@@ -35,6 +35,24 @@ internal sealed class BudgetedHeaderReader(PipeReader connection, MemoryBudget b
 
     private long _reserved;
 
+    /// <summary>Serves a connection, and charges its buffered request headers to the memory budget.</summary>
+    public static async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next, MemoryBudget budget)
+    {
+        var transport = connection.Transport;
+        var reader = new BudgetedHeaderReader(transport.Input, budget);
+        connection.Transport = new Duplex(reader, transport.Output);
+        connection.Features.Set(reader);
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            connection.Transport = transport;
+            reader.Release();
+        }
+    }
+
     /// <summary>Returns the reserved memory to the budget when the request or the connection ends.</summary>
     public void Release() => budget.Return(Interlocked.Exchange(ref _reserved, 0));
 
@@ -92,4 +110,6 @@ internal sealed class BudgetedHeaderReader(PipeReader connection, MemoryBudget b
 
         return result;
     }
+
+    private sealed record Duplex(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

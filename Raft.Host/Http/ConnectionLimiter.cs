@@ -1,42 +1,104 @@
-using System.IO.Pipelines;
+using System.Globalization;
 using Microsoft.AspNetCore.Connections;
 using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Http;
 
 /// <summary>
-/// Limits the number of concurrent connections, and charges each one's buffered request headers to the memory budget.
+/// Limits the number of concurrent connections. A few more are admitted for one request each, so that clients cannot lock out
+/// the probes and the operator: a failed liveness probe would restart a healthy server.
 /// </summary>
-internal sealed class ConnectionLimiter(int maxConnections, MemoryBudget budget, RateLimitedHttpLog log)
+internal sealed class ConnectionLimiter(int maxConnections, RateLimitedHttpLog log)
 {
+    private const int MaxOverflow = 64;
+    private const string LimitsFile = "/proc/self/limits";
+
+    private static readonly string[] OverflowPaths = ["/health", "/cluster", "/status", "/metrics"];
+
+    private readonly LinkedList<ConnectionContext> _overflow = [];
+    private readonly Lock _lock = new();
     private int _open;
 
-    /// <summary>Serves a connection, or closes it if the limit has been reached.</summary>
+    /// <summary>Returns this process's limit on open files; null if it has none, or the platform is not Linux.</summary>
+    public static long? ReadFileLimit()
+    {
+        var lines = File.Exists(LimitsFile) ? File.ReadAllLines(LimitsFile) : [];
+        var line = Array.Find(lines, static one => one.StartsWith("Max open files", StringComparison.Ordinal));
+        return line?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, _, var soft, ..]
+            && long.TryParse(soft, CultureInfo.InvariantCulture, out var limit) ? limit : null;
+    }
+
+    /// <summary>Lowers a limit on connections, so that half of the file descriptors remain for the runtime and storage.</summary>
+    public static int Fit(int maxConnections, long? fileLimit) =>
+        fileLimit is { } files ? (int)Math.Clamp((files / 2) - MaxOverflow, 1, maxConnections) : maxConnections;
+
+    /// <summary>Refuses a client's request on a connection beyond the limit, and closes that connection afterwards.</summary>
+    public static Task RefuseOverflowAsync(HttpContext context, RequestDelegate next)
+    {
+        if (context.Features.Get<OverflowFeature>() is not { } overflow)
+        {
+            return next(context);
+        }
+
+        context.Response.Headers.Connection = "close";
+        if (Array.Exists(OverflowPaths, path => context.Request.Path.StartsWithSegments(path, StringComparison.Ordinal)))
+        {
+            return next(context);
+        }
+
+        throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, $"{overflow.Reason}; try another server");
+    }
+
+    /// <summary>Serves a connection. It runs before the TLS handshake, so that one that never completes counts too.</summary>
     public async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)
     {
         if (Interlocked.Increment(ref _open) > maxConnections)
         {
             Interlocked.Decrement(ref _open);
-            log.Warn($"closed a new connection: {maxConnections} connections are already open (host.http.max-connections)");
-            connection.Abort(new ConnectionAbortedException("too many connections"));
+            await ServeOverflowAsync(connection, next);
             return;
         }
 
-        var transport = connection.Transport;
-        var reader = new BudgetedHeaderReader(transport.Input, budget);
-        connection.Transport = new Duplex(reader, transport.Output);
-        connection.Features.Set(reader);
         try
         {
             await next(connection);
         }
         finally
         {
-            connection.Transport = transport;
-            reader.Release();
             Interlocked.Decrement(ref _open);
         }
     }
 
-    private sealed record Duplex(PipeReader Input, PipeWriter Output) : IDuplexPipe;
+    private async Task ServeOverflowAsync(ConnectionContext connection, ConnectionDelegate next)
+    {
+        var reason = $"{maxConnections} connections are already open (host.http.max-connections)";
+        log.Warn($"new connections serve only probes and status: {reason}");
+        connection.Features.Set(new OverflowFeature(reason));
+        var node = new LinkedListNode<ConnectionContext>(connection);
+        lock (_lock)
+        {
+            // A probe needs only milliseconds, so the oldest connection is the least likely to be one.
+            if (_overflow is { Count: MaxOverflow, First: { } oldest })
+            {
+                _overflow.Remove(oldest);
+                oldest.Value.Abort(new ConnectionAbortedException("too many connections"));
+            }
+
+            _overflow.AddLast(node);
+        }
+
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            lock (_lock)
+            {
+                node.List?.Remove(node);
+            }
+        }
+    }
+
+    private sealed record OverflowFeature(string Reason);
 }

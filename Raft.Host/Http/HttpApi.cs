@@ -70,6 +70,7 @@ internal static class HttpApi
         var origins = new OriginCheck(settings.AllowedHosts);
         application.Use((context, next) => TrackMemoryAsync(context, next, budget));
         application.Use(ErrorMiddleware.InvokeAsync);
+        application.Use(ConnectionLimiter.RefuseOverflowAsync);
         application.Use(ExplainRoutingErrorsAsync);
         application.Use(RouteKeys);
         application.Use((context, next) => RejectCrossOrigin(context, next, origins));
@@ -107,12 +108,18 @@ internal static class HttpApi
 
     private static void Configure(KestrelServerOptions kestrel, HttpApiSettings settings, MemoryBudget budget)
     {
-        var limiter = new ConnectionLimiter(settings.Limits.MaxConnections, budget, LogOf(kestrel.ApplicationServices));
-        kestrel.AddServerHeader = false;
+        var log = LogOf(kestrel.ApplicationServices);
+        var fileLimit = ConnectionLimiter.ReadFileLimit();
+        var maxConnections = ConnectionLimiter.Fit(settings.Limits.MaxConnections, fileLimit);
+        if (maxConnections < settings.Limits.MaxConnections)
+        {
+            log.Warn(
+                $"lowered host.http.max-connections to {maxConnections}, because this process may open only {fileLimit} "
+                + "files; raise that limit (ulimit -n, LimitNOFILE)");
+        }
 
-        // ConnectionLimiter counts connections only after their TLS handshake. This limit bounds those that never complete
-        // it.
-        kestrel.Limits.MaxConcurrentConnections = settings.Endpoint.IsSecure ? 2 * settings.Limits.MaxConnections : null;
+        var limiter = new ConnectionLimiter(maxConnections, log);
+        kestrel.AddServerHeader = false;
         kestrel.Limits.MaxRequestLineSize = MaxRequestLineBytes;
         kestrel.Limits.MaxRequestBufferSize = MaxRequestLineBytes;
         kestrel.Limits.MinResponseDataRate = MinResponseRate;
@@ -120,8 +127,9 @@ internal static class HttpApi
         kestrel.ConfigureEndpointDefaults(listen =>
         {
             listen.Protocols = HttpProtocols.Http1;
-            kestrel.ApplicationServices.GetService<HttpsCertificates>()?.Use(listen);
             listen.Use(next => connection => limiter.ServeAsync(connection, next));
+            kestrel.ApplicationServices.GetService<HttpsCertificates>()?.Use(listen);
+            listen.Use(next => connection => BudgetedHeaderReader.ServeAsync(connection, next, budget));
         });
         if (settings.Endpoint.Address is { } address)
         {

@@ -123,7 +123,7 @@ public sealed class HttpAccessTests
 
         // Clients that never finish the TLS handshake still count toward the connection limit. Kestrel itself would close
         // them only after 10 s.
-        var idle = await Task.WhenAll(Enumerable.Range(0, 7).Select(_ => fixture.ConnectAsync()));
+        var idle = await Task.WhenAll(Enumerable.Range(0, 70).Select(_ => fixture.ConnectAsync()));
         var ended = await Task.WhenAny(idle.Select(async connection => await connection.ReadAsync(new byte[1])))
             .WaitAsync(TimeSpan.FromSeconds(8));
         Assert.True(ended.IsFaulted || await ended == 0);

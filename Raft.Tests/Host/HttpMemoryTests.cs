@@ -117,7 +117,7 @@ public sealed class HttpMemoryTests
     }
 
     [Fact]
-    public async Task Connections_beyond_the_limit_are_closed()
+    public async Task Connections_beyond_the_limit_serve_only_probes_and_operators()
     {
         await using var fixture = await StartAsync(HttpLimits.Default with { MaxConnections = 2 });
         await using (var first = await fixture.ConnectAsync())
@@ -125,10 +125,36 @@ public sealed class HttpMemoryTests
             await using var second = await fixture.ConnectAsync();
             Assert.StartsWith("HTTP/1.1 200 ", await ProbeLivenessAsync(first), StringComparison.Ordinal);
             Assert.StartsWith("HTTP/1.1 200 ", await ProbeLivenessAsync(second), StringComparison.Ordinal);
-            Assert.Empty(await ProbeOnNewConnectionAsync(fixture));
+
+            Assert.StartsWith("HTTP/1.1 200 ", await GetOnNewConnectionAsync(fixture, "/health/live"), StringComparison.Ordinal);
+            Assert.Matches("(?s)^HTTP/1.1 503 .*max-connections.*notDone", await GetOnNewConnectionAsync(fixture, "/kv/a"));
         }
 
-        await UntilAsync(async () => (await ProbeOnNewConnectionAsync(fixture)).Length > 0);
+        await UntilAsync(async () => !(await GetOnNewConnectionAsync(fixture, "/kv/a")).Contains("max-connections"));
+    }
+
+    [Theory]
+    [InlineData(1024L, 448)]
+    [InlineData(1_048_576L, 1000)]
+    [InlineData(null, 1000)]
+    public void Connections_leave_half_of_the_file_descriptors_to_the_server(long? fileLimit, int expected) =>
+        Assert.Equal(expected, Raft.Host.Http.ConnectionLimiter.Fit(1000, fileLimit));
+
+    [Fact]
+    public async Task Idle_connections_beyond_the_limit_give_way_to_a_probe()
+    {
+        await using var fixture = await StartAsync(HttpLimits.Default with { MaxConnections = 1 });
+        var idle = new List<NetworkStream>();
+        while (idle.Count < 100)
+        {
+            idle.Add(await fixture.ConnectAsync());
+        }
+
+        var ended = await Task.WhenAny(idle.Select(async connection => await connection.ReadAsync(new byte[1])));
+
+        Assert.True(ended.IsFaulted || await ended == 0);
+        Assert.StartsWith("HTTP/1.1 200 ", await GetOnNewConnectionAsync(fixture, "/health/live"), StringComparison.Ordinal);
+        idle.ForEach(static connection => connection.Dispose());
     }
 
     [Fact]
@@ -222,21 +248,11 @@ public sealed class HttpMemoryTests
         return Encoding.ASCII.GetString(buffer, 0, await connection.ReadAsync(buffer));
     }
 
-    /// <summary>
-    /// Sends a request on a new connection and returns the response, or an empty string if the connection was closed, even
-    /// while connecting.
-    /// </summary>
-    private static async Task<string> ProbeOnNewConnectionAsync(HttpApiFixture fixture)
+    /// <summary>Requests a path on a new connection, and returns the whole response.</summary>
+    private static async Task<string> GetOnNewConnectionAsync(HttpApiFixture fixture, string path)
     {
-        try
-        {
-            await using var connection = await fixture.ConnectAsync();
-            return await SendAndReadAsync(connection, "GET /health/live" + EndOfHeaders);
-        }
-        catch (SocketException)
-        {
-            return string.Empty;
-        }
+        await using var connection = await fixture.ConnectAsync();
+        return await SendAndReadAsync(connection, $"GET {path}{EndOfHeaders}");
     }
 
     /// <summary>
