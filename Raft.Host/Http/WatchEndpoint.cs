@@ -49,7 +49,7 @@ internal sealed class WatchEndpoint(
     {
         if (context.Request.Headers["Last-Event-ID"] is [{ } last])
         {
-            return Number(last, "Last-Event-ID") + 1;
+            return last == "0" ? 1 : Number(last, "Last-Event-ID") + 1;
         }
 
         if (target.Parameter(FromParameter) is { } from)
@@ -133,7 +133,7 @@ internal sealed class WatchEndpoint(
         {
             context.Response.ContentType = "text/event-stream";
             context.Response.Headers.CacheControl = "no-store";
-            WriteText(context, ": watching\n\n");
+            WriteProgress(context, from);
             await FlushAsync(context, end.Token);
             await StreamAsync(context, new Watcher(prefix) { From = from }, end.Token);
         }
@@ -157,18 +157,20 @@ internal sealed class WatchEndpoint(
 
     private async Task StreamAsync(HttpContext context, Watcher watcher, CancellationToken end)
     {
+        // Changes of other keys do not restart this timer, or the id of a quiet prefix would grow stale.
+        var keepAlive = Task.Delay(settings.WatchKeepAlive, end);
         for (var hadLeader = true; ;)
         {
             switch (Fill(context.Response.BodyWriter, watcher, out var moreAvailable))
             {
                 case FillResult.Written:
                     break;
-                case FillResult.NoChanges
-                    when await Task.WhenAny(moreAvailable, Task.Delay(settings.WatchKeepAlive, end)) == moreAvailable:
+                case FillResult.NoChanges when await Task.WhenAny(keepAlive, moreAvailable) == moreAvailable:
                     hadLeader = true;
                     continue;
                 case FillResult.NoChanges:
                     end.ThrowIfCancellationRequested();
+                    keepAlive = Task.Delay(settings.WatchKeepAlive, end);
 
                     // End the stream only if this server has no leader at two keep-alives in a row, so that an ordinary
                     // election does not end it.
@@ -184,7 +186,7 @@ internal sealed class WatchEndpoint(
                     }
 
                     hadLeader = hasLeader;
-                    WriteText(context, ": nothing new\n\n");
+                    WriteProgress(context, watcher.From);
                     break;
                 default:
                     await EndCompactedStreamAsync(context, watcher, end);
@@ -251,6 +253,14 @@ internal sealed class WatchEndpoint(
                 + $"or this server installed a snapshot\",\"compactedIndex\":{compactedIndex}}}\n\n");
         await FlushAsync(context, end);
     }
+
+    /// <summary>
+    /// Sends the stream's position as an id, with which a standard EventSource resumes. The event has data, because some clients
+    /// ignore the id of one that has none.
+    /// </summary>
+    private static void WriteProgress(HttpContext context, long next) => WriteText(
+        context,
+        string.Create(CultureInfo.InvariantCulture, $"id: {next - 1}\nevent: progress\ndata: {{\"index\":{next - 1}}}\n\n"));
 
     private static void WriteText(HttpContext context, string text) => Encoding.UTF8.GetBytes(text, context.Response.BodyWriter);
 

@@ -32,6 +32,48 @@ public sealed class HttpWatchTests
         Assert.Equal("id: 6", (await NextAsync(again))[0]);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(8)]
+    public async Task Client_that_reconnects_before_its_first_change_misses_nothing(long next)
+    {
+        _nextIndex = next;
+        await using var fixture = await StartAsync();
+        string id;
+        using (var response = await fixture.Client.GetAsync("/watch", HttpCompletionOption.ResponseHeadersRead))
+        {
+            using var first = new StreamReader(await response.Content.ReadAsStreamAsync());
+            id = (await NextAsync(first))[0];
+        }
+
+        Put(next, "a", "1");
+        _nextIndex = next + 1;
+
+        Assert.Equal($"id: {next - 1}", id);
+        using var events = await WatchAsync(fixture, "/watch", lastEventId: id["id: ".Length..]);
+        Assert.Equal($"id: {next}", (await NextAsync(events))[0]);
+    }
+
+    [Fact]
+    public async Task Event_id_of_a_quiet_prefix_follows_the_changes_of_other_keys()
+    {
+        var feed = new ChangeFeed(1 << 26);
+        await using var fixture = await HttpApiFixture.StartAsync(
+            static _ => HttpApiFixture.Status,
+            static settings => settings with { WatchKeepAlive = TimeSpan.FromMilliseconds(200) },
+            feed: feed);
+        feed.Applied(1, new KeyChange(1, new byte[1], null));
+        using var events = await WatchAsync(fixture, "/watch?from=1&prefix=quiet");
+
+        var next = NextAsync(events);
+        for (var index = 2; await Task.WhenAny(next, Task.Delay(5)) != next; index++)
+        {
+            feed.Applied(index, new KeyChange(index, new byte[1], null));
+        }
+
+        Assert.Matches("^id: [1-9]", (await next)[0]);
+    }
+
     [Fact]
     public async Task Event_id_advances_only_with_the_last_change_of_a_command_and_no_change_repeats()
     {
@@ -179,7 +221,7 @@ public sealed class HttpWatchTests
 
         for (var check = 0; check < 4; check++)
         {
-            Assert.Equal([": nothing new"], await NextAsync(events));
+            Assert.Equal(["id: 0", "event: progress", """data: {"index":0}"""], await NextAsync(events));
         }
 
         Assert.Equal("event: unavailable", (await NextAsync(events))[0]);
@@ -223,7 +265,7 @@ public sealed class HttpWatchTests
         var response = await fixture.Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         Assert.Equal("text/event-stream", response.Content.Headers.ContentType?.ToString());
         var reader = new StreamReader(await response.Content.ReadAsStreamAsync());
-        Assert.Equal([": watching"], await NextAsync(reader));
+        Assert.Equal("event: progress", (await NextAsync(reader))[1]);
         return reader;
     }
 

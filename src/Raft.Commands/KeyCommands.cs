@@ -149,7 +149,7 @@ internal static class KeyCommands
                 {
                     kind = line[Event.Length..];
                 }
-                else if (line.StartsWith(Data, StringComparison.Ordinal))
+                else if (line.StartsWith(Data, StringComparison.Ordinal) && kind != "progress")
                 {
                     using var change = JsonDocument.Parse(line[Data.Length..]);
                     if (kind is not ("put" or "delete"))
