@@ -107,6 +107,23 @@ public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    public async Task Polls_at_a_confirmed_log_end_do_not_wake_the_group_again()
+    {
+        var changes = ActorOfAsTestActorRef<ChangesActor>(ChangesActor.Props(_feed, new WatchSettings()), TestActor);
+        Put(7, "a", "x");
+        changes.Tell(new ReadChanges(10, default) { Wait = Long }, CreateTestProbe());
+        await ExpectMsgAsync<ReadChanges>();
+        changes.Tell(new ChangesRead(10, []));
+
+        changes.Tell(new ReadChanges(10, default) { Wait = Long }, CreateTestProbe());
+        TestActor.Tell("nothing was requested");
+        changes.Tell(new ReadChanges(11, default) { Wait = Long }, CreateTestProbe());
+
+        await ExpectMsgAsync<string>();
+        await ExpectMsgAsync<ReadChanges>();
+    }
+
+    [Fact]
     public async Task Waiting_readers_are_limited_and_get_ShuttingDown_when_the_actor_stops()
     {
         SendRead(1, "", Long);

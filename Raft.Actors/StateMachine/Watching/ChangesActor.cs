@@ -22,6 +22,10 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     private bool _isSubscribed;
     private bool _isRequestingLogEnd;
 
+    // A log often ends with entries that are no commands, and which the feed never sees. Asking for its end is a confirmed read,
+    // so asking at every poll would keep the group from quiescing.
+    private long _confirmedLogEnd;
+
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -44,6 +48,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
                 break;
             case ChangesRead end:
                 _isRequestingLogEnd = false;
+                _confirmedLogEnd = end.Next;
                 FailReadsBeyond(Math.Max(end.Next, feed.Last + 1));
                 break;
             case RaftFailure:
@@ -103,7 +108,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
             var wait = read.Wait < ReadChanges.MaxWait ? read.Wait : ReadChanges.MaxWait;
             Timers.StartSingleTimer(pending, new ReadTimedOut(node), wait);
             SubscribeToFeed(more);
-            if (pending.From > feed.Last + 1 && !_isRequestingLogEnd)
+            if (pending.From > Math.Max(feed.Last + 1, _confirmedLogEnd) && !_isRequestingLogEnd)
             {
                 RequestLogEnd();
             }
