@@ -271,6 +271,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         _logger.Warning(
             "{Server} moved its damaged journal to {Path}, and fetches the log from its leader. Check the disk",
             Settings.PersistenceId, quarantined.Path);
+        var history = _environment.IntegrityHistory;
+        _environment = _environment with { IntegrityHistory = history with { Repairs = history.Repairs + 1 } };
+        _environment.Metrics.RecordRepair();
         if (Timers.IsTimerActive(Tick.Restart))
         {
             Timers.Cancel(Tick.Restart);

@@ -72,6 +72,7 @@ public sealed class DamagedJournalTests : IAsyncLifetime, IDisposable
 
         await AwaitCaughtUpAsync();
         Assert.Equal(Keys, (await DictionaryOf(0).GetAllAsync()).Value.Count);
+        Assert.Equal(1, (await UntilAsync<RaftStatus>(0, new GetStatus(), static _ => true)).Integrity.Repairs);
         var kept = _directory["0", Group, "n0", "quarantine", "journal-1", Path.GetFileName(segment)];
         Assert.Equal(damaged, await File.ReadAllBytesAsync(kept));
     }

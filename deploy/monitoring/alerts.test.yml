@@ -18,6 +18,20 @@ tests:
         expr: count by (alertname, group) (ALERTS{alertstate="firing"})
         exp_samples: [{ labels: '{alertname="RaftNoLeader", group="kv"}', value: 1 }]
 
+  - name: One of two installations with equal names has no leader, and a new pod of it has repaired its journal.
+    interval: 1m
+    input_series:
+      - { series: 'raft_has_leader{namespace="shop", job="kv", group="kv", server="kv-0"}', values: '1 0x12' }
+      - { series: 'raft_has_leader{namespace="billing", job="kv", group="kv", server="kv-0"}', values: '1x13' }
+      - { series: 'raft_has_leader{namespace="shop", job="cache", group="kv", server="kv-0"}', values: '1x13' }
+      - { series: 'raft_integrity_repairs_total{namespace="shop", job="kv", group="kv", server="kv-0"}', values: '_x5 1x8' }
+    promql_expr_test:
+      - eval_time: 11m
+        expr: count by (alertname, namespace, job) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - { labels: '{alertname="RaftNoLeader", namespace="shop", job="kv"}', value: 1 }
+          - { labels: '{alertname="RaftReplicaRepaired", namespace="shop", job="kv"}', value: 1 }
+
   - name: A group that stays available while every other alert fires.
     interval: 30s
     input_series:

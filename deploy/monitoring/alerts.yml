@@ -1,10 +1,11 @@
 # Prometheus alerts for groups whose servers are scraped at /metrics (docs/reference/host.md, Metrics and traces).
 # alerts.test.yml tests when they fire: promtool test rules deploy/monitoring/alerts.test.yml
+# The labels cluster, namespace and job tell installations apart, so all servers of one must have the same ones.
 groups:
   - name: raft
     rules:
       - alert: RaftNoLeader
-        expr: max by (group) (raft_has_leader) == 0
+        expr: max by (cluster, namespace, job, group) (raft_has_leader) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -12,7 +13,9 @@ groups:
           description: Check that a majority of its servers is running and that they can reach one another.
 
       - alert: RaftServerWithoutLeader
-        expr: (raft_has_leader == 0) and on (group) (max by (group) (raft_has_leader) == 1)
+        expr: >-
+          (raft_has_leader == 0)
+          and on (cluster, namespace, job, group) (max by (cluster, namespace, job, group) (raft_has_leader) == 1)
         for: 2m
         labels: { severity: warning }
         annotations:
@@ -30,21 +33,21 @@ groups:
           description: /status on the leader, {{ $labels.server }}, shows which server is unreachable. Restore that server.
 
       - alert: RaftLeaderChangesOften
-        expr: max by (group) (increase(raft_leader_changes_total[15m])) > 3
+        expr: max by (cluster, namespace, job, group) (increase(raft_leader_changes_total[15m])) > 3
         labels: { severity: warning }
         annotations:
           summary: Group {{ $labels.group }} changed leader more than three times in 15 minutes.
           description: Disks, CPUs or the network are too slow for the configured timeouts, or servers are restarting.
 
       - alert: RaftOutcomeUnknown
-        expr: sum by (group) (increase(raft_proposals_lost_total[15m])) > 5
+        expr: sum by (cluster, namespace, job, group) (increase(raft_proposals_lost_total[15m])) > 5
         labels: { severity: warning }
         annotations:
           summary: Some writes to group {{ $labels.group }} ended with an unknown outcome.
           description: A leader failed with writes in flight. Find the cause, and check how your clients handle unknown outcomes.
 
       - alert: RaftOverloaded
-        expr: sum by (group) (rate(raft_proposals_refused_total{reason=~"overloaded|timeout"}[5m])) > 0
+        expr: sum by (cluster, namespace, job, group) (rate(raft_proposals_refused_total{reason=~"overloaded|timeout"}[5m])) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -53,7 +56,8 @@ groups:
 
       - alert: RaftSlowJournal
         expr: >-
-          histogram_quantile(0.99, sum by (group, server, le) (rate(raft_journal_write_duration_seconds_bucket[5m]))) > 0.5
+          histogram_quantile(0.99,
+          sum by (cluster, namespace, job, group, server, le) (rate(raft_journal_write_duration_seconds_bucket[5m]))) > 0.5
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -62,7 +66,8 @@ groups:
 
       - alert: RaftSlowNetwork
         expr: >-
-          histogram_quantile(0.99, sum by (group, server, peer, le) (rate(raft_replication_rtt_seconds_bucket[5m]))) > 0.15
+          histogram_quantile(0.99,
+          sum by (cluster, namespace, job, group, server, peer, le) (rate(raft_replication_rtt_seconds_bucket[5m]))) > 0.15
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -100,7 +105,9 @@ groups:
           description: The server logs the cause. Until it is fixed, the Raft log keeps growing on disk.
 
       - alert: RaftDiskLow
-        expr: max by (server) (raft_disk_free_bytes < clamp_min(2 * raft_disk_reserve_bytes, 1024 * 1024 * 1024))
+        expr: >-
+          max by (cluster, namespace, job, server)
+          (raft_disk_free_bytes < clamp_min(2 * raft_disk_reserve_bytes, 1024 * 1024 * 1024))
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -108,14 +115,14 @@ groups:
           description: Delete data or enlarge the disk (docs/operations/troubleshooting.md, Disk full).
 
       - alert: RaftDiskFull
-        expr: sum by (group) (rate(raft_proposals_refused_total{reason="disk_full"}[5m])) > 0
+        expr: sum by (cluster, namespace, job, group) (rate(raft_proposals_refused_total{reason="disk_full"}[5m])) > 0
         labels: { severity: critical }
         annotations:
           summary: Group {{ $labels.group }} is rejecting writes, because its disks are down to their reserve.
           description: Delete data or enlarge the disks; writing resumes by itself.
 
       - alert: RaftQuotaNearlyUsed
-        expr: max by (group) (raft_quota_utilization) >= 0.75
+        expr: max by (cluster, namespace, job, group) (raft_quota_utilization) >= 0.75
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -123,7 +130,7 @@ groups:
           description: Remove data, or raise the quota (docs/guide/collections.md, Quota).
 
       - alert: RaftOutboxStuck
-        expr: max without (server, instance) (raft_outbox_age_seconds) > 300
+        expr: max by (cluster, namespace, job, group) (raft_outbox_age_seconds) > 300
         labels: { severity: warning }
         annotations:
           summary: An outbox message of group {{ $labels.group }} has waited for more than five minutes.
@@ -138,7 +145,10 @@ groups:
           description: See integrity.problem in its status (docs/operations/troubleshooting.md, Damaged or diverged state).
 
       - alert: RaftReplicaRepaired
-        expr: increase(raft_integrity_repairs_total[1h]) > 0
+        # A repair at startup precedes the first scrape, so a new pod's counter never increases.
+        expr: >-
+          increase(raft_integrity_repairs_total[1h]) > 0
+          or (raft_integrity_repairs_total > 0 unless last_over_time(raft_integrity_repairs_total[1d] offset 1h))
         labels: { severity: warning }
         annotations:
           summary: Server {{ $labels.server }} of group {{ $labels.group }} repaired corrupt or diverged data.
@@ -153,8 +163,9 @@ groups:
 
       - alert: RaftBackupOverdue
         expr: >-
-          max by (job) (raft_backup_interval_seconds)
-          unless min by (job) (raft_backup_age_seconds) < 2 * max by (job) (raft_backup_interval_seconds)
+          max by (cluster, namespace, job) (raft_backup_interval_seconds)
+          unless min by (cluster, namespace, job) (raft_backup_age_seconds)
+          < 2 * max by (cluster, namespace, job) (raft_backup_interval_seconds)
         for: 30m
         labels: { severity: critical }
         annotations:
