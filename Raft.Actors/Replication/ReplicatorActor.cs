@@ -234,6 +234,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case Rejection.Stale:
                 return;
             case Rejection.Conflict:
+                _logger.Debug("{Follower} rejected entries; probing at index {NextIndex}", _link.Follower, _progress.NextIndex);
                 ResetBackoff();
                 _probeIsDue = true;
                 break;

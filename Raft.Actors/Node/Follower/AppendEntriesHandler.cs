@@ -32,6 +32,15 @@ internal sealed class AppendEntriesHandler(
         var match = LogMatching.Check(state.Log.View, append.PrevLogIndex, append.PrevLogTerm, append.Entries);
         if (!match.IsMatch)
         {
+            if (outbox.ShouldLog(append.Header.From, "mismatch"))
+            {
+                outbox.Logger.Info(
+                    "{Server} rejected entries after {Index}/{Term} from {Leader}: its log lacks that entry, and ends at "
+                    + "{LastIndex}/{LastTerm}",
+                    state.Name, append.PrevLogIndex, append.PrevLogTerm, append.Header.From, state.Log.LastIndex,
+                    state.Log.LastTerm);
+            }
+
             Reject(append, match);
             return;
         }

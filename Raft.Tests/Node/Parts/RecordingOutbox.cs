@@ -38,6 +38,9 @@ internal sealed class RecordingOutbox(NodeState state) : Outbox(state), ITimerSc
 
     public IReadOnlyCollection<object> ActiveTimers => _timers;
 
+    /// <summary>Makes <see cref="Logged"/> include informational messages, and not only warnings and errors.</summary>
+    public void RecordInfo() => _log.RecordsInfo = true;
+
     /// <summary>
     /// Removes and returns the messages of a type that were sent to receivers whose name starts with a prefix.
     /// </summary>
@@ -102,9 +105,11 @@ internal sealed class RecordingOutbox(NodeState state) : Outbox(state), ITimerSc
     {
         public List<string> All { get; } = [];
 
+        public bool RecordsInfo { get; set; }
+
         public override bool IsDebugEnabled => false;
 
-        public override bool IsInfoEnabled => false;
+        public override bool IsInfoEnabled => RecordsInfo;
 
         public override bool IsWarningEnabled => true;
 
