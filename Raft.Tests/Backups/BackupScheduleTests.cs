@@ -85,6 +85,26 @@ public sealed class BackupScheduleTests : IDisposable
         await WaitAsync(() => Task.FromResult(Archives().Length == 2));
     }
 
+    [Theory]
+    [InlineData("except-groups = locks", "", false)]
+    [InlineData("", "except-groups = locks", true)]
+    public async Task Earlier_releases_backups_are_rotated_unless_they_have_a_removed_group(
+        string before, string after, bool isKept)
+    {
+        var ports = HostGroup.FreePorts(1);
+        var earlier = await WriteFirstBackupAsync(ports, before);
+        var seen = new HashSet<string>();
+
+        await using var runtime = Start(ports, 0, $"keep = 1, interval = 1s\n{after}");
+        await WaitAsync(() =>
+        {
+            seen.UnionWith(Archives());
+            return Task.FromResult(seen.Count > 3);
+        });
+
+        Assert.Equal(isKept, File.Exists(earlier));
+    }
+
     [Fact]
     public async Task Wait_for_a_restore_does_not_begin_again_with_each_deployment()
     {

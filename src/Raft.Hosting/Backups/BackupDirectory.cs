@@ -18,10 +18,13 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
 
     // The end of this cluster's file names. It depends on every group's identity, so the backups of a group that was lost are
     // never deleted in favour of its empty successor's.
-    private readonly string _suffix = $"-{HashOf(identities.Values)}{ArchiveFormat.Extension}";
+    private readonly string _suffix = SuffixOf(identities.Values);
 
     // The manifest of each file that has been read; null if the file is invalid.
     private readonly Dictionary<Entry, BackupManifest?> _verified = [];
+
+    // Whether the files with another ending are from before a release that only added groups.
+    private readonly Dictionary<string, bool> _isEarlierRelease = [];
 
     /// <summary>Returns the path of a new backup, and deletes the leftovers of earlier attempts.</summary>
     public string Prepare(DateTimeOffset now)
@@ -40,8 +43,9 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
     /// <summary>Deletes the backups beyond a number, but only after a newer one has been read and found valid.</summary>
     public async Task PruneAsync(int keep, DateTimeOffset now, CancellationToken cancellationToken)
     {
-        var files = List(_suffix, now);
-        if (await FindValidAsync(files, cancellationToken).ConfigureAwait(false) is null)
+        var all = List(ArchiveFormat.Extension, now);
+        var files = await SelectOwnAsync(all, cancellationToken).ConfigureAwait(false);
+        if (await FindValidAsync(files, cancellationToken).ConfigureAwait(false) is not { } newest)
         {
             return;
         }
@@ -51,12 +55,13 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
         // A long dispute between replicas must not rotate the last backup from before it away.
         var confirmed = await FindValidAsync(files, cancellationToken, skipsDoubtful: true).ConfigureAwait(false);
         var expired = files.Where(file => file.Time < oldestKept.Time && file != confirmed);
-        foreach (var file in expired.Concat(List(_suffix + WaitingExtension, now)))
+        var markers = newest.Suffix == _suffix ? List(_suffix + WaitingExtension, now) : [];
+        foreach (var file in expired.Concat(markers))
         {
             File.Delete(file.Path);
         }
 
-        foreach (var deleted in _verified.Keys.Except(files).ToList())
+        foreach (var deleted in _verified.Keys.Except(all).ToList())
         {
             _verified.Remove(deleted);
         }
@@ -96,6 +101,8 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
     private BackupGroup? FindDoubtful(Entry file) =>
         _verified.GetValueOrDefault(file)?.Groups.FirstOrDefault(static group => group.IsDoubtful);
 
+    private static string SuffixOf(IEnumerable<string> identities) => $"-{HashOf(identities)}{ArchiveFormat.Extension}";
+
     private static string HashOf(IEnumerable<string> identities) => Convert.ToHexStringLower(
         SHA256.HashData(Encoding.ASCII.GetBytes(string.Concat(identities.Order(StringComparer.Ordinal)))), 0, 8);
 
@@ -103,6 +110,25 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
         Path.Combine(directory, time.ToString(TimeFormat, CultureInfo.InvariantCulture) + _suffix);
 
     private bool MayBeValid(Entry file) => _verified.TryGetValue(file, out var manifest) ? manifest is not null : file.Bytes > 0;
+
+    /// <summary>
+    /// Selects the files that a new backup supersedes. Those with a group that was replaced or removed are its last copy.
+    /// </summary>
+    private async Task<List<Entry>> SelectOwnAsync(List<Entry> files, CancellationToken cancellationToken)
+    {
+        var unknown = files.Where(file => file.Suffix != _suffix && !_isEarlierRelease.ContainsKey(file.Suffix));
+        foreach (var series in unknown.GroupBy(static file => file.Suffix).ToList())
+        {
+            if (await FindValidAsync([.. series], cancellationToken).ConfigureAwait(false) is { } valid)
+            {
+                _isEarlierRelease[series.Key] =
+                    _verified[valid]!.Groups.All(group => identities.GetValueOrDefault(group.Name) == group.Identity)
+                    && series.Key == SuffixOf(_verified[valid]!.Groups.Select(static group => group.Identity));
+            }
+        }
+
+        return files.FindAll(file => file.Suffix == _suffix || _isEarlierRelease.GetValueOrDefault(file.Suffix));
+    }
 
     private async Task<Entry?> FindValidAsync(List<Entry> files, CancellationToken cancellationToken, bool skipsDoubtful = false)
     {
@@ -153,5 +179,8 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
         return [.. files.OrderByDescending(static file => file.Time)];
     }
 
-    private sealed record Entry(string Path, DateTimeOffset Time, long Bytes, DateTime ModifiedAt);
+    private sealed record Entry(string Path, DateTimeOffset Time, long Bytes, DateTime ModifiedAt)
+    {
+        public string Suffix => Path[Path.LastIndexOf('-')..];
+    }
 }
