@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Raft.Actors.Transport.Sockets;
 using Raft.Host.Settings;
 
 namespace Raft.Host.Commands;
@@ -43,6 +44,7 @@ internal static class PortCheck
             return;
         }
 
+        address = SocketFactory.Supported(address);
         try
         {
             using var listener = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);

@@ -142,7 +142,7 @@ internal sealed record NodeConfiguration(
         }
 
         var needsPublicHost = config.GetString($"{Tcp}.public-hostname", string.Empty).Length == 0
-            && config.GetString($"{Tcp}.hostname", string.Empty) is "" or "0.0.0.0" or "::";
+            && config.GetString($"{Tcp}.hostname", string.Empty) is "" or "0.0.0.0" or "::" or "[::]";
         return needsPublicHost
             ? ConfigurationFactory.ParseString($"{Tcp}.public-hostname = {name}").WithFallback(config)
             : config;
@@ -168,7 +168,7 @@ internal sealed record NodeConfiguration(
 
         if (publicHost.Length == 0)
         {
-            publicHost = bindHost is "0.0.0.0" or "::" ? ownAddress?.Host ?? throw new RaftConfigurationException(
+            publicHost = bindHost is "0.0.0.0" or "::" or "[::]" ? ownAddress?.Host ?? throw new RaftConfigurationException(
                 $"{Tcp}.hostname = '{bindHost}' is not an address at which others can reach this server; "
                 + "set public-hostname (Raft__Address)") : bindHost;
         }

@@ -60,6 +60,20 @@ public sealed class SocketFactoryTests
     }
 
     [Fact]
+    public async Task Server_on_the_IPv6_wildcard_accepts_IPv4_too()
+    {
+        var sockets = new SocketFactory(Settings);
+        var endpoint = await sockets.ResolveAsync("[::]", 0, default);
+        using var server = sockets.CreateServer(endpoint);
+        server.Bind(endpoint);
+        server.Listen(1);
+
+        using var client = await sockets.ConnectAsync("127.0.0.1", ((IPEndPoint)server.LocalEndPoint!).Port, default);
+
+        Assert.True(client.Connected);
+    }
+
+    [Fact]
     public async Task Connecting_to_a_port_without_a_listener_throws()
     {
         var sockets = new SocketFactory(Settings);

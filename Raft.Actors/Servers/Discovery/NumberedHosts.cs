@@ -72,12 +72,13 @@ internal sealed class NumberedHosts(string pattern, Address self, Func<string, T
 
     public async Task SearchAsync()
     {
+        var suffix = await ChooseSuffixAsync().ConfigureAwait(false);
         var members = ImmutableArray.CreateBuilder<ClusterMember>();
         for (int number = 0, gap = 0; number < MaxServers && gap < MaxGap; number++)
         {
             var host = HostOf(pattern, number);
             gap++;
-            if (host == self.Host || await exists(host).ConfigureAwait(false))
+            if (host == self.Host || await exists(host + suffix).ConfigureAwait(false))
             {
                 members.Add(new ClusterMember(self.WithHost(host).ToString(), IsReachable: true));
                 gap = 0;
@@ -100,6 +101,27 @@ internal sealed class NumberedHosts(string pattern, Address self, Func<string, T
         {
             return false;
         }
+    }
+
+    /// <summary>
+    /// Returns a dot if names must be looked up as absolute ones. The resolver appends its search domains to a missing name, and
+    /// if one of them has a wildcard record, every server seems to exist.
+    /// </summary>
+    private async Task<string> ChooseSuffixAsync()
+    {
+        var unused = HostOf(pattern, MaxServers);
+        if (!await exists(unused).ConfigureAwait(false))
+        {
+            return string.Empty;
+        }
+
+        if (await exists($"{unused}.").ConfigureAwait(false))
+        {
+            throw new SocketException(
+                (int)SocketError.NoRecovery, $"{unused} exists, so every name does; remove the wildcard record of its zone");
+        }
+
+        return ".";
     }
 
     private async Task RunAsync(Task terminated, ILoggingAdapter log)

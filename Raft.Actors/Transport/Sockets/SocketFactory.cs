@@ -25,6 +25,10 @@ internal sealed class SocketFactory(SocketSettings settings)
         return host;
     }
 
+    /// <summary>Replaces the wildcard of both address families with that of IPv4 on a machine without IPv6.</summary>
+    public static IPAddress Supported(IPAddress address) =>
+        address.Equals(IPAddress.IPv6Any) && !Socket.OSSupportsIPv6 ? IPAddress.Any : address;
+
     /// <summary>
     /// Creates an unbound server socket. By default, .NET lets it bind a port whose old connections still linger in the
     /// kernel, such as after a kill. The "reuse address" option that Akka.NET's transport sets is deliberately not used: it
@@ -36,6 +40,11 @@ internal sealed class SocketFactory(SocketSettings settings)
         var server = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
+            if (endpoint.Address.Equals(IPAddress.IPv6Any))
+            {
+                server.DualMode = true;
+            }
+
             SetBuffers(server);
             return server;
         }
@@ -75,17 +84,27 @@ internal sealed class SocketFactory(SocketSettings settings)
         }
     }
 
-    /// <summary>Resolves a host name to an endpoint.</summary>
-    /// <exception cref="SocketException">The host has no address in the configured address family.</exception>
+    /// <summary>Resolves a host name to an endpoint, in the configured address family if it has one there.</summary>
+    /// <exception cref="SocketException">The host has no address.</exception>
     public async Task<IPEndPoint> ResolveAsync(string host, int port, CancellationToken cancellationToken)
     {
         if (IPAddress.TryParse(host, out var ip))
         {
-            return new IPEndPoint(ip, port);
+            return new IPEndPoint(Supported(ip), port);
         }
 
         var family = settings.PreferIPv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
-        var found = await Dns.GetHostAddressesAsync(host, family, cancellationToken).ConfigureAwait(false);
+        IPAddress[] found;
+        try
+        {
+            found = await Dns.GetHostAddressesAsync(host, family, cancellationToken).ConfigureAwait(false);
+        }
+        catch (SocketException missing) when (missing.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)
+        {
+            // The pods of an IPv6-only cluster have no A records.
+            found = await Dns.GetHostAddressesAsync(host, cancellationToken).ConfigureAwait(false);
+        }
+
         return new IPEndPoint(SelectAddress(found) ?? throw new SocketException((int)SocketError.HostNotFound), port);
     }
 

@@ -300,6 +300,11 @@ internal sealed class SocketTransport : Akka.Remote.Transport.Transport
         {
             _pending.Add(socket)?.Dispose();
             var remote = (IPEndPoint)socket.RemoteEndPoint!;
+            if (remote.Address.IsIPv4MappedToIPv6)
+            {
+                remote = new IPEndPoint(remote.Address.MapToIPv4(), remote.Port);
+            }
+
             peer = remote.Address.ToString();
             _sockets.Configure(socket);
             Stream stream = new NetworkStream(socket, ownsSocket: true);

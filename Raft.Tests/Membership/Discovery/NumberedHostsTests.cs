@@ -23,6 +23,28 @@ public sealed class NumberedHostsTests
         Assert.Equal([$"{Self}", "akka.tcp://raft@kv-4.test:4053"], hosts.View.Members.Select(static one => one.Address));
     }
 
+    [Fact]
+    public async Task Wildcard_in_a_search_domain_adds_no_servers()
+    {
+        var hosts = new NumberedHosts(
+            "kv-{n}.test", Self, static name => Task.FromResult(name == "kv-1.test." || !name.EndsWith('.')));
+
+        await hosts.SearchAsync();
+
+        Assert.Equal([$"{Self}", "akka.tcp://raft@kv-1.test:4053"], hosts.View.Members.Select(static one => one.Address));
+    }
+
+    [Fact]
+    public async Task Wildcard_in_the_servers_own_zone_is_reported()
+    {
+        var hosts = new NumberedHosts("kv-{n}.test", Self, static _ => Task.FromResult(true));
+
+        var failure = await Assert.ThrowsAsync<SocketException>(hosts.SearchAsync);
+
+        Assert.Contains("remove the wildcard record", failure.Message);
+        Assert.Empty(hosts.View.Members);
+    }
+
     [Theory]
     [InlineData("kv-2.test", 3)]
     [InlineData("kv-3.test", 0)]
