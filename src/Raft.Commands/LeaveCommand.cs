@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
-using System.Text.Json.Nodes;
 using Raft.Actors.Node.Membership;
 
 namespace Raft.Commands;
@@ -9,9 +8,8 @@ namespace Raft.Commands;
 /// <summary>The <c>member leave</c> command, which returns once the contacted server may be stopped.</summary>
 internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output, CancellationToken cancellationToken)
 {
-    private const string ServiceAccount = "/var/run/secrets/kubernetes.io/serviceaccount";
-
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxWaitForKubernetes = TimeSpan.FromMinutes(2);
 
     // Stopping a server may be the first step of a recovery, so a hook must not wait for ever in a group that stays down.
     private static readonly TimeSpan MaxWaitWithoutQuorum = TimeSpan.FromMinutes(1);
@@ -32,35 +30,55 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
             }
 
             using var server = new FailoverHttpClient([url], ServerOptions.MembershipChangeTimeout);
-            var leave = new LeaveCommand(server, parsed.Output(), cancellationToken);
-            var (id, outage) = await leave.WaitUntilSpareAsync();
-            if (parsed.GetValue(forGood) || (parsed.GetValue(statefulSet) is { } name && await leave.IsScaledAwayAsync(name, id)))
+            using var leaving = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            var scale = parsed.GetValue(statefulSet) is { } name ? StatefulSetScale.InPod(name) : null;
+            var leave = new LeaveCommand(server, parsed.Output(), leaving.Token)
+                .LeaveAsync(options, parsed, parsed.GetValue(forGood), scale);
+
+            // When all pods stop, the last ones would wait for a quorum that nobody wants any more.
+            var shutdown = scale?.WaitForZeroAsync(leaving.Token) ?? leave;
+            var first = await Task.WhenAny(leave, shutdown);
+            await leaving.CancelAsync();
+            await Task.WhenAll(leave, shutdown).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (first == leave)
             {
-                // Replicas may have nowhere to go, so the server keeps its other votes until they have moved.
-                var groups = await options.GroupsOfAsync(parsed, cancellationToken);
-                foreach (var group in groups.OrderByDescending(static group => group.IsPartitioned))
-                {
-                    await leave.RemoveAsync(id, group);
-                }
-            }
-            else if (outage is not null)
-            {
-                await parsed.Error().WriteLineAsync(
-                    $"{outage}, so it is unknown whether the next one needs {id}; see 'raftctl status' before you stop it");
-                return ExitCode.Failure;
-            }
-            else if (await leave.FindFragileGroupAsync(id) is { } fragile)
-            {
-                await parsed.Error().WriteLineAsync(
-                    $"{fragile} is unavailable while {id} is stopped, because it has fewer than three voters; add a server "
-                    + "first");
-                return ExitCode.Failure;
+                return await leave;
             }
 
-            await parsed.Output().WriteLineAsync($"{id} may be stopped");
+            await shutdown;
+            await parsed.Output().WriteLineAsync("this server may be stopped, because the StatefulSet wants no pods");
             return ExitCode.Success;
         });
         return command;
+    }
+
+    private async Task<int> LeaveAsync(ServerOptions options, ParseResult parsed, bool isForGood, StatefulSetScale? scale)
+    {
+        var (id, outage) = await WaitUntilSpareAsync();
+        if (isForGood || (scale is not null && await IsScaledAwayAsync(scale, id)))
+        {
+            // Replicas may have nowhere to go, so the server keeps its other votes until they have moved.
+            var groups = await options.GroupsOfAsync(parsed, cancellationToken);
+            foreach (var group in groups.OrderByDescending(static group => group.IsPartitioned))
+            {
+                await RemoveAsync(id, group);
+            }
+        }
+        else if (outage is not null)
+        {
+            await parsed.Error().WriteLineAsync(
+                $"{outage}, so it is unknown whether the next one needs {id}; see 'raftctl status' before you stop it");
+            return ExitCode.Failure;
+        }
+        else if (await FindFragileGroupAsync(id) is { } fragile)
+        {
+            await parsed.Error().WriteLineAsync(
+                $"{fragile} is unavailable while {id} is stopped, because it has fewer than three voters; add a server first");
+            return ExitCode.Failure;
+        }
+
+        await output.WriteLineAsync($"{id} may be stopped");
+        return ExitCode.Success;
     }
 
     /// <returns>The server's id, and the outage that ended the wait; null if the server is spare.</returns>
@@ -135,23 +153,14 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
         }
     }
 
-    private async Task<bool> IsScaledAwayAsync(string statefulSet, string id)
+    private async Task<bool> IsScaledAwayAsync(StatefulSetScale scale, string id)
     {
         if (!int.TryParse(id.Split('-')[^1], CultureInfo.InvariantCulture, out var ordinal))
         {
             throw new UsageException($"--stateful-set needs the pod's name as the server id, but that is '{id}'");
         }
 
-        var token = await File.ReadAllTextAsync($"{ServiceAccount}/token", cancellationToken);
-        var space = await File.ReadAllTextAsync($"{ServiceAccount}/namespace", cancellationToken);
-        using var api = ServerClient.Create(ServerOptions.MembershipChangeTimeout, name => name switch
-        {
-            ServerClient.AuthorityVariable => $"{ServiceAccount}/ca.crt",
-            ServerClient.TokenVariable => token,
-            _ => null,
-        });
-        var url = new Uri($"https://kubernetes.default.svc/apis/apps/v1/namespaces/{space}/statefulsets/{statefulSet}/scale");
-        var replicas = (int?)JsonNode.Parse(await api.GetStringAsync(url, cancellationToken))!["spec"]!["replicas"];
+        var replicas = await scale.ReadAsync(MaxWaitForKubernetes, cancellationToken);
         return replicas > 0 && replicas <= ordinal;
     }
 

@@ -3,4 +3,4 @@ name: raft
 description: Raft.Host, or your own RaftAkka application, as a cluster whose members follow its pods.
 version: 0.3.0
 appVersion: 0.3.0
-kubeVersion: ">=1.31.0-0"
+kubeVersion: ">=1.34.0-0"

@@ -1,6 +1,6 @@
 # docs/operations/kubernetes.md explains these values, and creates the secret that has the release's name.
 
-# The number of servers: at least 3, and preferably odd.
+# The number of servers: at least 3, and preferably odd. 0 stops all, and keeps their volumes.
 replicas: 3
 
 # The image of Raft.Host. It also provides raftctl to the pods of an application.
@@ -14,7 +14,7 @@ application:
   # The groups that this release adds, separated by commas. Readiness ignores them.
   newGroups: ""
 
-# Further environment variables, such as Raft__HeartbeatTimeout: 2s
+# Further environment variables, such as Raft__HeartbeatTimeout: 2s. They override those that the chart sets.
 env: {}
 
 # Use block storage, not a shared file system. An empty class is the cluster's default.

@@ -1,6 +1,5 @@
-{{- if lt (int .Values.replicas) 3 }}{{ fail "replicas must be at least 3, because three servers bootstrap" }}{{ end }}
+{{- if has (int .Values.replicas) (list 1 2) }}{{ fail "replicas must be 0 or at least 3, because three servers bootstrap" }}{{ end }}
 {{- $name := .Release.Name }}
-{{- $zone := printf "%s.svc.%s" .Release.Namespace .Values.clusterDomain }}
 {{- $isHost := not .Values.application.image }}
 {{- $scheme := ternary "HTTPS" "HTTP" $isHost }}
 {{- $path := ternary "" .Values.application.path $isHost }}
@@ -12,7 +11,7 @@ spec:
   serviceName: {{ $name }}-servers
   # A single pod never becomes ready, so an ordered start would deadlock.
   podManagementPolicy: Parallel
-  # A release that fails soon after its start takes down only one server.
+  # A release that fails soon after its start takes down only one server. Kubernetes 1.33 and older ignore this.
   minReadySeconds: 10
   selector:
     matchLabels: { app: {{ $name }} }
@@ -63,38 +62,18 @@ spec:
                 [ -n "$groups" ] || $recover --all-groups
               fi
           env: &environment
-            - name: Raft__ServerId
-              valueFrom:
-                fieldRef: { fieldPath: metadata.name }
-            - { name: Raft__Address, value: "$(Raft__ServerId).{{ $name }}-servers.{{ $zone }}:4053" }
-            - { name: Raft__Listen, value: "0.0.0.0:4053" }
-            - { name: Raft__Discovery__Hosts, value: "{{ $name }}-{n}.{{ $name }}-servers.{{ $zone }}" }
-            - { name: Raft__Storage__Directory, value: /data }
-            - { name: Raft__Tls__Certificate, value: "/certificates/$(Raft__ServerId).pfx" }
-            - { name: Raft__Tls__Authority, value: /certificates/authority.pem }
-            - { name: RAFT_URL, value: "{{ lower $scheme }}://localhost:8080{{ $path }}" }
-            - name: RAFT_HTTP_TOKEN
-              valueFrom:
-                secretKeyRef: { name: {{ $name }}, key: operate-token }
-            {{- if $isHost }}
-            {{- range list "read" "write" }}
-            - name: {{ upper . }}_TOKEN
-              valueFrom:
-                secretKeyRef: { name: {{ $name }}, key: {{ . }}-token }
+            {{- /* An override keeps its position, because later variables refer to earlier ones. */}}
+            {{- $added := .Values.env }}
+            {{- range include "raft.environment" . | fromYamlArray }}
+            {{- if hasKey $added .name }}
+            - {{ include "raft.variable" (dict "name" .name "value" (get $added .name)) }}
+            {{- $added = omit $added .name }}
+            {{- else }}
+            - {{ toJson . }}
             {{- end }}
-            - name: Host__Http__Users
-              value: "operator:operate:$(RAFT_HTTP_TOKEN),writer:write:$(WRITE_TOKEN),reader:read:$(READ_TOKEN)"
-            - { name: Host__HttpUrl, value: "https://*:8080" }
-            - { name: Host__Http__AllowedHosts, value: "{{ $name }}.{{ $zone }}" }
-            - { name: Raft__Group, value: kv }
             {{- end }}
-            {{- with .Values.backup }}{{ if .claim }}
-            - { name: Raft__Backup__Directory, value: /backups }
-            - { name: Raft__Backup__Interval, value: {{ quote .interval }} }
-            - { name: Raft__Backup__Keep, value: {{ quote .keep }} }
-            {{- end }}{{ end }}
-            {{- range $key, $value := .Values.env }}
-            - { name: {{ $key }}, value: {{ quote $value }} }
+            {{- range $key, $value := $added }}
+            - {{ include "raft.variable" (dict "name" $key "value" $value) }}
             {{- end }}
           resources: &resources {{ toJson .Values.resources }}
           securityContext: &restricted
