@@ -37,7 +37,7 @@ public sealed class PartitionFormatTests
         """{"$type":"reset","Id":1,"Changed":2}""",
         """{"$type":"found","Found":{"Map":"ab","Partitions":[1],"Terms":[3]},"Server":"a"}""",
         """{"$type":"adopt"}""",
-        """{"$type":"rebuilt","Owners":[1],"Partitions":[]}""");
+        """{"$type":"rebuilt","Owners":[1],"Partitions":[],"Fence":9}""");
 
     [Fact]
     public void Commands_for_splittable_partitions_omit_the_fixed_partition_fields()
