@@ -51,8 +51,10 @@ public sealed partial class MonitoringTests
         }
 
         var series = Series().Matches(exported).Select(static match => match.Value).ToHashSet();
+
+        // Prometheus adds the last four to every series of a target.
         var labels = Labels().Matches(exported).Select(static match => match.Groups[1].Value)
-            .Concat(["instance", "job"]).ToHashSet();
+            .Concat(["instance", "job", "namespace", "cluster"]).ToHashSet();
         foreach (var file in new[] { "deploy/monitoring/alerts.yml", "deploy/monitoring/dashboard.json" })
         {
             var text = string.Join('\n', RepositoryFiles.Lines(file));
