@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Connections;
+using Raft.Actors.Transport.Sockets;
 using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Http;
@@ -15,8 +16,7 @@ internal sealed class ConnectionLimiter(int maxConnections, RateLimitedHttpLog l
 
     private static readonly string[] OverflowPaths = ["/health", "/cluster", "/status", "/metrics"];
 
-    private readonly LinkedList<ConnectionContext> _overflow = [];
-    private readonly Lock _lock = new();
+    private readonly PendingConnections<ConnectionContext> _overflow = new(MaxOverflow);
     private int _open;
 
     /// <summary>Returns this process's limit on open files; null if it has none, or the platform is not Linux.</summary>
@@ -74,29 +74,16 @@ internal sealed class ConnectionLimiter(int maxConnections, RateLimitedHttpLog l
         var reason = $"{maxConnections} connections are already open (host.http.max-connections)";
         log.Warn($"new connections serve only probes and status: {reason}");
         connection.Features.Set(new OverflowFeature(reason));
-        var node = new LinkedListNode<ConnectionContext>(connection);
-        lock (_lock)
-        {
-            // A probe needs only milliseconds, so the oldest connection is the least likely to be one.
-            if (_overflow is { Count: MaxOverflow, First: { } oldest })
-            {
-                _overflow.Remove(oldest);
-                oldest.Value.Abort(new ConnectionAbortedException("too many connections"));
-            }
 
-            _overflow.AddLast(node);
-        }
-
+        // A probe needs only milliseconds, so the oldest connection is the least likely to be one.
+        _overflow.Add(connection)?.Abort(new ConnectionAbortedException("too many connections"));
         try
         {
             await next(connection);
         }
         finally
         {
-            lock (_lock)
-            {
-                node.List?.Remove(node);
-            }
+            _overflow.Remove(connection);
         }
     }
 

@@ -41,7 +41,7 @@ public sealed class MisbehavingClientTests : TransportTests
         var attackers = new List<TcpClient>();
         try
         {
-            for (var number = 0; number <= PendingConnections.MaxCount; number++)
+            for (var number = 0; number <= SocketTransport.MaxPendingConnections; number++)
             {
                 var attacker = new TcpClient(server.Host!, server.Port!.Value);
                 attackers.Add(attacker);

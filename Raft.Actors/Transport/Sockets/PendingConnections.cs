@@ -1,28 +1,23 @@
-using System.Net.Sockets;
-
 namespace Raft.Actors.Transport.Sockets;
 
 /// <summary>
-/// Tracks inbound connections to which Akka.Remote has not yet responded, including those in a TLS handshake. When the limit
-/// is reached, the oldest is evicted, so idle or misbehaving peers cannot lock others out.
+/// Tracks inbound connections that are expected to be pending only briefly, such as those in a handshake. When the limit is
+/// reached, the oldest is evicted, so idle or misbehaving peers cannot lock others out.
 /// </summary>
-internal sealed class PendingConnections
+internal sealed class PendingConnections<T>(int maxCount)
+    where T : class
 {
-    /// <summary>The maximum number of pending connections.</summary>
-    public const int MaxCount = 1000;
-
     private readonly Lock _gate = new();
-    private readonly LinkedList<Socket> _order = [];
-    private readonly Dictionary<Socket, LinkedListNode<Socket>> _nodes =
-        new(ReferenceEqualityComparer.Instance);
+    private readonly LinkedList<T> _order = [];
+    private readonly Dictionary<T, LinkedListNode<T>> _nodes = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>Adds a connection. Returns the connection that was evicted to make room, or null.</summary>
-    public Socket? Add(Socket connection)
+    public T? Add(T connection)
     {
         lock (_gate)
         {
             _nodes[connection] = _order.AddLast(connection);
-            if (_order.Count <= MaxCount)
+            if (_order.Count <= maxCount)
             {
                 return null;
             }
@@ -34,7 +29,7 @@ internal sealed class PendingConnections
     }
 
     /// <summary>Removes a connection that has completed its handshake or has closed.</summary>
-    public void Remove(Socket connection)
+    public void Remove(T connection)
     {
         lock (_gate)
         {
@@ -42,7 +37,7 @@ internal sealed class PendingConnections
         }
     }
 
-    private void Drop(Socket connection)
+    private void Drop(T connection)
     {
         if (_nodes.Remove(connection, out var node))
         {

@@ -29,13 +29,16 @@ namespace Raft.Actors.Transport.Sockets;
     "Design", "CA1001", Justification = "Akka.Remote stops a transport by calling Shutdown, which disposes everything.")]
 internal sealed class SocketTransport : Akka.Remote.Transport.Transport
 {
+    /// <summary>The maximum number of inbound connections to which Akka.Remote has not yet responded.</summary>
+    public const int MaxPendingConnections = 1000;
+
     private static readonly TimeSpan PauseAfterFailedAccept = TimeSpan.FromMilliseconds(50);
 
     private readonly TaskCompletionSource<IAssociationEventListener> _listener =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
     // Compared by reference, because association handles with the same addresses are equal.
     private readonly ConcurrentDictionary<SocketConnection, bool> _connections = new(ReferenceEqualityComparer.Instance);
-    private readonly PendingConnections _pending = new();
+    private readonly PendingConnections<Socket> _pending = new(MaxPendingConnections);
     private readonly LogRateLimiter _warnings = new();
     private readonly TlsLayer? _tls;
     private readonly ILoggingAdapter _log;
