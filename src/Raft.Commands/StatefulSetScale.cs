@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using Raft.Actors.Servers.Discovery;
 
 namespace Raft.Commands;
 
@@ -83,15 +84,8 @@ internal sealed class StatefulSetScale(
             return true;
         }
 
-        try
-        {
-            // The dot keeps the pod's own entry in /etc/hosts from matching.
-            return (await Dns.GetHostAddressesAsync($"{address.Host}.", cancellationToken)).Length > 0;
-        }
-        catch (SocketException missing) when (missing.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)
-        {
-            return false;
-        }
+        // The dot keeps the pod's own entry in /etc/hosts from matching.
+        return await NumberedHosts.ExistsAsync($"{address.Host}.").WaitAsync(cancellationToken);
     }
 
     private async Task<int> ReadOnceAsync(CancellationToken cancellationToken)

@@ -91,7 +91,9 @@ internal sealed class NumberedHosts(string pattern, Address self, Func<string, T
     private static string HostOf(string pattern, int number) =>
         pattern.Replace("{n}", number.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal);
 
-    private static async Task<bool> ExistsAsync(string host)
+    /// <summary>Returns whether a name is in DNS.</summary>
+    /// <exception cref="SocketException">DNS gave no definite response.</exception>
+    public static async Task<bool> ExistsAsync(string host)
     {
         try
         {
