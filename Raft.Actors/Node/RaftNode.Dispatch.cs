@@ -51,7 +51,9 @@ internal sealed partial class RaftNode
 
         if (message is RecoveryDiscovered discovered)
         {
-            if (!IsAwaitingStateMachine)
+            // The node would adopt this term, and no peer filter has checked it.
+            var invalidTerm = TermLimits.GetInvalidReason(discovered.Recoveries.Term, _state.Term, hasEntries: true);
+            if (!IsAwaitingStateMachine && invalidTerm is null)
             {
                 TryExcludeAbandoned(discovered.Server, discovered.Group, discovered.Recoveries);
             }

@@ -53,6 +53,19 @@ public sealed class ReturnedMajorityTests
     }
 
     [Fact]
+    public void Discovered_recovery_with_an_implausible_term_is_ignored() => Run("ledger", 0, async (cluster, service) =>
+    {
+        var leader = service.Root.Leader!;
+        var recoveries = RecoveryHistory.None.Add(new ForcedRecovery(TermLimits.MaxTerm, 1, 1));
+
+        service.State.NetworkOf(service.Root.Id).SupervisorOf(leader.Server.Incarnation!)
+            .Tell(new RecoveryDiscovered(new ServerId("n9"), leader.Node!.Value.Configuration.Identity, recoveries));
+        await cluster.PauseAsync();
+
+        Assert.True(leader.Node is { BrokenSafety: null, Term: < Second });
+    });
+
+    [Fact]
     public void Leader_stops_when_discovery_finds_a_recovery_that_has_abandoned_its_entries() =>
         Run("ledger", 0, async (cluster, service) =>
         {
