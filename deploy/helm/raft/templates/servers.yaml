@@ -1,4 +1,4 @@
-{{- if has (int .Values.replicas) (list 1 2) }}{{ fail "replicas must be 0 or at least 3, because three servers bootstrap" }}{{ end }}
+{{- if and (lt (int .Values.replicas) 3) (ne (int .Values.replicas) 0) }}{{ fail "replicas must be 0 or at least 3, because three servers bootstrap" }}{{ end }}
 {{- $name := .Release.Name }}
 {{- $isHost := not .Values.application.image }}
 {{- $scheme := ternary "HTTPS" "HTTP" $isHost }}
