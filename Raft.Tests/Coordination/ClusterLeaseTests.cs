@@ -12,6 +12,7 @@ using Raft.Locks;
 using Raft.Locks.Messages;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Persistence.Plugin;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Coordination;
@@ -147,8 +148,11 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     public async Task Member_that_is_quarantined_by_the_cluster_terminates_itself()
     {
         var (system, _) = await JoinWithoutLeaseAsync("any");
-        var member = Akka.Cluster.Cluster.Get(system).SelfAddress;
+        var cluster = Akka.Cluster.Cluster.Get(system);
+        var member = cluster.SelfAddress;
 
+        // The listener reads the cluster's state, which another subscriber updates, possibly after the join has completed.
+        await EntityGroup.EventuallyAsync(() => cluster.State.Members.Count > 0);
         system.EventStream.Publish(new ThisActorSystemQuarantinedEvent(member, Address.Parse("akka.tcp://raft@127.0.0.1:1")));
 
         // The quarantine listener responds only after it has handled the event for another address, which must not have
