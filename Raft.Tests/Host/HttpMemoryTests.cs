@@ -127,10 +127,15 @@ public sealed class HttpMemoryTests
             Assert.StartsWith("HTTP/1.1 200 ", await ProbeLivenessAsync(second), StringComparison.Ordinal);
 
             Assert.StartsWith("HTTP/1.1 200 ", await GetOnNewConnectionAsync(fixture, "/health/live"), StringComparison.Ordinal);
-            Assert.Matches("(?s)^HTTP/1.1 503 .*max-connections.*notDone", await GetOnNewConnectionAsync(fixture, "/kv/a"));
+
+            // This client would keep its connection, and so get 503 even after others have left.
+            await using var third = await fixture.ConnectAsync();
+            var refusal = await SendAndReadAsync(third, "GET /kv/a HTTP/1.1\r\nHost: localhost\r\n\r\n");
+            Assert.Matches("(?s)^HTTP/1.1 503 .*Connection: close.*max-connections.*notDone", refusal);
         }
 
-        await UntilAsync(async () => !(await GetOnNewConnectionAsync(fixture, "/kv/a")).Contains("max-connections"));
+        await UntilAsync(async () =>
+            (await GetOnNewConnectionAsync(fixture, "/kv/a")).StartsWith("HTTP/1.1 404 ", StringComparison.Ordinal));
     }
 
     [Theory]

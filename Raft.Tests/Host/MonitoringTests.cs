@@ -52,7 +52,7 @@ public sealed partial class MonitoringTests
 
         var series = Series().Matches(exported).Select(static match => match.Value).ToHashSet();
 
-        // Prometheus adds the last four to every series of a target.
+        // The last four are labels of the scrape target, which Prometheus or its relabeling adds.
         var labels = Labels().Matches(exported).Select(static match => match.Groups[1].Value)
             .Concat(["instance", "job", "namespace", "cluster"]).ToHashSet();
         foreach (var file in new[] { "deploy/monitoring/alerts.yml", "deploy/monitoring/dashboard.json" })

@@ -45,7 +45,7 @@ public sealed class FollowerComponentTests
         Outbox.RecordInfo();
         _appendHandler.OnAppendEntries(new AppendEntries(Leader, 1, 3, 3, [], 0));
         Assert.True(Outbox.TakeSingle<AppendEntriesResponse>() is { Success: false, ConflictTerm: 2, ConflictIndex: 2 });
-        Assert.Contains(Outbox.Logged, static line => line.Contains("rejected entries after"));
+        Assert.Contains(Outbox.Logged, static line => line.Contains("rejected entries after 3/3 from n2"));
         _appendHandler.OnAppendEntries(new AppendEntries(Leader, 2, 1, 1, Entries(2, 2, 3), 0));
         Assert.Equal([1, 2, 3], TermsOf(State.Log.View));
     }

@@ -101,7 +101,7 @@ internal sealed class RecordingOutbox(NodeState state) : Outbox(state), ITimerSc
         protected override void TellInternal(object message, IActorRef sender) => sent.Add((Path.Name, message));
     }
 
-    private sealed class RecordingLogAdapter() : LoggingAdapterBase(DefaultLogMessageFormatter.Instance)
+    private sealed class RecordingLogAdapter() : LoggingAdapterBase(SemanticLogMessageFormatter.Instance)
     {
         public List<string> All { get; } = [];
 
