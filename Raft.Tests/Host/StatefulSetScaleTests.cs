@@ -16,20 +16,22 @@ public sealed class StatefulSetScaleTests
 
     [Theory]
     [InlineData(HttpStatusCode.OK, true)]
-    [InlineData(HttpStatusCode.NotFound, true)]
+    [InlineData(HttpStatusCode.NotFound, false)]
     [InlineData(HttpStatusCode.Unauthorized, false)]
     [InlineData(HttpStatusCode.Forbidden, false)]
     public Task Scaling_to_zero_and_uninstalling_end_the_wait(HttpStatusCode status, bool hasName) =>
         Responding(hasName, (HttpStatusCode.OK, 3), (status, null)).WaitForZeroAsync(default);
 
-    [Fact]
-    public async Task Missing_permission_alone_is_an_error_that_names_the_remedy()
+    [Theory]
+    [InlineData(HttpStatusCode.Forbidden)]
+    [InlineData(HttpStatusCode.NotFound)]
+    public async Task Missing_permission_or_StatefulSet_alone_is_an_error_that_names_the_remedy(HttpStatusCode status)
     {
-        var scale = Responding(hasName: true, (HttpStatusCode.Forbidden, null));
+        var scale = Responding(hasName: true, (status, null));
 
         var failure = await Assert.ThrowsAsync<HttpRequestException>(() => scale.ReadAsync(TimeSpan.Zero, default));
 
-        Assert.Matches("403.*raftctl member remove", failure.Message);
+        Assert.Matches($"{(int)status}.*raftctl member remove", failure.Message);
     }
 
     // A request beyond the given responses throws. Kubernetes omits a number of replicas that is zero.

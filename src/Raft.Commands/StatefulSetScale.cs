@@ -92,10 +92,10 @@ internal sealed class StatefulSetScale(
     {
         using var response = await getAsync(cancellationToken);
 
-        // Uninstalling also deletes the pod's permissions. A wrong role must not release a needed server, so a refusal counts
-        // only once the service that publishes the pod's name is gone too.
-        var isRefused = response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden;
-        if (response.StatusCode == HttpStatusCode.NotFound || (isRefused && !await hasNameAsync(cancellationToken)))
+        // Uninstalling also deletes the pod's permissions. Neither a wrong role nor a StatefulSet that was deleted without its
+        // pods may release a needed server, so this counts only once the service that publishes the pod's name is gone too.
+        var isRefused = response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden or HttpStatusCode.NotFound;
+        if (isRefused && !await hasNameAsync(cancellationToken))
         {
             return 0;
         }
