@@ -59,6 +59,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <summary>When the last attempt was sent.</summary>
     public TimeSpan SentAt { get; private set; }
 
+    /// <summary>Until when the last attempt counts as running on its server, so that it is not moved to another.</summary>
+    public TimeSpan RunningUntil { get; private set; }
+
     /// <summary>The reference that receives the servers' responses; null once the call has completed.</summary>
     public ResponseRef? ReplyTo { get; set; }
 
@@ -106,10 +109,22 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     {
         Address = address;
         SentAt = now;
+        RunningUntil = default;
         IsBackingOff = false;
         IsParked = false;
         Attempts++;
         _attemptsInFlight++;
+    }
+
+    /// <summary>Returns whether the call may be the query that its server has been running for the given time.</summary>
+    public bool MayBeRunning(TimeSpan queryDuration, TimeSpan now) =>
+        _request is Read && IsAwaitingResponse && (now < RunningUntil || now - SentAt >= queryDuration);
+
+    /// <summary>Records that the server still works on the last attempt, which then counts as just sent.</summary>
+    public void OnStillRunning(TimeSpan now, TimeSpan until)
+    {
+        SentAt = now;
+        RunningUntil = until;
     }
 
     /// <summary>Records that the next attempt waits for an earlier command.</summary>

@@ -82,6 +82,24 @@ internal sealed partial class RaftClientActor
         MarkViewSuspect();
     }
 
+    /// <summary>Resends the calls that may have been lost with a connection, without waiting for their timers.</summary>
+    private void OnConnectionReset(string address)
+    {
+        // A server that is down causes a reset with each attempt, and the probes already look for another.
+        if (address == _unreachable)
+        {
+            return;
+        }
+
+        var lost = _calls.All.Where(call => call.IsAwaitingResponse && call.IsSafeToResend && call.Address == address);
+        foreach (var call in lost.Order(ArrivalOrder).ToArray())
+        {
+            // Resent calls never look late, and without a hint the server may be down all the same.
+            MarkViewSuspect();
+            Send(call);
+        }
+    }
+
     // A single timer serves all calls, which limits the rate of probes no matter how many calls are overdue.
     private void ScheduleCheck()
     {
@@ -171,6 +189,11 @@ internal sealed partial class RaftClientActor
             _unreachable = null;
         }
 
+        if (status.QueryDuration >= CheckInterval / 2)
+        {
+            AwaitRunningReads(address, status.QueryDuration.Value);
+        }
+
         var before = _servers.Current;
         var identity = _servers.Identity;
         _servers.RecordStatus(address, status, Now);
@@ -202,6 +225,20 @@ internal sealed partial class RaftClientActor
         ResendTo(address);
     }
 
+    /// <summary>
+    /// Keeps waiting for the reads of which one blocks a server. Sent again, it would block one replica after another. The reads
+    /// that were sent after it began are only queued behind it, and may move.
+    /// </summary>
+    private void AwaitRunningReads(string address, TimeSpan queryDuration)
+    {
+        var now = Now;
+        foreach (var call in _calls.All.Where(call => call.Address == address && call.MayBeRunning(queryDuration, now)).ToArray())
+        {
+            call.OnStillRunning(now, now + _settings.AttemptTimeout);
+            Schedule(call, call.RunningUntil);
+        }
+    }
+
     /// <summary>Moves the calls that are stuck at other servers to the leader, without waiting for their timers.</summary>
     private void ResendTo(string leader)
     {
@@ -215,7 +252,7 @@ internal sealed partial class RaftClientActor
 
     private bool IsStuck(ClientCall call, TimeSpan now)
     {
-        var mayResend = call.IsSafeToResend && IsLate(call, now);
+        var mayResend = call.IsSafeToResend && IsLate(call, now) && now >= call.RunningUntil;
         if (call.IsForLeader)
         {
             return call.IsBackingOff || mayResend;

@@ -109,6 +109,9 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             case PeerUnreachable hint:
                 OnPeerUnreachable(hint.Address);
                 break;
+            case ConnectionReset reset:
+                OnConnectionReset(reset.Address);
+                break;
             case Tick.Check:
                 OnCheck();
                 break;

@@ -48,14 +48,6 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
         }
     }
 
-    /// <summary>
-    /// Opens connections to the other voters by sending them a pre-vote request with an empty log, which they reject.
-    /// Followers otherwise talk only to the leader, so an election after the leader's failure would have to wait for these
-    /// connections.
-    /// </summary>
-    public void WarmUpConnections(ServerId leader) =>
-        Broadcast("rehearsal", to => new RequestPreVote(state.HeaderTo(to), LastLogIndex: 0, LastLogTerm: 0), leader);
-
     /// <summary>Records this server's own vote, and returns whether the election is won.</summary>
     public bool RecordOwnVote() => _ballot.Record(state.Self, granted: true);
 

@@ -7,7 +7,8 @@ namespace Raft.Actors.Node;
 
 /// <summary>Builds the server's status and configuration reports. It never changes state.</summary>
 internal sealed class NodeStatusReporter(
-    NodeState state, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained, ProposalQueue proposals)
+    NodeState state, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained, ProposalQueue proposals,
+    PeerLinks links)
 {
     public IntegrityStatus Integrity => machine.Integrity.Status;
 
@@ -41,6 +42,12 @@ internal sealed class NodeStatusReporter(
         Identity = state.Identity.Group,
         Journal = state.Identity.Journal,
         NotServing = serving.NotServingReason ?? machine.StallReason,
+        Lagging = serving.LagReason,
+        NeedsRestart = machine.IsBlockedAlone(state.Settings.MaxBlocked),
+        QueryDuration = machine.QueryDuration,
+        LeaderPriority = state.Settings.LeaderPriority,
+        UnreachablePeers = links.Unreachable,
+        UnconfirmedPeers = links.Unconfirmed,
         Software = LocalCapabilities.Software,
         Failure = machine.StoppedAt?.AsFailure,
         CommandTimes = leader is null ? null : proposals.Latencies.Times,

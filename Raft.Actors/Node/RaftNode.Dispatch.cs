@@ -135,6 +135,10 @@ internal sealed partial class RaftNode
                 _forwarder.OnPeerUnreachable(hint.Address);
                 OnPeerUnreachable(hint);
                 return true;
+            case ConnectionReset:
+                _forwarder.OnConnectionReset();
+                _followerReads.OnRequestLost();
+                return true;
             case EntriesRead read:
                 read.Reader.OnRead(read);
                 return true;

@@ -16,6 +16,9 @@ internal sealed partial class RaftNode
     // A leader that was lost within this many heartbeat timeouts indicates overload, which more elections would prolong.
     private const int StableLeaderTimeouts = 2;
 
+    // A server with leader priority 0 leaves the others this many election timeouts to elect one of them.
+    private const int LastResortTimeouts = 3;
+
     private void BecomeFollower(ServerId leader, string? leaderAddress = null)
     {
         EndLeadership();
@@ -23,7 +26,7 @@ internal sealed partial class RaftNode
         _state.Leader.Set(leader, leaderAddress);
         _campaign.StartElectionTimer(_state.Settings.HeartbeatTimeout);
         BecomeRole(RaftRole.Follower, Follower);
-        _followerReads.OnLeaderChanged();
+        _followerReads.OnRequestLost();
     }
 
     /// <summary>
@@ -46,6 +49,9 @@ internal sealed partial class RaftNode
             case NodeTick.Election:
                 OnElectionTick();
                 return true;
+            case PreVoteResponse probed:
+                _links.OnResponse(probed.Header.From);
+                return true;
             default:
                 return false;
         }
@@ -67,6 +73,10 @@ internal sealed partial class RaftNode
     private bool MayLeadToTransfer =>
         _machine is { Integrity.Isolation: not null, Loading: null } && _snapshots.Pending is not { IsStored: true };
 
+    /// <summary>Whether this server leads only if no other can, and the others may still elect one of them.</summary>
+    private bool IsWaitingForOthers => _state.Settings.LeaderPriority == 0 && _state.Configuration.Voters.Length > 1
+        && _state.Leader.TimeWithoutLeader(_state.Now) < LastResortTimeouts * _state.Settings.ElectionTimeout;
+
     /// <summary>Starts an election immediately if this server is the only voter, or has just bootstrapped the group.</summary>
     private void CampaignIfUnopposed()
     {
@@ -79,7 +89,9 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>Handles an election timeout: an eligible voter starts a pre-vote or an election.</summary>
-    private void OnElectionTimeout(bool hasPermit = false)
+    /// <param name="hasPermit">Whether the rate limit for elections has already allowed this one.</param>
+    /// <param name="isNeeded">Whether another candidate has turned out to lack entries that this server has.</param>
+    private void OnElectionTimeout(bool hasPermit = false, bool isNeeded = false)
     {
         var hadStableLeader = _state.Leader.Tenure > StableLeaderTimeouts * _state.Settings.HeartbeatTimeout;
         if (!_state.Leader.Id.IsNone)
@@ -94,6 +106,7 @@ internal sealed partial class RaftNode
         }
         else if (!_state.Configurations.MayCampaign(_state.Self, _state.Identity.Journal)
             || !IsEligibleToLead
+            || (IsWaitingForOthers && !isNeeded)
             || _faults.TryDeferElection()
             || (!hasPermit && !hadStableLeader && IsElectionThrottled()))
         {
@@ -205,6 +218,7 @@ internal sealed partial class RaftNode
         }
 
         _quiescence.Wake();
+        _links.ProbeIfDue();
         _appendHandler.OnHeartbeat(heartbeat);
     }
 
@@ -249,7 +263,7 @@ internal sealed partial class RaftNode
         {
             _logger.Info("{Server} became a follower of {Leader} in term {Term}", PersistenceId, leader.From, leader.Term);
             BecomeFollower(leader.From, Sender.Path.Address is { HasGlobalScope: true } address ? address.ToString() : null);
-            _campaign.WarmUpConnections(leader.From);
+            _links.OnLeaderChanged();
             PeerWatch.Of(Context.System).Watch(Self, _state.Leader.ObservedAddress ?? _state.LeaderAddress);
         }
 

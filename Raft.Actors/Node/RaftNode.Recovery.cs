@@ -24,6 +24,7 @@ internal sealed partial class RaftNode
     {
         _recovery.Validate();
         _state.Journal.Recovered(_state.Log.LastIndex);
+        _machine.OnRecovered();
         _snapshots.Start();
         _storageRepair.Start();
         if (_state.Identity.Journal.IsNone)

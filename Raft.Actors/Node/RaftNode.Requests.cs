@@ -23,6 +23,7 @@ internal sealed partial class RaftNode
         switch (request)
         {
             case GetStatus:
+                _links.ProbeIfDue();
                 _outbox.Reply(Status());
                 break;
             case TakeSnapshot:

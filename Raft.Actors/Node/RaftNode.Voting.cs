@@ -6,6 +6,8 @@ namespace Raft.Actors.Node;
 /// <summary>The receiver side of RequestVote (figure 3.1) and of the pre-vote, which is the same in every role.</summary>
 internal sealed partial class RaftNode
 {
+    private const string LogIsBehind = "its log is behind";
+
     /// <summary>
     /// Whether a leader lease granted just before this server restarted may still be running. Acknowledging a heartbeat
     /// promises the leader not to vote for another server for a while, and that promise is not persisted. With leader leases
@@ -21,7 +23,7 @@ internal sealed partial class RaftNode
         var refusal = FindReasonToIgnore(request.Header, request.LastLogTerm, request.LastLogIndex, isTransfer: false)
             ?? FindReasonToRefuse(request.Header, request.LastLogTerm, request.LastLogIndex);
 
-        // A request with an empty log only opens the connection (Campaign.WarmUpConnections), and is no sign of trouble.
+        // A request with an empty log only probes the link (PeerLinks), and is no sign of trouble.
         if (request.LastLogIndex > 0)
         {
             LogRefusal("pre-vote", request.Header, refusal);
@@ -34,6 +36,10 @@ internal sealed partial class RaftNode
                 _state.Self, _state.Log.LastTerm, _state.Log.LastIndex, candidate, request.LastLogTerm, request.LastLogIndex))
         {
             BecomeFollower(default);
+        }
+        else if (refusal == LogIsBehind && request.LastLogIndex > 0 && _state.Role == RaftRole.Follower && IsWaitingForOthers)
+        {
+            OnElectionTimeout(isNeeded: true);
         }
     }
 
@@ -123,7 +129,7 @@ internal sealed partial class RaftNode
 
         if (!VotingRule.IsUpToDate(lastLogTerm, lastLogIndex, _state.Log.LastTerm, _state.Log.LastIndex))
         {
-            return "its log is behind";
+            return LogIsBehind;
         }
 
         return null;

@@ -56,6 +56,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly AppendEntriesHandler _appendHandler;
     private readonly GroupBootstrapper _bootstrapper;
     private readonly Campaign _campaign;
+    private readonly PeerLinks _links;
     private readonly JournalRecovery _recovery;
     private readonly LocalMembership _membership;
     private readonly PeerValidator _peerValidator;
@@ -106,11 +107,13 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
         _followerReads = new FollowerReadHandler(state, outbox, _machine, serving, firstSequence);
         _quiescence = new FollowerQuiescence(state, outbox, serving, _snapshots);
-        _appendHandler = new AppendEntriesHandler(state, outbox, _machine, serving, _retainedSnapshots, _snapshots, _quiescence);
         _campaign = new Campaign(state, outbox);
+        _links = new PeerLinks(state, _campaign);
+        _appendHandler = new AppendEntriesHandler(
+            state, outbox, _machine, serving, _retainedSnapshots, _snapshots, _quiescence, () => _links.Unreachable.Length);
         _recovery = new JournalRecovery(state, outbox, _retainedSnapshots, _compaction);
         _peerValidator = new PeerValidator(state, outbox);
-        _reports = new NodeStatusReporter(state, _machine, serving, _retainedSnapshots, _proposals);
+        _reports = new NodeStatusReporter(state, _machine, serving, _retainedSnapshots, _proposals, _links);
         JournalPluginId = _state.Settings.Journal.Plugin;
 
         // The node does not use Akka.Persistence's snapshot recovery (see Snapshots/), and the default store would create an

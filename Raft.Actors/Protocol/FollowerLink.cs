@@ -17,6 +17,9 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
     /// </summary>
     public long CatchUpBytesPerSecond { get; init; }
 
+    /// <summary>The address of the follower's actor system; null if the peer is not reached through one.</summary>
+    public string? Address { get; init; }
+
     /// <summary>Whether the leader serves lease reads.</summary>
     public bool ClaimsLease { get; init; }
 

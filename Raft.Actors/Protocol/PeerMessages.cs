@@ -46,7 +46,7 @@ internal sealed record PeerIdentity(GroupIdentity Group, JournalIdentity Sender,
 internal static class ProtocolVersion
 {
     /// <summary>The protocol version that this library sends.</summary>
-    public const byte Current = 4;
+    public const byte Current = 5;
 
     /// <summary>Returns whether this library can read messages of the given protocol version.</summary>
     public static bool IsSupported(byte version) => version == Current;
@@ -168,16 +168,18 @@ internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessag
     public ulong? KnownReport { get; init; }
 
     /// <summary>
-    /// Whether the leader's own state is damaged or has diverged, so that it cannot repair other replicas. Sent only with
-    /// <see cref="KnownReport"/>.
+    /// Whether the leader's own state is damaged or has diverged, so that it cannot repair other replicas.
     /// </summary>
     public bool IsLeaderUntrusted { get; init; }
 
     /// <summary>
     /// Whether the leader serves lease reads, so that the follower must not vote for a heartbeat timeout even if the leader seems
-    /// to be gone. Sent only with <see cref="KnownReport"/>.
+    /// to be gone.
     /// </summary>
     public bool ClaimsLease { get; init; }
+
+    /// <summary>The index of the last entry that the leader has applied, by which the follower measures its lag.</summary>
+    public long LeaderApplied { get; init; }
 }
 
 /// <summary>The response to <see cref="Heartbeat"/>.</summary>
@@ -210,7 +212,7 @@ internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPe
     /// <summary>The integrity report, if the leader does not have this revision yet; otherwise null.</summary>
     public ReplicaReport? Report { get; init; }
 
-    /// <summary>The follower's disk space if it is down to its reserve; otherwise null. Sent only with a state.</summary>
+    /// <summary>The follower's disk space if it is down to its reserve; otherwise null.</summary>
     public DiskSpace? LowDisk { get; init; }
 }
 

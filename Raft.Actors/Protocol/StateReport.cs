@@ -1,8 +1,18 @@
 namespace Raft.Actors.Protocol;
 
-/// <summary>The progress of a follower's state machine, as reported to the leader.</summary>
+/// <summary>A follower's progress and fitness to lead, as reported to the leader.</summary>
 /// <param name="LastApplied">The index of the last applied entry.</param>
 /// <param name="StoppedAt">
 /// The index of the entry on which the state machine throws, leaving the follower running without state; 0 if there is none.
 /// </param>
-internal sealed record StateReport(long LastApplied, long StoppedAt);
+internal sealed record StateReport(long LastApplied, long StoppedAt)
+{
+    /// <summary>The reason why the follower does not keep up; null if it does.</summary>
+    public string? Lagging { get; init; }
+
+    /// <summary>The follower's <c>raft.leader-priority</c>.</summary>
+    public int LeaderPriority { get; init; }
+
+    /// <summary>The number of other voters that the follower cannot reach.</summary>
+    public int UnreachablePeers { get; init; }
+}

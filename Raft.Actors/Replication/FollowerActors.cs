@@ -77,6 +77,9 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// </summary>
     public TimeSpan? QuiescentUntil { get; set; }
 
+    /// <summary>Since when the follower has been a healthy voter at each of the leader's ticks; null if it is not.</summary>
+    public TimeSpan? HealthySince { get; set; }
+
     /// <summary>The replicator's latest progress report.</summary>
     public FollowerProgress? Progress { get; set; }
 

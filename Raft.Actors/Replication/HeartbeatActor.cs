@@ -7,7 +7,7 @@ namespace Raft.Actors.Replication;
 /// and has its own timer, so heartbeats never wait for entries or for the leader's disk.
 /// </summary>
 internal sealed class HeartbeatActor(
-    FollowerLink link, TimeSpan interval, TimeSpan silenceThreshold, bool wantsReports, bool isLeaderTrusted)
+    FollowerLink link, TimeSpan interval, TimeSpan silenceThreshold, bool wantsReports, LeaderReport leader)
     : UntypedActor, IWithTimers
 {
     // Only this many recent heartbeats are tracked. Responses to older ones add no information.
@@ -48,8 +48,8 @@ internal sealed class HeartbeatActor(
                 Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, interval);
                 Send();
                 break;
-            case LeaderTrust trust:
-                isLeaderTrusted = trust.IsTrusted;
+            case LeaderReport report:
+                leader = report;
                 break;
             case Pause pause:
                 Timers.Cancel(Tick.Interval);
@@ -81,8 +81,9 @@ internal sealed class HeartbeatActor(
         var heartbeat = new Heartbeat(link.Header, _sequence)
         {
             KnownCapabilities = _capabilities?.Digest ?? 0,
-            KnownReport = wantsReports || link.ClaimsLease ? _report?.Revision ?? 0 : null,
-            IsLeaderUntrusted = !isLeaderTrusted,
+            KnownReport = wantsReports ? _report?.Revision ?? 0 : null,
+            IsLeaderUntrusted = !leader.IsTrusted,
+            LeaderApplied = leader.LastApplied,
             ClaimsLease = link.ClaimsLease,
         };
         link.Peer.Tell(heartbeat, Self);

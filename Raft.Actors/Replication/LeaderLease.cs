@@ -9,6 +9,7 @@ internal sealed class LeaderLease
     private readonly ServerId _self;
     private readonly TimeSpan _startedAt;
     private readonly Dictionary<ServerId, TimeSpan> _contacts = [];
+    private readonly Dictionary<ServerId, TimeSpan> _progressAt = [];
 
     /// <summary>
     /// Starts tracking for a new term. Every voter initially counts as in contact, because a quorum has just elected the
@@ -32,6 +33,12 @@ internal sealed class LeaderLease
     }
 
     /// <summary>
+    /// Records that a server has acknowledged further entries. On a slow link, large entries delay the heartbeats, but keep the
+    /// follower from campaigning just as well. This keeps the leader in office, and never confirms a read.
+    /// </summary>
+    public void RecordProgress(ServerId server, TimeSpan now) => _progressAt[server] = now;
+
+    /// <summary>
     /// Returns the send time of the last message to which a server responded; null if it has not responded in this term.
     /// </summary>
     public TimeSpan? LastContact(ServerId server) => _contacts.TryGetValue(server, out var contact) ? contact : null;
@@ -51,7 +58,8 @@ internal sealed class LeaderLease
     /// Returns the latest time at which a majority of voters, including the leader if it is a voter, was known to follow this
     /// leader.
     /// </summary>
-    public TimeSpan QuorumContact(ImmutableArray<ServerId> voters, TimeSpan now) => QuorumContact(voters, now, _startedAt);
+    public TimeSpan QuorumContact(ImmutableArray<ServerId> voters, TimeSpan now, bool countsProgress = false) =>
+        QuorumContact(voters, now, _startedAt, countsProgress);
 
     /// <summary>
     /// Returns the latest send time of messages that a majority of voters has acknowledged; no other leader could have been
@@ -59,9 +67,11 @@ internal sealed class LeaderLease
     /// election's votes do not show which servers follow the leader now.
     /// </summary>
     public TimeSpan? ConfirmedAt(ImmutableArray<ServerId> voters, TimeSpan now) =>
-        QuorumContact(voters, now, TimeSpan.MinValue) is var contact && contact > TimeSpan.MinValue ? contact : null;
+        QuorumContact(voters, now, TimeSpan.MinValue, countsProgress: false) is var contact && contact > TimeSpan.MinValue
+            ? contact
+            : null;
 
-    private TimeSpan QuorumContact(ImmutableArray<ServerId> voters, TimeSpan now, TimeSpan withoutContact)
+    private TimeSpan QuorumContact(ImmutableArray<ServerId> voters, TimeSpan now, TimeSpan withoutContact, bool countsProgress)
     {
         if (voters.IsEmpty)
         {
@@ -72,6 +82,10 @@ internal sealed class LeaderLease
         for (var i = 0; i < contacts.Length; i++)
         {
             contacts[i] = voters[i] == _self ? now : _contacts.GetValueOrDefault(voters[i], withoutContact);
+            if (countsProgress && _progressAt.TryGetValue(voters[i], out var progressAt) && progressAt > contacts[i])
+            {
+                contacts[i] = progressAt;
+            }
         }
 
         return Quorum.ReachedBy(contacts);

@@ -28,8 +28,10 @@ internal sealed record FollowerProgress(
 /// <summary>Instructs the heartbeat actors to start a round that confirms leadership.</summary>
 internal sealed record BeginRound(long Round);
 
-/// <summary>Notifies the heartbeat actors whether the leader's own state can be trusted to repair other replicas.</summary>
-internal sealed record LeaderTrust(bool IsTrusted);
+/// <summary>Tells the heartbeat actors what to announce about the leader's own state.</summary>
+/// <param name="IsTrusted">Whether the state can be trusted to repair other replicas.</param>
+/// <param name="LastApplied">The index of the last applied entry.</param>
+internal sealed record LeaderReport(bool IsTrusted, long LastApplied);
 
 /// <summary>Notifies the heartbeat actors of reloaded timing settings.</summary>
 /// <param name="Interval">The heartbeat interval.</param>

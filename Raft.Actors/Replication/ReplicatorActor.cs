@@ -4,6 +4,7 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.Transport.Peers;
 using Raft.Settings;
 
 namespace Raft.Actors.Replication;
@@ -32,6 +33,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private ImmutableArray<SkippedEntry> _skips;
     private long _commitIndexSent;
     private TimeSpan _lastSentAt;
+    private TimeSpan _lastAdvancedAt;
     private int _consecutiveFailures;
     private bool _isBackingOff;
     private bool _probeIsDue = true;
@@ -59,8 +61,11 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     protected override void PreStart()
     {
         Timers.StartPeriodicTimer(Tick.Idle, Tick.Idle, _settings.ResponseTimeout);
+        PeerWatch.Of(Context.System).Watch(Self, _link.Address, onlyResets: true);
         SendPending();
     }
+
+    protected override void PostStop() => PeerWatch.Of(Context.System).Unwatch(Self);
 
     protected override void OnReceive(object message)
     {
@@ -95,6 +100,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 ResetBackoff();
                 _probeIsDue = true;
                 SendPending();
+                break;
+            case ConnectionReset:
+                OnConnectionReset();
                 break;
             case Pause:
                 Timers.Cancel(Tick.Idle);
@@ -153,7 +161,13 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         {
             ResetBackoff();
             var state = _progress.State;
-            if (_progress.OnSuccess(response.Sequence, response.MatchIndex) || state != _progress.State)
+            var hasAdvanced = _progress.OnSuccess(response.Sequence, response.MatchIndex);
+            if (hasAdvanced)
+            {
+                _lastAdvancedAt = Now;
+            }
+
+            if (hasAdvanced || state != _progress.State)
             {
                 ReportProgress();
             }
@@ -355,7 +369,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             return;
         }
 
-        var remaining = sentAt + _settings.ResponseTimeout - Now;
+        // On a slow link, a message waits for those before it. Sending it again would only lengthen the queue.
+        var waitingSince = sentAt > _lastAdvancedAt ? sentAt : _lastAdvancedAt;
+        var remaining = waitingSince + _settings.ResponseTimeout - Now;
         if (remaining > TimeSpan.Zero)
         {
             Timers.StartSingleTimer(Tick.ResponseDeadline, Tick.ResponseDeadline, remaining);
@@ -365,6 +381,21 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _progress.OnTimeout();
         BackOff();
         ReportProgress();
+    }
+
+    /// <summary>Probes at once if messages may have been lost, instead of waiting for the response timeout.</summary>
+    private void OnConnectionReset()
+    {
+        // A follower that is down causes a reset with each attempt, and the backoff already covers that.
+        if (_progress.OldestSentAt is null || _consecutiveFailures > 0)
+        {
+            return;
+        }
+
+        _progress.OnTimeout();
+        _probeIsDue = true;
+        ReportProgress();
+        SendPending();
     }
 
     private void BackOff()

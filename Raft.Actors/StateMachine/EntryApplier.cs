@@ -39,6 +39,7 @@ internal sealed class EntryApplier(
             }
 
             var lastIndex = CollectBatch(committed, nextReply);
+            replica.Busy.BatchEnd = lastIndex;
             if (condition.Fault is not null || condition.Isolation is not null || !TryApply(out var elapsed)
                 || !TryVerifyState(lastIndex))
             {

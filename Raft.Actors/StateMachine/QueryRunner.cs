@@ -30,6 +30,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
     {
         var clock = replica.Clock;
         var sendAt = clock.HighResMonotonicClock + Turn.MaxDuration;
+        replica.Busy.QuerySince = clock.HighResMonotonicClock;
         foreach (var query in request.Queries)
         {
             if (RunOrStartQuery(query, request.Group) is { } response)
@@ -42,10 +43,12 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             {
                 SendQueryResponses();
                 replica.Busy.Since = clock.HighResMonotonicClock;
+                replica.Busy.QuerySince = replica.Busy.Since;
                 sendAt = clock.HighResMonotonicClock + Turn.MaxDuration;
             }
         }
 
+        replica.Busy.QuerySince = null;
         SendQueryResponses();
         if (_startedQueries.Count > 0)
         {

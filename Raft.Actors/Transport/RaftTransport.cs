@@ -22,8 +22,11 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
 
     private const string Setting = "raft.remoting.transport";
 
+    private static readonly TimeSpan ProxyCloseTimeout = TimeSpan.FromMilliseconds(50);
+
     private readonly Akka.Remote.Transport.Transport _inner;
     private readonly InboundFilter? _filter;
+    private readonly ReconnectBackoff _backoff = new();
 
     /// <summary>Creates the transport. Called by Akka.Remote.</summary>
     /// <param name="system">The actor system.</param>
@@ -75,6 +78,7 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
     /// <inheritdoc />
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
+        await Task.Delay(_backoff.NextDelay(remoteAddress)).ConfigureAwait(false);
         var connection = await _inner.Associate(remoteAddress).ConfigureAwait(false);
         if (connection is SocketConnection socket)
         {
@@ -102,8 +106,14 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
     {
         try
         {
-            ((SocketConnection)await _inner.Associate(remote).ConfigureAwait(false)).Close();
-            return true;
+            var connection = (SocketConnection)await _inner.Associate(remote).ConfigureAwait(false);
+
+            // A proxy accepts the connection, and closes it when it fails to reach the peer. A peer waits for the handshake.
+            connection.ReadHandlerSource.SetResult(new IgnoringListener());
+            await Task.WhenAny(connection.Ended, Task.Delay(ProxyCloseTimeout)).ConfigureAwait(false);
+            var isOpen = !connection.Ended.IsCompleted;
+            connection.Close();
+            return isOpen;
         }
         catch (InvalidAssociationException)
         {
@@ -173,4 +183,11 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
             binder: null,
             [system, ConfigurationFactory.ParseString("tcp-reuse-addr = off").WithFallback(config)],
             CultureInfo.InvariantCulture)!;
+
+    private sealed class IgnoringListener : IHandleEventListener
+    {
+        public void Notify(IHandleEvent ev)
+        {
+        }
+    }
 }

@@ -9,22 +9,20 @@ public sealed class HealthRulesTests
     private static RaftStatus Status => HttpApiFixture.Status with { LastLogIndex = 100, CommitIndex = 100, LastApplied = 100 };
 
     [Fact]
-    public void Replication_health_reports_lagging_followers_and_unapplied_entries_above_the_threshold()
+    public void Replication_health_reports_the_own_lag_and_unhealthy_followers()
     {
         var status = Status with
         {
-            LastApplied = 50,
+            Lagging = "it is slow",
             Followers =
             [
                 new FollowerStatus(new ServerId("n2"), ProgressState.Replicate, 90, 101, null),
-                new FollowerStatus(new ServerId("n3"), ProgressState.Probe, 20, 21, null),
+                new FollowerStatus(new ServerId("n3"), ProgressState.Probe, 20, 21, null) { Problem = "it is gone" },
             ],
         };
 
-        Assert.Equal(
-            "n3 is 80 entries behind; 50 committed entries are waiting to be applied",
-            HealthRules.FindReplicationProblem(status, 10));
-        Assert.Null(HealthRules.FindReplicationProblem(status, 80));
+        Assert.Equal("n1: it is slow; n3: it is gone", HealthRules.FindReplicationProblem(status));
+        Assert.Null(HealthRules.FindReplicationProblem(status with { Lagging = null, Followers = [status.Followers[0]] }));
     }
 
     [Theory]

@@ -24,17 +24,18 @@ public sealed class MemberHealthTests(ITestOutputHelper output) : IntegrityTest(
     }
 
     [Fact]
-    public async Task Blocked_leader_makes_its_group_unavailable_and_may_be_stopped()
+    public async Task Command_that_blocks_all_replicas_makes_the_group_unavailable_and_the_leader_may_be_stopped()
     {
         var (leader, _, _) = await StartThree();
         await Apply(leader, "pay");
-        var machine = (IInternalActorRef)((IInternalActorRef)leader.Supervisor).GetChild(["node", "state-machine"]);
-        machine.Suspend();
+        var machines = Servers.Select(static server =>
+            (IInternalActorRef)((IInternalActorRef)server.Supervisor).GetChild(["node", "state-machine"])).ToList();
+        machines.ForEach(static machine => machine.Suspend());
         leader.Supervisor.Tell(new Apply("pay"), ActorRefs.NoSender);
 
         await AwaitStatus(leader, static status => status.NotServing is not null);
         var health = await HealthAsync();
-        machine.Resume();
+        machines.ForEach(static machine => machine.Resume());
 
         Assert.Equal(-1, health.Tolerance);
         Assert.Contains("restart the server", health.Problem, StringComparison.Ordinal);

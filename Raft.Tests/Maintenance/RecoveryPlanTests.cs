@@ -62,6 +62,16 @@ public sealed class RecoveryPlanTests
         }
     }
 
+    /// <summary>A server's directory may be replaced by an older one while its partition is being recovered.</summary>
+    [Fact]
+    public void Two_directories_of_one_server_are_recovered_in_different_terms()
+    {
+        Assert.NotEqual(TermOf(new JournalIdentity(1)), TermOf(new JournalIdentity(2)));
+
+        static long TermOf(JournalIdentity journal) =>
+            RecoveryPlan.Create(new ServerId("n1"), Journal(5) with { Journal = journal }, Configuration("n1")).Term;
+    }
+
     [Fact]
     public void Impossible_recovery_is_refused_with_a_reason()
     {

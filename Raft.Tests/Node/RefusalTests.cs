@@ -71,10 +71,12 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
         });
 
         Assert.Equal(
-            before with { LastLeaderContact = null },
+            before with { LastLeaderContact = null, UnreachablePeers = [], UnconfirmedPeers = [] },
             (await StatusOf(node)) with
             {
                 LastLeaderContact = null,
+                UnreachablePeers = [],
+                UnconfirmedPeers = [],
                 Configuration = before.Configuration,
                 Followers = before.Followers,
             });

@@ -225,7 +225,7 @@ public sealed class FastPathTests : IAsyncLifetime
 
         public bool IsOpen => true;
 
-        public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message)
+        public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message, bool isUrgent)
         {
             SendAttempts++;
             return false;

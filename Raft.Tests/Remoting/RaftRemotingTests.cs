@@ -19,7 +19,7 @@ public sealed class RaftRemotingTests
     {
         var remote = await RemoteAsync(static (akka, provider) => WithClient(akka, provider));
         Assert.False(remote.GetBoolean("use-passive-connections", true));
-        Assert.Equal(TimeSpan.FromMilliseconds(500), remote.GetTimeSpan("retry-gate-closed-for"));
+        Assert.Equal(TimeSpan.FromMilliseconds(1), remote.GetTimeSpan("retry-gate-closed-for"));
         Assert.Equal(TimeSpan.FromSeconds(10), remote.GetTimeSpan("transport-failure-detector.acceptable-heartbeat-pause"));
     }
 
@@ -33,7 +33,7 @@ public sealed class RaftRemotingTests
             ? WithClient(akka.AddHocon(applicationHocon, HoconAddMode.Prepend), provider)
             : WithClient(akka, provider).AddHocon(applicationHocon, HoconAddMode.Prepend));
         Assert.True(remote.GetBoolean("use-passive-connections"));
-        Assert.Equal(TimeSpan.FromMilliseconds(500), remote.GetTimeSpan("retry-gate-closed-for"));
+        Assert.Equal(TimeSpan.FromMilliseconds(1), remote.GetTimeSpan("retry-gate-closed-for"));
     }
 
     /// <summary>

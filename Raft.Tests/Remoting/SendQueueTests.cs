@@ -11,6 +11,18 @@ public sealed class SendQueueTests
     private const int MaxFrame = 400_000;
 
     [Fact]
+    public void Urgent_payloads_overtake_a_full_queue_in_their_own_order()
+    {
+        var outbox = new SendQueue(maxBytes: MaxFrame, littleEndian: true);
+        Assert.True(outbox.Post([], new byte[MaxFrame - 100]) && outbox.Post([], new byte[200]));
+
+        Assert.False(outbox.Post([], new byte[3]));
+        Assert.True(outbox.Post([], new byte[1], isUrgent: true) && outbox.Post([], new byte[2], isUrgent: true));
+
+        Assert.Equal([1, 2, MaxFrame - 100, 200], Drain(outbox, littleEndian: true).Select(static payload => payload.Length));
+    }
+
+    [Fact]
     [Trait("Category", TestSeed.Category)]
     public void Posted_payloads_of_any_size_arrive_in_order() =>
         Gen.Select(Gen.OneOf(Gen.Int[1, 300], Gen.Int[1, MaxFrame]).Array[1, 30], Gen.Bool).TryEach(

@@ -88,16 +88,8 @@ public sealed class HostileBytesTests
             // A message may validly end before its optional trailing fields.
             var validTruncations = message switch
             {
-                HeartbeatResponse { LowDisk: not null } => 6,
-                HeartbeatResponse { ReportRevision: not null } => 5,
-                RaftStatus { IsDiskFull: true } => 4,
-                RaftStatus { Build: not null } => 3,
-                HeartbeatResponse { CanQuiesce: true } => 4,
-                Heartbeat { KnownReport: not null } or RaftStatus { IsQuiescent: true } => 2,
-                HeartbeatResponse { State: not null } => 3,
-                HeartbeatResponse { Capabilities.StateMachineVersion: > 0 } or HeartbeatResponse { NotServing: not null } => 2,
                 ConfigurationInfo { Members.IsEmpty: false } => 1,
-                RaftStatus { CommandTimes: not null } or Apply { TraceParent: not null } => 1,
+                Apply { TraceParent: not null } => 1,
                 AppendEntries { TraceParent: not null } => 1,
                 Heartbeat { KnownCapabilities: not null } or HeartbeatResponse { CapabilitiesDigest: not null } => 1,
                 MembershipRequest { Force: true } or ForwardedRequest { Position: not null } => 1,
@@ -128,9 +120,9 @@ public sealed class HostileBytesTests
     [Theory]
     [InlineData("j.e", "06FFFFFFFFFFFFFFFF7F01")]
     [InlineData("j.e", "06FFFFFFFF0701")]
-    [InlineData("r.s", "020167FFFFFFFF07")]
-    [InlineData("f.ir", "02FFFFFFFF07")]
-    [InlineData("p.ae", "0401670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
+    [InlineData("r.s", "030167FFFFFFFF07")]
+    [InlineData("f.ir", "03FFFFFFFF07")]
+    [InlineData("p.ae", "0501670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
         + "0000000000FFFFFFFF0701")]
     public void Huge_length_or_count_is_rejected_without_a_large_allocation(string manifest, string hex)
     {

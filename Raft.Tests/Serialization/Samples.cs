@@ -317,7 +317,7 @@ internal static class Samples
         {
             CapabilitiesDigest = 0x1122_3344_5566_7788,
             Capabilities = new Capabilities("1.2.3", 10, [5]),
-            State = new StateReport(300, 301),
+            State = new StateReport(300, 301) { Lagging = "it is slow", LeaderPriority = 2, UnreachablePeers = 1 },
         }),
         ("RaftStatus/failure", new RaftStatus(
             "bank", new ServerId("n1"), RaftRole.Follower, 300, default, new ServerId("n2"), null, 131, 127, 1, 132, 300, 131,
@@ -419,6 +419,16 @@ internal static class Samples
             },
         }),
         ("RaftStatus/integrity", CheckedStatus() with { IsDiskFull = true }),
+        ("RaftStatus/lagging", CheckedStatus() with
+        {
+            Lagging = "it is slow",
+            NeedsRestart = true,
+            QueryDuration = TimeSpan.FromSeconds(4),
+            LeaderPriority = 2,
+            UnreachablePeers = [new ServerId("n2")],
+            UnconfirmedPeers = [new ServerId("n3")],
+            Followers = [new FollowerStatus(new ServerId("n2"), ProgressState.Probe, 0, 1, null) { Problem = "it is gone" }],
+        }),
         ("RaftStatus/integrity-with-room", CheckedStatus()),
         ("EntriesAppended/check", new EntriesAppended(
         [

@@ -108,6 +108,8 @@ public sealed class ReferenceConfTests
         nameof(RaftSettings.InitialConfiguration) => "servers",
         nameof(RaftSettings.StateMachineDispatcher) => "state-machine.dispatcher",
         nameof(RaftSettings.StateMachineName) => "state-machine.name",
+        nameof(RaftSettings.MaxLag) => "health.max-lag",
+        nameof(RaftSettings.MaxBlocked) => "health.max-blocked",
         _ => string.Concat(property.Select(static (letter, position) =>
             char.IsUpper(letter) ? $"{(position > 0 ? "-" : "")}{char.ToLowerInvariant(letter)}" : letter.ToString())),
     };

@@ -23,7 +23,7 @@ internal sealed record RaftHealthCheck(
     {
         var tag = kind.ToString().ToLowerInvariant();
         var failure = kind is HealthCheckKind.Live or HealthCheckKind.Ready ? HealthStatus.Unhealthy : HealthStatus.Degraded;
-        var limits = new HealthLimits(options.MinFreeBytes, options.MaxLag, options.MaxSnapshotAge);
+        var limits = new HealthLimits(options.MinFreeBytes, options.MaxSnapshotAge);
         return new($"raft-{group}-{tag}", failure, ["raft", tag], async (runtime, cancellationToken) =>
         {
             var problem = !runtime.IsClientOnly

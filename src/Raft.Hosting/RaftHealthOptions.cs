@@ -12,16 +12,11 @@ namespace Raft.Hosting;
 /// when a problem needs an operator's attention.</item>
 /// </list>
 /// </summary>
+/// <remarks>The servers themselves decide whether a replica lags or is blocked, by the settings in <c>raft.health</c>.</remarks>
 public sealed record RaftHealthOptions
 {
     /// <summary>The free disk space, in bytes, below which the disk check is degraded; 1 GiB by default.</summary>
     public long MinFreeBytes { get; init; } = HealthLimits.Default.FreeBytes;
-
-    /// <summary>
-    /// The number of log entries by which a follower or the state machine may lag before the replication check is degraded;
-    /// 10,000 by default.
-    /// </summary>
-    public long MaxLag { get; init; } = HealthLimits.Default.Lag;
 
     /// <summary>
     /// The age of the newest snapshot above which the snapshots check is degraded, if another snapshot is due; 10 minutes by

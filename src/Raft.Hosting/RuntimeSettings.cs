@@ -14,12 +14,11 @@ internal sealed class RuntimeSettings
     public const string SectionName = "Raft";
 
     // Dead letters and lost connections are normal in a Raft group, so Akka's logging of them is disabled. Raft logs them
-    // itself when they matter. Timers and Akka.Remote stay off the .NET thread pool, which the application may block.
+    // itself when they matter. Akka.Remote's actors run in the turns of the connections that feed them.
     private const string OwnSystemDefaults = """
         akka {
           log-dead-letters = off
           remote.log-remote-lifecycle-events = off
-          scheduler.implementation = "Raft.Actors.Common.Dispatch.DedicatedThreadScheduler, Raft.Actors"
           remote.default-remote-dispatcher.executor = "Raft.Actors.Common.Dispatch.TurnExecutor, Raft.Actors"
         }
         """;

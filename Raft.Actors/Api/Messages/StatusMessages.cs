@@ -78,6 +78,31 @@ public sealed record RaftStatus(
     /// <summary>The reason why the node is not serving clients; null if it is serving.</summary>
     public string? NotServing { get; init; }
 
+    /// <summary>
+    /// The reason why the server does not keep up; null if it does. It may be replaying its log, be blocked by a query or by its
+    /// disk, or be more than <c>raft.health.max-lag</c> behind another replica. Such a server is not ready, and does not lead
+    /// while a healthy voter can.
+    /// </summary>
+    public string? Lagging { get; init; }
+
+    /// <summary>
+    /// Whether the state machine has been blocked on this server alone for <c>raft.health.max-blocked</c>, which fails the
+    /// liveness check.
+    /// </summary>
+    public bool NeedsRestart { get; init; }
+
+    /// <summary>The server's <c>raft.leader-priority</c>.</summary>
+    public int LeaderPriority { get; init; }
+
+    /// <summary>On a follower, the other followers with a vote that it cannot reach. An election would need them.</summary>
+    public ImmutableArray<ServerId> UnreachablePeers { get; init; } = [];
+
+    /// <summary>The time for which the state machine has been running its current query; null while it runs none.</summary>
+    internal TimeSpan? QueryDuration { get; init; }
+
+    /// <summary>On a follower, the voters of which it will know within a heartbeat timeout whether it can reach them.</summary>
+    internal ImmutableArray<ServerId> UnconfirmedPeers { get; init; } = [];
+
     /// <summary>The library version that the node runs; null if it does not report one.</summary>
     public string? Software { get; init; }
 
@@ -134,6 +159,9 @@ public sealed record StateMachineFailure(long Index, long Term, string Reason);
 public sealed record FollowerStatus(
     ServerId ServerId, ProgressState State, long MatchIndex, long NextIndex, TimeSpan? LastContact)
 {
+    /// <summary>The reason why the follower is not healthy, as far as the leader knows; null if it is.</summary>
+    public string? Problem { get; init; }
+
     /// <summary>The snapshot transfer to the follower that is in progress; null if there is none.</summary>
     public SnapshotTransfer? Transfer { get; init; }
 

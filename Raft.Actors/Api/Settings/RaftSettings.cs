@@ -45,6 +45,9 @@ public sealed record RaftSettings
         HeartbeatTimeout = ReadDuration(raft, "heartbeat-timeout");
         ElectionTimeout = ReadDuration(raft, "election-timeout");
         LeaderLeaseTimeout = ReadDuration(raft, "leader-lease-timeout");
+        LeaderPriority = ReadInt(raft, "leader-priority");
+        MaxLag = ReadDuration(raft, "health.max-lag");
+        MaxBlocked = ReadDuration(raft, "health.max-blocked");
         QuiesceAfter = ReadDuration(raft, "quiesce-after");
         PreVote = ReadBoolean(raft, "pre-vote");
         ApplyOnFollower = ReadString(raft, "apply-on-follower") switch
@@ -128,6 +131,26 @@ public sealed record RaftSettings
     /// detect a network partition.
     /// </remarks>
     public TimeSpan LeaderLeaseTimeout { get; init; }
+
+    /// <summary>
+    /// This server's priority as the leader (<c>raft.leader-priority</c>). A leader transfers leadership to a voter with a higher
+    /// priority once that has been healthy for ten election timeouts. With 0, the server leads only if no other can. Must not be
+    /// negative. The default is 1.
+    /// </summary>
+    /// <remarks>The wait doubles when such transfers recur. The leaders of partitions are balanced instead.</remarks>
+    public int LeaderPriority { get; init; }
+
+    /// <summary>
+    /// How long a replica may take to apply what another has applied, or be blocked by one query, and still be healthy
+    /// (<c>raft.health.max-lag</c>); see <see cref="RaftStatus.Lagging"/>. Must be positive. The default is 3 seconds.
+    /// </summary>
+    public TimeSpan MaxLag { get; init; }
+
+    /// <summary>
+    /// How long the state machine may be blocked on this server alone before the liveness check fails
+    /// (<c>raft.health.max-blocked</c>). Must be at least <see cref="MaxLag"/>. The default is 5 minutes.
+    /// </summary>
+    public TimeSpan MaxBlocked { get; init; }
 
     /// <summary>
     /// The maximum delay before the leader sends a new commit index to a follower when there are no new entries to carry it.
@@ -367,6 +390,11 @@ public sealed record RaftSettings
         Check(
             LeaderLeaseTimeout >= HeartbeatInterval * 2, "raft.leader-lease-timeout", LeaderLeaseTimeout,
             $"must be at least two heartbeats ({FormatDuration(HeartbeatInterval * 2)}), or a healthy leader would step down");
+        Check(LeaderPriority >= 0, "raft.leader-priority", LeaderPriority, "must not be negative");
+        CheckPositive(MaxLag, "raft.health.max-lag");
+        Check(
+            MaxBlocked >= MaxLag, "raft.health.max-blocked", MaxBlocked,
+            $"must not be below raft.health.max-lag ({FormatDuration(MaxLag)})");
         Check(QuiesceAfter >= TimeSpan.Zero, "raft.quiesce-after", QuiesceAfter, "must not be negative");
         Membership.Validate();
         Discovery.Validate();

@@ -18,4 +18,36 @@ internal sealed class ServingStatus(NodeState state, GroupBootstrapper bootstrap
         ?? bootstrapper.PendingReason
         ?? machine.UnavailableReason
         ?? (machine.IsBlockedBySkip ? "it waits to learn whether an unapplied entry is skipped" : null);
+
+    /// <summary>The reason why the server does not keep up, although it may serve; null if it keeps up.</summary>
+    public string? LagReason
+    {
+        get
+        {
+            var limit = state.Settings.MaxLag;
+            if (state.IsJournalStalled)
+            {
+                return "its journal has stalled";
+            }
+
+            if (machine.IsBlockedAlone(limit))
+            {
+                return $"its state machine is blocked after entry {machine.LastApplied}";
+            }
+
+            if (machine.IsReplaying)
+            {
+                return $"it is replaying its log, and has applied {machine.LastApplied} of {state.CommitIndex} entries";
+            }
+
+            if (machine.Lag.IsBehind)
+            {
+                return $"it applies entries more than {limit.TotalSeconds:0.#} s after another replica (raft.health.max-lag), "
+                    + $"and has reached entry {machine.LastApplied}";
+            }
+
+            var isFollowing = state.Role == RaftRole.Follower && !state.Leader.Id.IsNone;
+            return isFollowing && !machine.Lag.IsMeasured ? "it has not caught up with the leader since it started" : null;
+        }
+    }
 }

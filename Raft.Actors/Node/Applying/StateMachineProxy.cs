@@ -23,6 +23,9 @@ internal sealed class StateMachineProxy(
     private string? _loadFailure;
     private bool _hasQueriedVersion;
 
+    // The last index of the log with which the node started.
+    private long _replayEnd;
+
     // When the state machine last reported progress, or began the work that its next entries wait for.
     private TimeSpan _progressAt;
 
@@ -152,8 +155,7 @@ internal sealed class StateMachineProxy(
     {
         get
         {
-            var since = LastApplied < LastDispatched ? _progressAt : Busy.Since;
-            if (state.Now - since is not { } stalled || stalled <= StallTimeout)
+            if (BlockedFor is not { } stalled || stalled <= StallTimeout)
             {
                 return null;
             }
@@ -162,6 +164,37 @@ internal sealed class StateMachineProxy(
                 + "command, a query or the disk. If that does not end, restart the server";
         }
     }
+
+    /// <summary>Measures whether this replica keeps up with the others.</summary>
+    public ApplyLag Lag { get; } = new(state);
+
+    /// <summary>Whether committed entries of the log with which the node started have yet to be applied.</summary>
+    public bool IsReplaying => LastApplied < Math.Min(_replayEnd, state.CommitIndex);
+
+    /// <summary>The time for which the current query has been running; null while none runs.</summary>
+    public TimeSpan? QueryDuration => state.Now - Busy.QuerySince;
+
+    /// <summary>The time since the state machine last made progress; null while it has nothing to do.</summary>
+    private TimeSpan? BlockedFor => state.Now - (LastApplied < LastDispatched ? _progressAt : Busy.Since);
+
+    /// <summary>
+    /// Returns whether the state machine has been blocked for longer than a limit by something that does not block the other
+    /// replicas: a query, or a command that one of them has applied. Loading a snapshot may take any time.
+    /// </summary>
+    public bool IsBlockedAlone(TimeSpan limit) =>
+        QueryDuration > limit || (HasState && StoppedAt is null && Lag.IsBehind && BlockedFor > limit);
+
+    /// <summary>Compares this replica's progress with the applied index of another.</summary>
+    public void CompareWith(long appliedByOther)
+    {
+        // Replicas report only whole batches, and form different ones. n1 applies the slow entries 1 to 20 together, and n2 has
+        // finished 1 to 5. Then n1 may be just as far.
+        var batchEnd = Busy.BatchEnd;
+        Lag.Compare(appliedByOther < batchEnd ? batchEnd : LastApplied, appliedByOther);
+    }
+
+    /// <summary>Records that the node has read its log.</summary>
+    public void OnRecovered() => _replayEnd = state.Log.LastIndex;
 
     /// <summary>Attaches the state machine actor that the node has started.</summary>
     public void Start(IActorRef actor) => _actor = actor;
@@ -251,6 +284,7 @@ internal sealed class StateMachineProxy(
 
         _progressAt = state.Now;
         LastApplied = applied.Index;
+        Lag.OnApplied(applied.Index);
         ManualRestore = applied.Restore;
         RemovalCheck = applied.RemovalCheck;
         FullOutbox = applied.FullOutbox;

@@ -30,6 +30,9 @@ internal enum NodeTick
     /// <summary>Checks whether forwarded requests are waiting for a leader that is gone.</summary>
     Forwarding,
 
+    /// <summary>The forwarded requests that a connection reset may have lost have had time for their responses.</summary>
+    ForwardingReset,
+
     /// <summary>Retries the bootstrap vote requests that have not been granted.</summary>
     Bootstrap,
 

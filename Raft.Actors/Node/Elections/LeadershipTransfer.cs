@@ -14,24 +14,4 @@ internal sealed class LeadershipTransfer(ServerId to, IActorRef? client, long te
 
     /// <summary>Whether TimeoutNow was sent to the target, which may become leader at any time afterwards.</summary>
     public bool IsTimeoutNowSent { get; set; }
-
-    /// <summary>
-    /// Chooses the target: the voter with the highest match index among those that responded recently. The first one wins a
-    /// tie.
-    /// </summary>
-    public static ServerId Choose(IEnumerable<(ServerId Server, long MatchIndex, bool IsResponsive)> voters)
-    {
-        var best = default(ServerId);
-        var bestMatchIndex = -1L;
-        foreach (var (server, matchIndex, isResponsive) in voters)
-        {
-            if (isResponsive && matchIndex > bestMatchIndex)
-            {
-                best = server;
-                bestMatchIndex = matchIndex;
-            }
-        }
-
-        return best;
-    }
 }

@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Follower;
 /// </summary>
 internal sealed class AppendEntriesHandler(
     NodeState state, Outbox outbox, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained,
-    SnapshotCoordinator snapshots, FollowerQuiescence quiescence)
+    SnapshotCoordinator snapshots, FollowerQuiescence quiescence, Func<int> countUnreachablePeers)
 {
     private PendingAcknowledgement? _latestAcknowledgement;
     private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;
@@ -190,6 +190,7 @@ internal sealed class AppendEntriesHandler(
             state.Leader.LeaseGrantedAt = state.Now;
         }
 
+        machine.CompareWith(heartbeat.LeaderApplied);
         machine.Integrity.TrustedLeaderTerm = heartbeat.IsLeaderUntrusted ? 0 : state.Term;
         if (state.HardState.DurableTerm == state.Term)
         {
@@ -232,7 +233,12 @@ internal sealed class AppendEntriesHandler(
                 CapabilitiesDigest = capabilities.Digest,
                 Capabilities = knownDigest == capabilities.Digest ? null : capabilities,
                 NotServing = serving.NotServingReason,
-                State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0),
+                State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0)
+                {
+                    Lagging = serving.LagReason ?? machine.StallReason,
+                    LeaderPriority = state.Settings.LeaderPriority,
+                    UnreachablePeers = countUnreachablePeers(),
+                },
                 CanQuiesce = quiescence.CanQuiesce,
                 ReportRevision = report?.Revision,
                 Report = report?.Revision == heartbeat.KnownReport ? null : report,

@@ -21,7 +21,7 @@ internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, Serving
     /// </summary>
     public bool CanQuiesce =>
         outbox.HeartbeatCoalescer is not null && serving.NotServingReason is null && !snapshots.NeedsLeaderSnapshot
-        && state.Disk.Shortage is null;
+        && state.Disk.Shortage is null && serving.LagReason is null;
 
     /// <summary>Enters quiescence at the request of the current leader.</summary>
     public void Quiesce(ulong token)

@@ -56,6 +56,12 @@ internal sealed class FollowerReadHandler(
             return;
         }
 
+        if (machine.IsBlockedAlone(state.Settings.MaxLag))
+        {
+            outbox.Reply(new Unavailable(serving.LagReason ?? "its state machine was blocked"));
+            return;
+        }
+
         switch (read.Consistency)
         {
             case ReadConsistency.Stale:
@@ -150,8 +156,8 @@ internal sealed class FollowerReadHandler(
         }
     }
 
-    /// <summary>Abandons the outstanding read index request, because the previous leader will not respond to it.</summary>
-    public void OnLeaderChanged() => _reads.MarkRequestsLost();
+    /// <summary>Abandons the outstanding read index request, because the leader has changed or a connection was reset.</summary>
+    public void OnRequestLost() => _reads.MarkRequestsLost();
 
     /// <summary>
     /// Serves the reads whose read index is committed and dispatched to the state machine, and requests a read index for the

@@ -48,6 +48,9 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
             case NodeTick.Forwarding:
                 OnTick();
                 return true;
+            case NodeTick.ForwardingReset:
+                FailLost();
+                return true;
             default:
                 return false;
         }
@@ -135,7 +138,7 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
         {
             foreach (var pending in _pending.Values)
             {
-                if (pending.Term != state.Term && pending.Rules.IsIdempotent)
+                if (pending.Term != state.Term && MayResend(pending))
                 {
                     Send(pending, leader);
                 }
@@ -144,6 +147,10 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
 
         ScheduleEarlyCheck();
     }
+
+    // A read that has waited this long may be the query that made the leader give up, and would block the next one too.
+    private bool MayResend(PendingForward pending) =>
+        pending.Rules.IsIdempotent && !(pending.Request is Read && state.Now - pending.Since >= state.Settings.MaxLag);
 
     // Wait a short grace period before failing requests: a leader that has transferred leadership still responds to the
     // commands it committed.
@@ -182,7 +189,7 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
         foreach (var pending in _pending.Values.ToArray())
         {
             var isLeaderGone = state.Leader.Id.IsNone || state.Term != pending.Term;
-            if (expectsNoLeader || state.Now - pending.Since > MaxAge || (isLeaderGone && !pending.Rules.IsIdempotent))
+            if (expectsNoLeader || state.Now - pending.Since > MaxAge || (isLeaderGone && !MayResend(pending)))
             {
                 Fail(pending, new LeaderGone(pending.Leader, pending.Term));
             }
@@ -216,6 +223,44 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
         }
 
         foreach (var pending in _pending.Values.Where(static pending => !pending.Rules.IsIdempotent).ToArray())
+        {
+            Fail(pending, new LeaderGone(pending.Leader, pending.Term));
+        }
+    }
+
+    /// <summary>
+    /// Resends the idempotent requests, because they or their responses may have been lost. The others fail unless their
+    /// responses arrive soon.
+    /// </summary>
+    public void OnConnectionReset()
+    {
+        if (_pending.Count == 0 || state.KnownLeader is not { } leader || leader.Id == state.Self)
+        {
+            return;
+        }
+
+        foreach (var pending in _pending.Values)
+        {
+            if (pending.Rules.IsIdempotent)
+            {
+                Send(pending, leader);
+            }
+            else
+            {
+                pending.MayBeLost = true;
+            }
+        }
+
+        if (!outbox.Timers.IsTimerActive(NodeTick.ForwardingReset))
+        {
+            outbox.Timers.StartSingleTimer(
+                NodeTick.ForwardingReset, NodeTick.ForwardingReset, state.Settings.HeartbeatTimeout / 4);
+        }
+    }
+
+    private void FailLost()
+    {
+        foreach (var pending in _pending.Values.Where(static pending => pending.MayBeLost).ToArray())
         {
             Fail(pending, new LeaderGone(pending.Leader, pending.Term));
         }
@@ -293,6 +338,9 @@ internal sealed class PendingForward(long number, IRaftRequest request, IActorRe
     public long Term { get; set; }
 
     public int Attempts { get; set; }
+
+    /// <summary>Whether a connection to the leader was reset since the request was sent.</summary>
+    public bool MayBeLost { get; set; }
 
     /// <summary>The reference that receives the response to the latest attempt.</summary>
     public ResponseRef? ReplyTo { get; set; }

@@ -8,7 +8,7 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// Reports the status of a leader's followers to observers, metrics and operators. It does not affect the protocol.
+/// Judges the health of a leader's followers, and reports their status to observers, metrics and operators.
 /// </summary>
 internal sealed class FollowerMonitor(
     NodeState state, StateMachineProxy machine, LeaderState leadership, Followers followers, ObservationPublisher observations)
@@ -54,6 +54,24 @@ internal sealed class FollowerMonitor(
     /// <summary>Updates the gauges for follower lag and last contact.</summary>
     public void UpdateMetrics() => state.Metrics.SetFollowers(leadership.Term, [.. followers.Members.Select(MetricsOf)]);
 
+    /// <summary>
+    /// Returns why a follower is not healthy, or null. Health checks, the verdict and the choice of a successor all use this.
+    /// </summary>
+    public string? FindProblem(FollowerActors follower)
+    {
+        if (!(TimeSinceContactWith(follower) < state.Settings.MaxLag))
+        {
+            return "it does not respond to the leader";
+        }
+
+        if ((follower.NotServing ?? follower.State?.Lagging) is { } reported)
+        {
+            return reported;
+        }
+
+        return follower.Progress?.State == ProgressState.Replicate ? null : "it has yet to store the leader's entries";
+    }
+
     /// <summary>Returns the replication status of each follower.</summary>
     public IEnumerable<FollowerStatus> Statuses() => followers.Members.Select(StatusOf);
 
@@ -66,6 +84,9 @@ internal sealed class FollowerMonitor(
             ? follower.QuiescentUntil
             : contact;
 
+    private TimeSpan? TimeSinceContactWith(FollowerActors follower) =>
+        follower.QuiescenceToken is null ? state.Now - LastContactWith(follower) : TimeSpan.Zero;
+
     private FollowerSample MetricsOf(FollowerActors follower) => new(
         follower.Server.Id,
         Math.Max(0, state.Log.LastIndex - (follower.Progress?.MatchIndex ?? 0)),
@@ -76,8 +97,9 @@ internal sealed class FollowerMonitor(
         follower.Progress?.State ?? ProgressState.Probe,
         follower.Progress?.MatchIndex ?? 0,
         follower.Progress?.NextIndex ?? leadership.Commitment.StartIndex,
-        follower.QuiescenceToken is null ? state.Now - LastContactWith(follower) : TimeSpan.Zero)
+        TimeSinceContactWith(follower))
     {
+        Problem = FindProblem(follower),
         Transfer = follower.Transfer?.Progress,
         Build = follower.Report?.Build,
         Software = follower.Capabilities?.Software,

@@ -7,7 +7,7 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>Manages a leader's followers for one term. Each follower has a replicator actor and a heartbeat actor.</summary>
-internal sealed class Followers(NodeState state, Outbox outbox, LeaderState leadership, bool isTrusted)
+internal sealed class Followers(NodeState state, Outbox outbox, LeaderState leadership, LeaderReport announced)
 {
     // Removed servers that have not yet learned of their removal.
     private readonly List<FollowerActors> _leaving = [];
@@ -43,6 +43,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
         new(state.Settings.Group, state.Self, server.Id, leadership.Term, outbox.Resolve(server))
         {
             Identity = state.Identity.ForPeer(server.Id, state.Configuration),
+            Address = server.Address,
             ClaimsLease = state.Settings.Reads.Lease,
             CatchUpBytesPerSecond = server.Suffrage == Suffrage.Voter ? 0 : state.Settings.Membership.CatchUpBytesPerSecond,
         };
@@ -82,8 +83,8 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
         var timeout = settings.HeartbeatTimeout;
         var replicator = Props.Create(() => new ReplicatorActor(link, settings, random, log, last));
         var wantsReports = settings.AreChecksEnabled || state.Identity.Build is not null;
-        var trusted = isTrusted;
-        var heartbeat = Props.Create(() => new HeartbeatActor(link, interval, timeout, wantsReports, trusted));
+        var report = announced;
+        var heartbeat = Props.Create(() => new HeartbeatActor(link, interval, timeout, wantsReports, report));
         var name = NewName(server.Id);
         var follower = new FollowerActors(
             server,
@@ -227,17 +228,10 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
     }
 
     /// <summary>Announces in the heartbeats whether this leader's state can be used to repair other replicas.</summary>
-    public void AnnounceTrust(bool trusted)
-    {
-        if (trusted != isTrusted)
-        {
-            isTrusted = trusted;
-            foreach (var follower in Members)
-            {
-                outbox.Tell(follower.Heartbeat, new LeaderTrust(trusted));
-            }
-        }
-    }
+    public void AnnounceTrust(bool isTrusted) => Announce(announced with { IsTrusted = isTrusted });
+
+    /// <summary>Announces in the heartbeats how far this leader has applied its log.</summary>
+    public void AnnounceApplied(long index) => Announce(announced with { LastApplied = index });
 
     /// <summary>Applies the configured heartbeat interval to all followers.</summary>
     public void SetHeartbeatInterval()
@@ -251,6 +245,20 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
     /// <summary>Sets the heartbeat interval of one follower.</summary>
     public void SetHeartbeatInterval(FollowerActors follower, TimeSpan interval) =>
         outbox.Tell(follower.Heartbeat, new HeartbeatTiming(interval, state.Settings.HeartbeatTimeout));
+
+    private void Announce(LeaderReport report)
+    {
+        if (report == announced)
+        {
+            return;
+        }
+
+        announced = report;
+        foreach (var follower in Members)
+        {
+            outbox.Tell(follower.Heartbeat, report);
+        }
+    }
 
     private void Stop(FollowerActors follower)
     {

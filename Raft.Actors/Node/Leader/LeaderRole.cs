@@ -47,7 +47,7 @@ internal sealed class LeaderRole
         _leadership = new LeaderState(state, wallClock);
         _forwarded = new ForwardedCommands(state.Term);
         _lastTick = state.Now;
-        Followers = new Followers(state, outbox, _leadership, machine.Integrity.IsTrusted);
+        Followers = new Followers(state, outbox, _leadership, new(machine.Integrity.IsTrusted, machine.LastApplied));
         Reads = new LeaderReads(state, outbox, _leadership, Followers, leadershipTransfer, machine);
         _versionGate = new CommandVersionGate(state, outbox, machine, Followers);
         var reader = new LogReader(state.Settings, outbox.Self, (props, name) => outbox.Spawn(props, $"{name}-{state.Term}"));
@@ -56,8 +56,9 @@ internal sealed class LeaderRole
         Admission = new AdmissionController(state, outbox, machine, _leadership, proposals, types, _versionGate, disks);
         Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, leadershipTransfer, Admission, types, machine);
         _suffrage = new SuffrageReconciler(state, outbox, Followers, Changes);
+        Monitor = new FollowerMonitor(state, machine, _leadership, Followers, observations);
         TransferInitiator = new LeadershipTransferInitiator(
-            state, outbox, machine, _leadership, Followers, leadershipTransfer, proposals);
+            state, outbox, machine, _leadership, Followers, Monitor, leadershipTransfer, proposals);
         var skips = new SkipRequests(state, outbox, machine, _leadership, Followers, Admission);
         Checks = new ConsistencyChecks(state, outbox, machine, _leadership, Followers, leadershipTransfer, Admission, snapshots);
         _requests = new LeaderRequestRouter(
@@ -65,7 +66,6 @@ internal sealed class LeaderRole
             TransferInitiator, Checks);
         SnapshotTransfers = new SnapshotTransfers(
             state, outbox, machine, _leadership, Followers, retained, snapshots, compaction, observations);
-        Monitor = new FollowerMonitor(state, machine, _leadership, Followers, observations);
         Quiescence = new LeaderQuiescence(
             state, outbox, machine, _leadership, Followers, leadershipTransfer, Changes, Reads, Monitor, Checks);
     }
@@ -288,7 +288,13 @@ internal sealed class LeaderRole
     {
         if (Followers.Find(progress.Follower) is { } follower)
         {
+            var matchIndex = Followers.MatchIndexOf(follower);
             follower.Progress = progress;
+            if (Followers.MatchIndexOf(follower) > matchIndex)
+            {
+                _leadership.Lease.RecordProgress(progress.Follower, _state.Now);
+            }
+
             follower.HasLostEntries |= progress.HasLostEntries;
             SnapshotTransfers.ReleaseRetainedEntries(follower);
             _leadership.Commitment.Match(progress.Follower, Followers.MatchIndexOf(follower));
@@ -334,7 +340,7 @@ internal sealed class LeaderRole
             StepDownTerm = _state.Term;
         }
         else if (!_skippedQuorumCheck && !Quiescence.IsWaking
-            && _leadership.TimeSinceQuorumContact > _state.Settings.LeaderLeaseTimeout)
+            && _leadership.TimeSinceQuorumActivity > _state.Settings.LeaderLeaseTimeout)
         {
             _outbox.Logger.Warning(
                 "{Server} stepped down in term {Term}: no response from a quorum for {Timeout}",
@@ -345,11 +351,23 @@ internal sealed class LeaderRole
         {
             Reads.FailExpired();
             MaintainMembership();
+            CompareApplied();
             TransferInitiator.OnTick();
             Checks.OnTick();
             Monitor.OnTick();
-            Quiescence.QuiesceIfIdle();
+            if (!TransferInitiator.MayTransferSoon)
+            {
+                Quiescence.QuiesceIfIdle();
+            }
         }
+    }
+
+    /// <summary>Lets the leader and its followers measure how far each lags behind the other.</summary>
+    private void CompareApplied()
+    {
+        Followers.AnnounceApplied(_machine.LastApplied);
+        var furthest = Followers.Members.Max(static follower => follower.State?.LastApplied) ?? 0;
+        _machine.CompareWith(Math.Min(furthest, _state.CommitIndex));
     }
 
     private void MaintainMembership()

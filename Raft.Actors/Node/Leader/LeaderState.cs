@@ -58,6 +58,10 @@ internal sealed class LeaderState
     /// <summary>The time since the last contact with a majority.</summary>
     public TimeSpan TimeSinceQuorumContact => _state.Now - Lease.QuorumContact(_state.Configuration.Voters, _state.Now);
 
+    /// <summary>The time since a majority last acknowledged a heartbeat or further entries.</summary>
+    public TimeSpan TimeSinceQuorumActivity =>
+        _state.Now - Lease.QuorumContact(_state.Configuration.Voters, _state.Now, countsProgress: true);
+
     /// <summary>The timestamp for an entry that is appended now.</summary>
     public long Timestamp => _clock.Stamp(_state.Now);
 

@@ -1,7 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
@@ -9,12 +8,12 @@ namespace Raft.Actors.Node.Leader;
 
 /// <summary>
 /// Selects the target of a leadership transfer, and sends it <see cref="TimeoutNow"/> (dissertation 3.10). A transfer happens
-/// at an operator's request, on graceful shutdown, after the leader has demoted or removed itself, and when the leader has no
-/// usable state but another voter does.
+/// at an operator's request, on graceful shutdown, after the leader has demoted or removed itself, when the leader has no
+/// usable state or lags while another voter is healthy, and when a healthy voter has a higher priority.
 /// </summary>
 internal sealed class LeadershipTransferInitiator(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
-    LeadershipTransferTracker leadershipTransfer, ProposalQueue proposals)
+    FollowerMonitor monitor, LeadershipTransferTracker leadershipTransfer, ProposalQueue proposals)
 {
     // A leader that is still serving waits this many election timeouts between automatic leadership transfers, because each
     // transfer blocks commands.
@@ -22,6 +21,9 @@ internal sealed class LeadershipTransferInitiator(
 
     private bool _hasSentSinceTick;
     private TimeSpan _nextAttemptAt;
+
+    /// <summary>Whether a later tick may start a transfer although no request arrives, so the group must not quiesce.</summary>
+    public bool MayTransferSoon => machine.QueryDuration > state.Settings.HeartbeatInterval || followers.Members.Any(IsPreferred);
 
     /// <summary>Handles an operator's request to transfer leadership.</summary>
     public void OnTransferRequest(TransferLeadership request)
@@ -74,28 +76,42 @@ internal sealed class LeadershipTransferInitiator(
         return null;
     }
 
-    /// <summary>
-    /// Returns the responsive voter with the highest match index, preferring voters whose state is undamaged; none if no
-    /// other voter is responsive.
-    /// </summary>
-    public ServerId SelectTarget() => SelectTargetFrom(followers.Members.Where(IsUndamaged)) is { IsNone: false } undamaged
-        ? undamaged
-        : SelectTargetFrom(followers.Members);
+    /// <summary>Returns the best successor among the other voters; none if none of them responds and serves.</summary>
+    public ServerId SelectTarget() => SelectTargetFrom(followers.Members);
 
     private static bool IsUndamaged(FollowerActors follower) => follower.Report?.IsDamaged != true;
 
-    private ServerId SelectTargetFrom(IEnumerable<FollowerActors> candidates)
+    // The first of equally good candidates wins.
+    private ServerId SelectTargetFrom(IEnumerable<FollowerActors> candidates) =>
+        candidates.Where(IsCandidate).MaxBy(RankOf)?.Server.Id ?? default;
+
+    // The most important criterion comes first. A follower that has stored everything may still need minutes to apply it.
+    private (bool, bool, bool, bool, bool, int, long, long) RankOf(FollowerActors follower) => (
+        IsHealthy(follower),
+        IsUndamaged(follower),
+        follower.State?.Lagging is null,
+        follower.Progress?.State == ProgressState.Replicate,
+        ReachesQuorum(follower, isLeaderStaying: false),
+        follower.State?.LeaderPriority ?? 0,
+        follower.State?.LastApplied ?? 0,
+        follower.Progress?.MatchIndex ?? 0);
+
+    private bool IsCandidate(FollowerActors follower) =>
+        state.Configuration.IsVoter(follower.Server.Id, follower.KnownJournal)
+        && follower.NotServing is null
+        && leadership.Lease.HasRecentContact(
+            follower.Server.Id, hasAcknowledged: follower.Progress?.MatchIndex > 0, state.Now, state.Settings.LeaderLeaseTimeout);
+
+    private bool IsHealthy(FollowerActors follower) => IsCandidate(follower) && monitor.FindProblem(follower) is null
+        && IsUndamaged(follower) && follower.LowDisk is null && ReachesQuorum(follower, isLeaderStaying: true);
+
+    private bool IsPreferred(FollowerActors follower) =>
+        follower.HealthySince is not null && follower.State?.LeaderPriority > state.Settings.LeaderPriority;
+
+    private bool ReachesQuorum(FollowerActors follower, bool isLeaderStaying)
     {
-        var now = state.Now;
-        return LeadershipTransfer.Choose(candidates
-            .Where(follower => state.Configuration.IsVoter(follower.Server.Id, follower.KnownJournal))
-            .Where(static follower => follower.NotServing is null)
-            .Select(follower => (follower.Server.Id, MatchIndex: follower.Progress?.MatchIndex ?? 0))
-            .Select(follower => (
-                follower.Id,
-                follower.MatchIndex,
-                leadership.Lease.HasRecentContact(
-                    follower.Id, hasAcknowledged: follower.MatchIndex > 0, now, state.Settings.LeaderLeaseTimeout))));
+        var missing = (follower.State?.UnreachablePeers ?? 0) + (isLeaderStaying ? 0 : 1);
+        return state.Configuration.Voters.Length - missing >= state.Configuration.QuorumSize;
     }
 
     /// <summary>
@@ -152,10 +168,10 @@ internal sealed class LeadershipTransferInitiator(
         if (!machine.Integrity.IsTrusted && !leadershipTransfer.IsInProgress
             && SelectReplacementIfUntrusted() is { IsNone: false } serving)
         {
-            _nextAttemptAt = state.Now + (TimeoutsBetweenAttempts * state.Settings.ElectionTimeout);
-            TransferTo(serving, null);
+            Attempt(serving);
         }
 
+        TransferToHealthyIfDue();
         if (machine.StoppedAt is not { } fault || leadershipTransfer.IsInProgress)
         {
             return;
@@ -188,6 +204,47 @@ internal sealed class LeadershipTransferInitiator(
         }
 
         return SelectTargetFrom(replicating.Where(IsUndamaged));
+    }
+
+    /// <summary>Transfers leadership to a healthy voter if this leader lags, or if that voter has a higher priority.</summary>
+    private void TransferToHealthyIfDue()
+    {
+        foreach (var follower in followers.Members)
+        {
+            follower.HealthySince = IsHealthy(follower) ? follower.HealthySince ?? state.Now : null;
+        }
+
+        // The replicas finish a restore at different times, and its client would have to start over.
+        if (leadershipTransfer.IsInProgress || state.Now < _nextAttemptAt || machine.ManualRestore is not null)
+        {
+            return;
+        }
+
+        var isLagging = machine.Lag.IsBehind || machine.IsBlockedAlone(state.Settings.MaxLag);
+        if (isLagging && SelectTargetFrom(followers.Members.Where(IsHealthy)) is { IsNone: false } healthy)
+        {
+            outbox.Logger.Warning(
+                "{Server} gave up leading: its state machine is slow or blocked after entry {Index}, and {Target} is healthy "
+                    + "(docs/operations/troubleshooting.md, Slow or blocked server)",
+                state.Name, machine.LastApplied, healthy);
+            Attempt(healthy);
+            return;
+        }
+
+        var delay = leadershipTransfer.PreferenceDelay;
+        var stable = followers.Members.Where(follower => IsPreferred(follower) && state.Now - follower.HealthySince >= delay);
+        if (SelectTargetFrom(stable) is { IsNone: false } preferred)
+        {
+            outbox.Logger.Info("{Server} yielded to {Target}, which has a higher raft.leader-priority", state.Name, preferred);
+            leadershipTransfer.OnPreferenceFollowed();
+            Attempt(preferred);
+        }
+    }
+
+    private void Attempt(ServerId target)
+    {
+        _nextAttemptAt = state.Now + (TimeoutsBetweenAttempts * state.Settings.ElectionTimeout);
+        TransferTo(target, null);
     }
 
     private void SendTimeoutNow(Server target)

@@ -10,7 +10,34 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class LeadershipTransferTracker(NodeState state, Outbox outbox)
 {
+    private const int StableTimeouts = 10;
+    private const int MaxDoublings = 7;
+    private const int PromptTransfersOfLastResort = 3;
+
+    private static readonly TimeSpan RecurrenceWindow = TimeSpan.FromMinutes(10);
+
     private LeadershipTransfer? _current;
+    private int _recentPreferences;
+    private TimeSpan _recentUntil;
+
+    /// <summary>
+    /// How long a voter with a higher priority must have been healthy before it gets the leadership. A server may be healthy only
+    /// while it follows, so the delay doubles each time that the leadership comes back.
+    /// </summary>
+    public TimeSpan PreferenceDelay
+    {
+        get
+        {
+            if (RecentPreferences < PromptTransfersOfLastResort && state.Settings.LeaderPriority == 0)
+            {
+                return TimeSpan.Zero;
+            }
+
+            return (StableTimeouts << RecentPreferences) * state.Settings.ElectionTimeout;
+        }
+    }
+
+    private int RecentPreferences => state.Now < _recentUntil ? _recentPreferences : 0;
 
     /// <summary>Whether this server is the leader and rejects new work because it is transferring leadership.</summary>
     public bool IsInProgress => state.Role == RaftRole.Leader && _current?.Term == state.Term;
@@ -30,6 +57,14 @@ internal sealed class LeadershipTransferTracker(NodeState state, Outbox outbox)
 
     /// <summary>Records that the node is shutting down. Returns false if a shutdown was already requested.</summary>
     public bool TryBeginShutdown() => !IsShutdownRequested && (IsShutdownRequested = true);
+
+    /// <summary>Records a transfer to a voter with a higher priority.</summary>
+    public void OnPreferenceFollowed()
+    {
+        _recentPreferences = Math.Min(RecentPreferences + 1, MaxDoublings);
+        _recentUntil = state.Now + RecurrenceWindow;
+        _recentUntil += 2 * PreferenceDelay;
+    }
 
     /// <summary>Starts tracking a transfer of this term's leadership, and starts its timeout.</summary>
     public void Begin(ServerId to, IActorRef? client)

@@ -55,6 +55,9 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
     /// </summary>
     public TimeSpan? TimeSinceContact(TimeSpan now) => IsQuiescent ? TimeSpan.Zero : now - LastContact;
 
+    /// <summary>Returns the time since the last leader contact, or since the start if there was none.</summary>
+    public TimeSpan TimeWithoutLeader(TimeSpan now) => now - (LastContact ?? startedAt);
+
     /// <summary>Returns whether a leader is known and was in contact within the given time.</summary>
     public bool IsLive(TimeSpan now, TimeSpan within) => !Id.IsNone && !IsSuspected && TimeSinceContact(now) < within;
 

@@ -1,31 +1,30 @@
 namespace Raft.Actors.Protocol.Serialization;
 
-/// <summary>
-/// Serializes the optional capability and status fields of heartbeats and their responses.
-/// </summary>
+/// <summary>Serializes the capability and status fields of heartbeats and their responses: all of them, or none.</summary>
 internal static class CapabilitiesFormat
 {
     public static void Write(ref WireWriter writer, Heartbeat message)
     {
-        if (message.KnownCapabilities is { } knownDigest)
+        if (message.KnownCapabilities is not { } knownDigest)
         {
-            writer.Hash(knownDigest);
-            if (message.KnownReport is { } revision)
-            {
-                writer.Hash(revision);
-                writer.Bool(message.IsLeaderUntrusted);
-                writer.Bool(message.ClaimsLease);
-            }
+            return;
         }
+
+        writer.Hash(knownDigest);
+        WriteRevision(ref writer, message.KnownReport);
+        writer.Bool(message.IsLeaderUntrusted);
+        writer.Bool(message.ClaimsLease);
+        writer.Index(message.LeaderApplied);
     }
 
-    public static IPeerMessage ReadHeartbeatFields(ref WireReader reader, IPeerMessage message)
+    public static IPeerMessage ReadHeartbeatFields(ref WireReader reader, IPeerMessage message) => (Heartbeat)message with
     {
-        var heartbeat = (Heartbeat)message with { KnownCapabilities = reader.Hash() };
-        return reader.Remaining > 0
-            ? heartbeat with { KnownReport = reader.Hash(), IsLeaderUntrusted = reader.Bool(), ClaimsLease = reader.Bool() }
-            : heartbeat;
-    }
+        KnownCapabilities = reader.Hash(),
+        KnownReport = ReadRevision(ref reader),
+        IsLeaderUntrusted = reader.Bool(),
+        ClaimsLease = reader.Bool(),
+        LeaderApplied = reader.Index(),
+    };
 
     public static void Write(ref WireWriter writer, HeartbeatResponse message)
     {
@@ -41,75 +40,66 @@ internal static class CapabilitiesFormat
             writer.Text(capabilities.Software);
             writer.Byte(capabilities.HighestEntryKind);
             writer.Hashes(capabilities.Types);
+            writer.Index(capabilities.StateMachineVersion);
         }
 
-        // Trailing fields are omitted when they all have their default values.
-        if (message.Capabilities is { StateMachineVersion: > 0 } || message.NotServing is not null || message.State is not null)
-        {
-            writer.Index(message.Capabilities?.StateMachineVersion ?? 0);
-            writer.OptionalText(message.NotServing);
-        }
-
+        writer.OptionalText(message.NotServing);
+        writer.Bool(message.State is not null);
         if (message.State is { } state)
         {
             writer.Index(state.LastApplied);
             writer.Index(state.StoppedAt);
+            writer.OptionalText(state.Lagging);
+            writer.Index(state.LeaderPriority);
+            writer.Index(state.UnreachablePeers);
+        }
 
-            // The fields are positional, so the disk space needs a revision before it. Revision 0 matches no report.
-            var reportRevision = message.ReportRevision ?? (message.LowDisk is null ? null : 0);
-            if (message.CanQuiesce || reportRevision is not null)
-            {
-                writer.Bool(message.CanQuiesce);
-            }
+        writer.Bool(message.CanQuiesce);
+        WriteRevision(ref writer, message.ReportRevision);
+        writer.Bool(message.Report is not null);
+        if (message.Report is { } report)
+        {
+            IntegrityFormat.Write(ref writer, report);
+        }
 
-            if (reportRevision is { } revision)
-            {
-                writer.Hash(revision);
-                writer.Bool(message.Report is not null);
-                if (message.Report is { } report)
-                {
-                    IntegrityFormat.Write(ref writer, report);
-                }
-            }
-
-            if (message.LowDisk is { } disk)
-            {
-                writer.Index(disk.FreeBytes);
-                writer.Index(disk.ReserveBytes);
-            }
+        writer.Bool(message.LowDisk is not null);
+        if (message.LowDisk is { } disk)
+        {
+            writer.Index(disk.FreeBytes);
+            writer.Index(disk.ReserveBytes);
         }
     }
 
-    public static IPeerMessage ReadResponseFields(ref WireReader reader, IPeerMessage message)
+    public static IPeerMessage ReadResponseFields(ref WireReader reader, IPeerMessage message) => (HeartbeatResponse)message with
     {
-        var digest = reader.Hash();
-        var capabilities = reader.Bool() ? Read(ref reader) : null;
-        var response = (HeartbeatResponse)message with { CapabilitiesDigest = digest, Capabilities = capabilities };
-        if (reader.Remaining == 0)
+        CapabilitiesDigest = reader.Hash(),
+        Capabilities = reader.Bool() ? ReadCapabilities(ref reader) : null,
+        NotServing = reader.OptionalText(),
+        State = reader.Bool() ? ReadState(ref reader) : null,
+        CanQuiesce = reader.Bool(),
+        ReportRevision = ReadRevision(ref reader),
+        Report = reader.Bool() ? IntegrityFormat.ReadReport(ref reader) : null,
+        LowDisk = reader.Bool() ? new DiskSpace(reader.Index(), reader.Index()) : null,
+    };
+
+    private static void WriteRevision(ref WireWriter writer, ulong? revision)
+    {
+        writer.Bool(revision is not null);
+        if (revision is { } value)
         {
-            return response;
+            writer.Hash(value);
         }
-
-        var version = reader.Int();
-        response = response with
-        {
-            Capabilities = version > 0 ? capabilities?.With(version) : capabilities,
-            NotServing = reader.OptionalText(),
-            State = reader.Remaining > 0 ? new StateReport(reader.Index(), reader.Index()) : null,
-            CanQuiesce = reader.Remaining > 0 && reader.Bool(),
-        };
-        return reader.Remaining == 0 ? response : response with
-        {
-            ReportRevision = reader.Hash(),
-            Report = reader.Bool() ? IntegrityFormat.ReadReport(ref reader) : null,
-            LowDisk = reader.Remaining > 0 ? new DiskSpace(reader.Index(), reader.Index()) : null,
-        };
     }
 
-    private static Capabilities Read(ref WireReader reader)
+    private static ulong? ReadRevision(ref WireReader reader) => reader.Bool() ? reader.Hash() : null;
+
+    private static Capabilities ReadCapabilities(ref WireReader reader) =>
+        new(reader.Text(), reader.Byte(), reader.Hashes(Capabilities.MaxTypes, "types"), reader.Int());
+
+    private static StateReport ReadState(ref WireReader reader) => new(reader.Index(), reader.Index())
     {
-        var software = reader.Text();
-        var highest = reader.Byte();
-        return new Capabilities(software, highest, reader.Hashes(Capabilities.MaxTypes, "types"));
-    }
+        Lagging = reader.OptionalText(),
+        LeaderPriority = reader.Int(),
+        UnreachablePeers = reader.Int(),
+    };
 }

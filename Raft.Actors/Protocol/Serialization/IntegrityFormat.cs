@@ -109,8 +109,6 @@ internal static class IntegrityFormat
     }
 
     /// <summary>Returns whether a status has non-default integrity fields, which must therefore be written.</summary>
-    public static bool HasFields(RaftStatus status) => status.Build is not null || status.Integrity != IntegrityStatus.Unchecked;
-
     public static void Write(ref WireWriter writer, RaftStatus status)
     {
         var block = writer.BeginBlock();

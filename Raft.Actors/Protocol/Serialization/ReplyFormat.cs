@@ -13,7 +13,7 @@ namespace Raft.Actors.Protocol.Serialization;
 internal static class ReplyFormat
 {
     /// <summary>The version that this library writes.</summary>
-    public const byte Version = 2;
+    public const byte Version = 3;
 
     private const byte WithPayload = 0;
     private const byte WithoutPayload = 1;
@@ -94,6 +94,10 @@ internal static class ReplyFormat
                 writer.Index(transfer.BytesSent);
                 writer.Index(transfer.Bytes);
             }
+
+            writer.OptionalText(follower.Software);
+            writer.Index(follower.UnsupportedTypeCount);
+            writer.OptionalText(follower.Problem);
         }
 
         writer.Index(message.Snapshot.Index);
@@ -107,90 +111,33 @@ internal static class ReplyFormat
             writer.Index(restore.Bytes);
         }
 
-        // The status details form a length-prefixed block, because their trailing fields are optional and other fields follow
-        // them.
-        var details = writer.BeginBlock();
         writer.Group(message.Identity);
         writer.Journal(message.Journal);
         writer.OptionalText(message.NotServing);
-        if (message.Software is not null)
+        writer.OptionalText(message.Lagging);
+        writer.Bool(message.NeedsRestart);
+        writer.Duration(message.QueryDuration);
+        writer.Index(message.LeaderPriority);
+        WriteServers(ref writer, message.UnreachablePeers);
+        WriteServers(ref writer, message.UnconfirmedPeers);
+        writer.OptionalText(message.Software);
+        writer.Bool(message.Failure is not null);
+        if (message.Failure is { } failure)
         {
-            writer.Text(message.Software);
-            foreach (var follower in followers)
-            {
-                writer.OptionalText(follower.Software);
-                writer.Index(follower.UnsupportedTypeCount);
-            }
-
-            if (message.Failure is { } failure)
-            {
-                writer.Index(failure.Index);
-                writer.Index(failure.Term);
-                writer.Text(failure.Reason);
-            }
+            writer.Index(failure.Index);
+            writer.Index(failure.Term);
+            writer.Text(failure.Reason);
         }
 
-        writer.EndBlock(details);
-        var hasIntegrity = IntegrityFormat.HasFields(message) || message.IsDiskFull;
-        if (message.CommandTimes is not null || message.IsQuiescent || hasIntegrity)
-        {
-            writer.Duration(message.CommandTimes?.Median);
-            writer.Duration(message.CommandTimes?.Slowest);
-        }
-
-        if (message.IsQuiescent || hasIntegrity)
-        {
-            writer.Bool(message.IsQuiescent);
-        }
-
-        if (hasIntegrity)
-        {
-            IntegrityFormat.Write(ref writer, message);
-        }
-
-        if (message.IsDiskFull)
-        {
-            writer.Bool(true);
-        }
+        writer.Duration(message.CommandTimes?.Median);
+        writer.Duration(message.CommandTimes?.Slowest);
+        writer.Bool(message.IsQuiescent);
+        writer.Bool(message.IsDiskFull);
+        IntegrityFormat.Write(ref writer, message);
     }
 
-    public static RaftStatus ReadRaftStatus(ref WireReader reader)
-    {
-        var status = ReadBasics(ref reader);
-        status = ReadDetails(status, ref reader);
-        if (reader.Remaining > 0 && (reader.Duration(), reader.Duration()) is ({ } median, { } slowest))
-        {
-            status = status with { CommandTimes = new CommandTimes(median, slowest) };
-        }
-
-        status = reader.Remaining > 0 ? status with { IsQuiescent = reader.Bool() } : status;
-        status = reader.Remaining > 0 ? IntegrityFormat.ReadInto(status, ref reader) : status;
-        return reader.Remaining > 0 ? status with { IsDiskFull = reader.Bool() } : status;
-    }
-
-    private static RaftStatus ReadDetails(RaftStatus status, ref WireReader reader)
-    {
-        var details = new WireReader(reader.Block());
-        status = status with { Identity = details.Group(), Journal = details.Journal(), NotServing = details.OptionalText() };
-        if (details.Remaining == 0)
-        {
-            return status;
-        }
-
-        var software = details.Text();
-        var followers = status.Followers.ToArray();
-        for (var i = 0; i < followers.Length; i++)
-        {
-            followers[i] = followers[i] with { Software = details.OptionalText(), UnsupportedTypeCount = details.Int() };
-        }
-
-        return status with
-        {
-            Software = software,
-            Followers = ImmutableCollectionsMarshal.AsImmutableArray(followers),
-            Failure = details.Remaining > 0 ? new StateMachineFailure(details.Index(), details.Index(), details.Text()) : null,
-        };
-    }
+    public static RaftStatus ReadRaftStatus(ref WireReader reader) =>
+        IntegrityFormat.ReadInto(ReadBasics(ref reader), ref reader);
 
     private static RaftStatus ReadBasics(ref WireReader reader) => new(
         reader.Text(),
@@ -213,7 +160,41 @@ internal static class ReplyFormat
     {
         Snapshot = new SnapshotStatus(reader.Index(), reader.Index(), reader.Index()),
         Restore = reader.Bool() ? new RestoreStatus(reader.Index(), reader.Index(), reader.Index()) : null,
+        Identity = reader.Group(),
+        Journal = reader.Journal(),
+        NotServing = reader.OptionalText(),
+        Lagging = reader.OptionalText(),
+        NeedsRestart = reader.Bool(),
+        QueryDuration = reader.Duration(),
+        LeaderPriority = reader.Int(),
+        UnreachablePeers = ReadServers(ref reader),
+        UnconfirmedPeers = ReadServers(ref reader),
+        Software = reader.OptionalText(),
+        Failure = reader.Bool() ? new StateMachineFailure(reader.Index(), reader.Index(), reader.Text()) : null,
+        CommandTimes = (reader.Duration(), reader.Duration()) is ({ } median, { } slowest) ? new(median, slowest) : null,
+        IsQuiescent = reader.Bool(),
+        IsDiskFull = reader.Bool(),
     };
+
+    private static void WriteServers(ref WireWriter writer, ImmutableArray<ServerId> servers)
+    {
+        writer.Index(servers.Length);
+        foreach (var server in servers)
+        {
+            writer.Server(server);
+        }
+    }
+
+    private static ImmutableArray<ServerId> ReadServers(ref WireReader reader)
+    {
+        var servers = new ServerId[reader.Count(1)];
+        for (var i = 0; i < servers.Length; i++)
+        {
+            servers[i] = reader.Server();
+        }
+
+        return [.. servers];
+    }
 
     private static ImmutableArray<FollowerStatus> ReadFollowers(ref WireReader reader)
     {
@@ -228,6 +209,9 @@ internal static class ReplyFormat
                 reader.Duration())
             {
                 Transfer = reader.Bool() ? new SnapshotTransfer(reader.Index(), reader.Index(), reader.Index()) : null,
+                Software = reader.OptionalText(),
+                UnsupportedTypeCount = reader.Int(),
+                Problem = reader.OptionalText(),
             };
         }
 

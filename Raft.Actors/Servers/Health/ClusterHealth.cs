@@ -74,7 +74,8 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
 
         async Task<GroupHealth> SurveyGroupAsync(string name, ImmutableArray<string> contacts)
         {
-            var health = await GroupHealth.SurveyAsync(name, self, contacts, address => AskAsync(name, address));
+            var health = await GroupHealth.SurveyAsync(
+                name, self, contacts, address => AskAsync(name, address), delay => Task.Delay(delay, cancellationToken));
             return health with { IsPartition = name != group, OtherHistory = process?.ReportOf(name)?.OtherHistory };
         }
 

@@ -13,7 +13,7 @@ internal enum MemberState
     /// <summary>It keeps up, but its disk is down to the reserve, so it counts only for reads and deletions.</summary>
     Full,
 
-    /// <summary>It responds, but is too far behind, or out of the leader's reach, to take part in a commit.</summary>
+    /// <summary>It responds, but does not keep up in storing or applying entries, or is out of the leader's reach.</summary>
     Lagging,
 
     /// <summary>It has its data, but its group has no leader.</summary>
@@ -40,7 +40,10 @@ internal sealed record MemberHealth(Server Server, MemberState State, RaftStatus
 /// <param name="Members">The servers of the leader's configuration, or else of the most up-to-date one.</param>
 internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArray<MemberHealth> Members)
 {
-    private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(3);
+    // A probe is decided within a heartbeat timeout, and this allows for ten seconds.
+    private const int MaxLinkRounds = 200;
+
+    private static readonly TimeSpan LinkRoundInterval = TimeSpan.FromMilliseconds(50);
 
     public int Voters => Members.Count(static member => member.Server.Suffrage == Suffrage.Voter);
 
@@ -74,9 +77,38 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     ];
 
     /// <summary>How many more voters may fail; -1 if the group has no quorum, or a leader that does not serve.</summary>
-    public int Tolerance => Leader?.NotServing is not null
-        ? -1
-        : Math.Max(-1, Members.Count(static member => member.CountsTowardQuorum) - ((Voters / 2) + 1));
+    public int Tolerance
+    {
+        get
+        {
+            var spare = Members.Count(static member => member.CountsTowardQuorum) - Quorum.SizeOf(Math.Max(1, Voters));
+            if (Leader?.NotServing is not null || spare < 0)
+            {
+                return -1;
+            }
+
+            // The leader may be the first to fail.
+            return Math.Clamp(VotesOfBestSuccessor + 1 - Quorum.SizeOf(Voters), 0, spare);
+        }
+    }
+
+    private IEnumerable<MemberHealth> HealthyFollowers => Members.Where(static member => member.State == MemberState.Follower);
+
+    /// <summary>The most votes that a healthy follower could collect from the healthy followers that it reaches.</summary>
+    private int VotesOfBestSuccessor => HealthyFollowers
+        .Select(candidate => HealthyFollowers.Count(voter => !candidate.Status!.UnreachablePeers.Contains(voter.Server.Id)))
+        .DefaultIfEmpty()
+        .Max();
+
+    /// <summary>Describes a broken link between two healthy followers; null if there is none.</summary>
+    private string? BrokenLink => HealthyFollowers
+        .SelectMany(_ => HealthyFollowers, static (from, to) => (From: from.Status!, To: to.Server.Id))
+        .Where(static link => link.From.UnreachablePeers.Contains(link.To))
+        .Select(static link => $"{link.From.ServerId} cannot reach {link.To}, as an election would need. Check the network")
+        .FirstOrDefault();
+
+    private bool HasUnconfirmedLinks => HealthyFollowers.Any(
+        from => HealthyFollowers.Any(to => from.Status!.UnconfirmedPeers.Contains(to.Server.Id)));
 
     /// <summary>What is wrong and what to do about it; null if every member is healthy.</summary>
     public string? Problem
@@ -109,7 +141,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             {
                 return Members.Where(static member => member.Status!.Integrity.Problem is not null)
                     .Select(static member => $"{member.Server.Id} reports: {member.Status!.Integrity.Problem}")
-                    .FirstOrDefault();
+                    .FirstOrDefault() ?? BrokenLink;
             }
 
             var states = string.Join(", ", failed.Select(static member => $"{member.Server.Id} is {NameOf(member.State)}"));
@@ -136,9 +168,12 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     /// <param name="self">The address of the server that asks.</param>
     /// <param name="contacts">Addresses for a server that has no configuration. They may list servers that are long gone.</param>
     /// <param name="askAsync">Returns the status of the server at an address, or null if it does not respond in time.</param>
+    /// <param name="delayAsync">Waits for the given time.</param>
     public static async Task<GroupHealth> SurveyAsync(
-        string name, string self, ImmutableArray<string> contacts, Func<string, Task<RaftStatus?>> askAsync)
+        string name, string self, ImmutableArray<string> contacts, Func<string, Task<RaftStatus?>> askAsync,
+        Func<TimeSpan, Task> delayAsync)
     {
+        var linkRounds = 0;
         var statuses = new Dictionary<string, RaftStatus?>();
         var next = contacts.Contains(self) ? [self] : contacts.ToList();
         while (true)
@@ -148,6 +183,13 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             var health = Of(name, [.. statuses.Values.OfType<RaftStatus>()]);
             var known = health.Members.IsEmpty ? contacts : health.Members.Select(static member => member.Server.Address);
             next = [.. known.Except(statuses.Keys)];
+            if (next.Count == 0 && health.HasUnconfirmedLinks && linkRounds++ < MaxLinkRounds)
+            {
+                // The followers of a quiescent group probe their links only when they are asked for their status.
+                await delayAsync(LinkRoundInterval);
+                next = [.. health.HealthyFollowers.Select(static member => member.Server.Address)];
+            }
+
             if (next.Count == 0)
             {
                 var own = statuses.GetValueOrDefault(self);
@@ -161,6 +203,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     /// <summary>Returns whether stopping a server could cost the quorum, although waiting could avoid that.</summary>
     public bool Needs(ServerId server) => HasQuorum
         ? Needs(server, failedFrom: MemberState.Full) || Needs(server, failedFrom: MemberState.Lagging)
+            || (server == Leader!.ServerId && BrokenLink is not null && Tolerance == 0)
         : MayNeedAfterStall(server);
 
     // During an election, or while another voter stalls for a moment, it is unknown which voters the next quorum has.
@@ -219,15 +262,17 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             return MemberState.Leaderless;
         }
 
+        if (own.Lagging is not null)
+        {
+            return MemberState.Lagging;
+        }
+
         if (leader.ServerId == server.Id)
         {
             return own.IsDiskFull ? MemberState.Full : MemberState.Leader;
         }
 
-        var keepsUp = leader.Followers.Any(follower => follower.ServerId == server.Id
-            && follower.State == ProgressState.Replicate
-            && follower.LastContact < MaxSilence
-            && leader.CommitIndex - follower.MatchIndex <= HealthLimits.Default.Lag);
+        var keepsUp = leader.Followers.Any(follower => follower.ServerId == server.Id && follower.Problem is null);
         if (!keepsUp || server.AwaitsPromotion)
         {
             return MemberState.Lagging;
@@ -246,6 +291,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         MemberState.Unreachable => $"Start {member.Server.Id}, or replace it",
         MemberState.Full => $"Delete data, or enlarge the disk of {member.Server.Id}",
         MemberState.Faulted => $"{member.Server.Id} is not serving: {member.Status!.NotServing}",
+        MemberState.Lagging when member.Status!.Lagging is { } reason =>
+            $"Wait until {member.Server.Id} has caught up: {reason}",
         _ => $"Wait until {member.Server.Id} has caught up; if it does not, check its disk and its network",
     };
 

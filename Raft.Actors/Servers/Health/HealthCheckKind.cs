@@ -38,9 +38,8 @@ internal enum HealthCheckKind
 
 /// <summary>The thresholds at which health checks fail.</summary>
 /// <param name="FreeBytes">The minimum free disk space, in bytes.</param>
-/// <param name="Lag">The maximum number of entries by which a follower or the state machine may lag.</param>
 /// <param name="SnapshotAge">The maximum age of the newest snapshot while another is overdue.</param>
-internal sealed record HealthLimits(long FreeBytes, long Lag, TimeSpan SnapshotAge)
+internal sealed record HealthLimits(long FreeBytes, TimeSpan SnapshotAge)
 {
-    public static readonly HealthLimits Default = new(1L << 30, 10_000, TimeSpan.FromMinutes(10));
+    public static readonly HealthLimits Default = new(1L << 30, TimeSpan.FromMinutes(10));
 }

@@ -18,23 +18,19 @@ internal static class HealthRules
         _ when !status.Configuration.Contains(status.ServerId) => "the node is joining or leaving its group",
         _ when status.Configuration.Find(status.ServerId) is { Suffrage: Suffrage.Voter, Journal.IsNone: false } own
             && own.Journal != status.Journal => "the node has lost its journal, and is still catching up",
+        { Lagging: { } reason } => $"the node is lagging: {reason}",
         _ => null,
     };
 
-    /// <summary>Reports the followers, and the state machine, that lag by more than the given number of entries.</summary>
-    public static string? FindReplicationProblem(RaftStatus status, long limit)
+    /// <summary>Reports that the server lags and, on a leader, the followers that are not healthy.</summary>
+    public static string? FindReplicationProblem(RaftStatus status)
     {
-        var behind = status.Followers
-            .Select(follower => (follower.ServerId, Lag: status.LastLogIndex - follower.MatchIndex))
-            .Where(follower => follower.Lag > limit)
-            .Select(static follower => $"{follower.ServerId} is {follower.Lag} entries behind")
+        var problems = status.Followers.Select(static follower => (follower.ServerId, follower.Problem))
+            .Prepend((status.ServerId, Problem: status.Lagging))
+            .Where(static member => member.Problem is not null)
+            .Select(static member => $"{member.ServerId}: {member.Problem}")
             .ToList();
-        if (status.CommitIndex - status.LastApplied is var unapplied && unapplied > limit)
-        {
-            behind.Add($"{unapplied} committed entries are waiting to be applied");
-        }
-
-        return behind.Count == 0 ? null : string.Join("; ", behind);
+        return problems.Count == 0 ? null : string.Join("; ", problems);
     }
 
     /// <summary>Reports a message that is stuck, or an outbox that is nearly full.</summary>

@@ -106,8 +106,9 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     private string? FindProblem(HealthCheckKind kind, object response) => (kind, response) switch
     {
         (HealthCheckKind.Live, Unavailable { OnlyRestartHelps: true } dead) => dead.Reason,
+        (HealthCheckKind.Live, RaftStatus { NeedsRestart: true } blocked) => blocked.NotServing ?? blocked.Lagging,
         (HealthCheckKind.Ready, RaftStatus status) => FindReadinessProblem(status),
-        (HealthCheckKind.Replication, RaftStatus status) => HealthRules.FindReplicationProblem(status, limits.Lag),
+        (HealthCheckKind.Replication, RaftStatus status) => HealthRules.FindReplicationProblem(status),
         (HealthCheckKind.Snapshots, RaftStatus status) => HealthRules.FindSnapshotProblem(
             status,
             MeasuredServers.AgeOfSnapshot(group, status.ServerId),

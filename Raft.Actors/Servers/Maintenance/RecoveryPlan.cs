@@ -16,8 +16,8 @@ internal sealed class RecoveryRefusedException(string message) : Exception(messa
 /// <remarks>
 /// Two logs that share an entry's index and term must be identical up to that entry (dissertation 3.5), and leaders unknown
 /// to this server may have used the terms after its own. The new term is therefore far higher and specific to this server:
-/// the next multiple of 2^32 plus a hash of the server's id. Even if two servers are recovered, which is not advised, their
-/// logs cannot mix.
+/// the next multiple of 2^32 plus a hash of the server's id and journal identity. Even if two servers are recovered, which is not
+/// advised, or two directories of one server, their logs cannot mix.
 /// </remarks>
 internal sealed record RecoveryPlan
 {
@@ -79,7 +79,8 @@ internal sealed record RecoveryPlan
                 $"the journal of {server} has no configuration: the server was never in a group, so there is nothing to recover");
         }
 
-        var recovery = new ForcedRecovery(NextTerm(server, LastValidTerm(journal)), journal.LastTerm, journal.LastIndex);
+        var term = NextTerm(server, journal.Journal, LastValidTerm(journal));
+        var recovery = new ForcedRecovery(term, journal.LastTerm, journal.LastIndex);
         return next.IsVoter(server)
             ? new RecoveryPlan
             {
@@ -133,10 +134,10 @@ internal sealed record RecoveryPlan
     private static long LastValidTerm(JournalReport journal) =>
         journal.Term <= TermLimits.MaxTerm ? Math.Max(journal.Term, journal.LastTerm) : journal.LastTerm;
 
-    private static long NextTerm(ServerId server, long term)
+    private static long NextTerm(ServerId server, JournalIdentity journal, long term)
     {
         var hash = 2166136261u;
-        foreach (var octet in Encoding.ASCII.GetBytes(server.Value))
+        foreach (var octet in Encoding.ASCII.GetBytes($"{server}/{journal}"))
         {
             hash = unchecked((hash ^ octet) * 16777619u);
         }

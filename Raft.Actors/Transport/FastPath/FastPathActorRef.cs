@@ -51,7 +51,7 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
 
         var bytes = writer.ToPooled();
         var head = EnvelopeWriter.EncodePrefix(format.Manifest, bytes.Length, recipient, cached.Field);
-        var isAccepted = connection.Send(head, bytes.Memory.Span);
+        var isAccepted = connection.Send(head, bytes.Memory.Span, IsUrgent(message));
         bytes.Return();
         return isAccepted;
     }
@@ -65,6 +65,11 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
             remote.Tell(message, sender);
         }
     }
+
+    // Small messages that decide who leads must not wait for entries or for a snapshot's chunks.
+    private static bool IsUrgent(object message) => message
+        is Heartbeat or HeartbeatResponse or Quiesce or CoalescedHeartbeat
+        or RequestPreVote or PreVoteResponse or RequestVote or VoteResponse;
 
     private IFastPathConnection? Connection()
     {

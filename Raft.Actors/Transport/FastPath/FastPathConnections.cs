@@ -57,6 +57,7 @@ internal interface IFastPathConnection
 
     /// <summary>
     /// Copies a frame into the send queue. Returns false if the queue is full or the connection is closing.
+    /// An urgent frame links two servers, and overtakes those that wait.
     /// </summary>
-    bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message);
+    bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message, bool isUrgent);
 }

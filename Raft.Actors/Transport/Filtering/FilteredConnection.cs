@@ -76,8 +76,16 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
     }
 
     /// <inheritdoc />
-    public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message) =>
-        _isOpen && head.Length + message.Length <= _filter.MaxFrame && ((SocketConnection)_connection).Write(head, message);
+    public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message, bool isUrgent)
+    {
+        if (isUrgent)
+        {
+            MarkAsLinkingServers();
+        }
+
+        return _isOpen && head.Length + message.Length <= _filter.MaxFrame
+            && ((SocketConnection)_connection).Write(head, message, isUrgent);
+    }
 
     /// <inheritdoc />
     [Obsolete("As in the base class.")]
@@ -85,6 +93,14 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
     {
         Close();
         _connection.Disassociate();
+    }
+
+    private void MarkAsLinkingServers()
+    {
+        if (_connection is SocketConnection { LinksServers: false } socket)
+        {
+            socket.LinksServers = true;
+        }
     }
 
     private void Close()
@@ -110,8 +126,17 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
                 return;
             }
 
-            if (connection._filter.Allows(frame.Payload.Span, connection.RemoteAddress, connection._peer, out var parts)
-                && !(connection.HasFastPath && connection._hasResponded && _fastPath.Deliver(frame.Payload.Memory, parts)))
+            if (!connection._filter.Allows(frame.Payload.Span, connection.RemoteAddress, connection._peer, out var parts))
+            {
+                return;
+            }
+
+            if (parts.Manifest.StartsWith("p."u8))
+            {
+                connection.MarkAsLinkingServers();
+            }
+
+            if (!(connection.HasFastPath && connection._hasResponded && _fastPath.Deliver(frame.Payload.Memory, parts)))
             {
                 reader.Notify(ev);
             }

@@ -12,15 +12,23 @@ namespace Raft.Actors.Transport.Peers;
 internal sealed record PeerUnreachable(string Address, int Attempt) : IDeadLetterSuppression, INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Sends <see cref="PeerUnreachable"/> to the followers and clients of a leader whose process seems to be gone.
+/// A hint that messages to or from a process may have been lost until now, and that it is worth sending them again. It may be
+/// false or missing.
 /// </summary>
-internal sealed class PeerWatch : IExtension
+/// <param name="Address">The address of the process's actor system.</param>
+internal sealed record ConnectionReset(string Address) : IDeadLetterSuppression, INoSerializationVerificationNeeded;
+
+/// <summary>
+/// Sends <see cref="PeerUnreachable"/> to the followers and clients of a leader whose process seems to be gone, and
+/// <see cref="ConnectionReset"/> to them and to the replicators.
+/// </summary>
+internal sealed class PeerWatch(ExtendedActorSystem system) : IExtension
 {
     public const int Attempts = 5;
 
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromMilliseconds(250);
 
-    private readonly ConcurrentDictionary<IActorRef, (string? Address, long Order)> _watchers = new();
+    private readonly ConcurrentDictionary<IActorRef, Registration> _watchers = new();
     private long _registrations;
 
     public static PeerWatch Of(ActorSystem system) => system.WithExtension<PeerWatch, Provider>();
@@ -28,14 +36,24 @@ internal sealed class PeerWatch : IExtension
     public static TimeSpan PauseAfter(int attempt) => TimeSpan.FromMilliseconds(20 << attempt);
 
     /// <summary>Sets the one address that an actor watches.</summary>
-    public void Watch(IActorRef watcher, string? address) =>
-        _watchers[watcher] = (address, Interlocked.Increment(ref _registrations));
+    /// <param name="watcher">The actor.</param>
+    /// <param name="address">The address of an actor system.</param>
+    /// <param name="onlyResets">Whether the actor gets no <see cref="PeerUnreachable"/>, which takes connections to find.</param>
+    public void Watch(IActorRef watcher, string? address, bool onlyResets = false)
+    {
+        var order = Interlocked.Increment(ref _registrations);
+        _watchers[watcher] = new Registration(address, order, onlyResets);
+        if (order == 1 && system.Provider is Akka.Remote.IRemoteActorRefProvider)
+        {
+            system.SystemActorOf(Props.Create(static () => new ConnectionWatcher()), "raft-connection-watcher");
+        }
+    }
 
     public void Unwatch(IActorRef watcher) => _watchers.TryRemove(watcher, out _);
 
-    public List<IActorRef> WatchersOf(string address) =>
-        [.. _watchers.Where(pair => pair.Value.Address == address).OrderBy(static pair => pair.Value.Order).Select(static pair =>
-            pair.Key)];
+    public List<IActorRef> WatchersOf(string address) => Find(one => one.Address == address && !one.OnlyResets);
+
+    public List<IActorRef> ResetWatchersOf(string address) => Find(one => one.Address == address);
 
     /// <summary>Finds out whether a watched process can be reached again, after its connection has closed.</summary>
     public async Task OnClosedAsync(string address, Func<Task<bool>> tryConnect)
@@ -60,8 +78,13 @@ internal sealed class PeerWatch : IExtension
         }
     }
 
+    private List<IActorRef> Find(Func<Registration, bool> matches) =>
+        [.. _watchers.Where(pair => matches(pair.Value)).OrderBy(static pair => pair.Value.Order).Select(static one => one.Key)];
+
+    private sealed record Registration(string? Address, long Order, bool OnlyResets);
+
     private sealed class Provider : ExtensionIdProvider<PeerWatch>
     {
-        public override PeerWatch CreateExtension(ExtendedActorSystem system) => new();
+        public override PeerWatch CreateExtension(ExtendedActorSystem system) => new(system);
     }
 }

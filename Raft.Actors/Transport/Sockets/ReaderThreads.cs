@@ -1,27 +1,28 @@
 namespace Raft.Actors.Transport.Sockets;
 
 /// <summary>
-/// Limits and starts dedicated threads for reading connections. Peers open a connection in order to send on it, so a thread
-/// per inbound connection is well used, and the kernel wakes it directly when data arrives. Other connections are read on the
-/// thread pool, where each arrival wakes the event loop and then a worker, which spins for a while before it sleeps again.
+/// Limits and starts dedicated threads for reading connections. The kernel wakes such a thread directly when data arrives. Other
+/// connections are read on the thread pool, where each arrival wakes the event loop and then a worker, and which the application
+/// may block.
 /// </summary>
-/// <param name="maxThreads">The maximum number of threads.</param>
+/// <param name="maxThreads">The maximum number of threads for clients; 0 for no threads at all.</param>
 internal sealed class ReaderThreads(int maxThreads)
 {
-    /// <summary>The idle time after which a connection releases its thread.</summary>
-    public static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
-
-    /// <summary>How long a connection may keep its thread without completing Akka.Remote's handshake.</summary>
-    public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(1);
+    /// <summary>The additional threads for connections between servers, so that clients cannot take them all.</summary>
+    public const int ReservedForServers = 64;
 
     private int _count;
 
+    /// <summary>Returns whether a thread is available.</summary>
+    public bool HasRoom(bool isForServer) => Volatile.Read(ref _count) < LimitFor(isForServer);
+
     /// <summary>Runs work on a dedicated thread. Returns false if no thread is available.</summary>
     /// <param name="name">The thread's name.</param>
+    /// <param name="isForServer">Whether the connection links two servers.</param>
     /// <param name="work">The work to run.</param>
-    public bool TryStart(string name, Action work)
+    public bool TryStart(string name, bool isForServer, Action work)
     {
-        if (Interlocked.Increment(ref _count) > maxThreads)
+        if (Interlocked.Increment(ref _count) > LimitFor(isForServer))
         {
             Interlocked.Decrement(ref _count);
             return false;
@@ -47,4 +48,6 @@ internal sealed class ReaderThreads(int maxThreads)
             return false;
         }
     }
+
+    private int LimitFor(bool isForServer) => isForServer && maxThreads > 0 ? maxThreads + ReservedForServers : maxThreads;
 }

@@ -15,6 +15,7 @@ internal sealed class SendQueue(long maxBytes, bool littleEndian)
     private readonly Lock _gate = new();
     private readonly Queue<ArraySegment<byte>> _full = new();
     private ArraySegment<byte> _filling;
+    private ArraySegment<byte> _urgent;
     private ArraySegment<byte> _inFlight;
     private long _bytes;
     private bool _isClosed;
@@ -25,17 +26,23 @@ internal sealed class SendQueue(long maxBytes, bool littleEndian)
 
     /// <summary>
     /// Enqueues a copy of a payload that is given in two parts. Returns false if the queue is full or the outbox is closed.
+    /// An urgent payload overtakes the others, even if they have filled the queue.
     /// </summary>
-    public bool Post(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail)
+    public bool Post(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail, bool isUrgent = false)
     {
         lock (_gate)
         {
-            if (_isClosed || _bytes > maxBytes)
+            var length = FrameBuffer.HeaderSize + head.Length + tail.Length;
+
+            // With less than a batch waiting, overtaking would gain nothing, and cost a system call.
+            var overtakes = isUrgent && (_urgent.Array is not null || _full.Count > 0 || _filling.Count > BatchBytes);
+            if (_isClosed || (overtakes ? _urgent.Count : _bytes) > maxBytes)
             {
                 return false;
             }
 
-            var frame = Reserve(FrameBuffer.HeaderSize + head.Length + tail.Length);
+            _bytes += length;
+            var frame = overtakes ? ReserveUrgent(length) : Reserve(length);
             FrameBuffer.WriteHeader(frame, head.Length + tail.Length, littleEndian);
             head.CopyTo(frame[FrameBuffer.HeaderSize..]);
             tail.CopyTo(frame[(FrameBuffer.HeaderSize + head.Length)..]);
@@ -80,7 +87,12 @@ internal sealed class SendQueue(long maxBytes, bool littleEndian)
                 ArrayPool<byte>.Shared.Return(sent);
             }
 
-            if (!_full.TryDequeue(out _inFlight))
+            if (_urgent.Array is not null)
+            {
+                _inFlight = _urgent;
+                _urgent = default;
+            }
+            else if (!_full.TryDequeue(out _inFlight))
             {
                 _inFlight = _filling;
                 _filling = default;
@@ -109,7 +121,20 @@ internal sealed class SendQueue(long maxBytes, bool littleEndian)
 
         var batch = _filling.Array ?? ArrayPool<byte>.Shared.Rent(Math.Max(BatchBytes, length));
         _filling = new ArraySegment<byte>(batch, 0, _filling.Count + length);
-        _bytes += length;
         return _filling.AsSpan()[^length..];
+    }
+
+    private Span<byte> ReserveUrgent(int length)
+    {
+        var total = _urgent.Count + length;
+        var batch = _urgent.Array;
+        if (batch is null || batch.Length < total)
+        {
+            batch = ArrayPool<byte>.Shared.Rent(Math.Max(BatchBytes, 2 * total));
+            _urgent.AsSpan().CopyTo(batch);
+        }
+
+        _urgent = new ArraySegment<byte>(batch, 0, total);
+        return _urgent.AsSpan()[^length..];
     }
 }

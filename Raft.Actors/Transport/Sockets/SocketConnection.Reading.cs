@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using System.Net.Sockets;
 using Akka.Remote.Transport;
 using Raft.Actors.Common.Dispatch;
 
@@ -17,14 +15,7 @@ internal sealed partial class SocketConnection
             return;
         }
 
-        // Only unencrypted inbound connections get a dedicated reader thread. That thread polls the socket, so it would miss
-        // data that a TLS stream has already buffered.
-        if (IsOutgoing
-            || _stream is not NetworkStream
-            || !_transport.Readers.TryStart($"reader {RemoteAddress}", () => ReadOnThread(listener)))
-        {
-            _ = ReadAsync(listener);
-        }
+        _ = ReadAsync(listener);
     }
 
     /// <summary>
@@ -39,24 +30,20 @@ internal sealed partial class SocketConnection
         }
     }
 
-    private void ReadOnThread(IHandleEventListener listener)
+    private async Task ReadAsync(IHandleEventListener listener)
     {
         try
         {
-            var startedAt = Stopwatch.GetTimestamp();
-            while (WaitForData(startedAt))
+            while (await _stream.ReadAsync(_frames.FreeSpace).ConfigureAwait(false) is var read and > 0)
             {
-                var read = _stream.Read(_frames.FreeSpace.Span);
-                if (read == 0)
+                OnBytesRead(read, listener);
+                if (TryMoveToThread(listener))
                 {
-                    OnEndOfStream();
                     return;
                 }
-
-                OnBytesRead(read, listener);
             }
 
-            _ = ReadAsync(listener);
+            OnEndOfStream();
         }
         catch (Exception failure)
         {
@@ -65,33 +52,22 @@ internal sealed partial class SocketConnection
     }
 
     /// <summary>
-    /// Waits for data. Returns false if the thread should be released, because the connection is idle or the peer did not
-    /// complete the handshake in time.
+    /// Continues on a dedicated thread, once the peer has completed Akka.Remote's handshake. An outgoing connection receives only
+    /// Akka.Remote's heartbeats, but is closed without them, so it needs a thread if it links two servers.
     /// </summary>
-    private bool WaitForData(long startedAt)
+    private bool TryMoveToThread(IHandleEventListener listener)
     {
-        while (!_hasResponded)
-        {
-            var remaining = ReaderThreads.HandshakeTimeout - Stopwatch.GetElapsedTime(startedAt);
-            if (remaining <= TimeSpan.Zero)
-            {
-                return false;
-            }
-
-            if (_socket.Poll(remaining, SelectMode.SelectRead))
-            {
-                return true;
-            }
-        }
-
-        return _socket.Poll(ReaderThreads.IdleTimeout, SelectMode.SelectRead);
+        var isForServer = LinksServers;
+        return (IsOutgoing ? isForServer : _hasResponded)
+            && _transport.Readers.HasRoom(isForServer)
+            && _transport.Readers.TryStart($"reader {RemoteAddress}", isForServer, () => ReadOnThread(listener));
     }
 
-    private async Task ReadAsync(IHandleEventListener listener)
+    private void ReadOnThread(IHandleEventListener listener)
     {
         try
         {
-            while (await _stream.ReadAsync(_frames.FreeSpace).ConfigureAwait(false) is var read and > 0)
+            while (_stream.Read(_frames.FreeSpace.Span) is var read and > 0)
             {
                 OnBytesRead(read, listener);
             }

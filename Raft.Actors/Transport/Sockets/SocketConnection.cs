@@ -28,6 +28,7 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
     private readonly SocketTransport _transport;
     private readonly SocketSettings _settings;
     private readonly Socket _socket;
+    private readonly SocketStream _raw;
     private readonly Stream _stream;
     private readonly SendQueue _sendQueue;
     private readonly FrameBuffer _frames;
@@ -37,18 +38,20 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
     private int _isListenerNotified;
     private volatile bool _isClosing;
     private volatile bool _hasReceived;
+    private volatile bool _linksServers;
     private volatile bool _hasResponded;
     private volatile Disassociated? _disassociated;
     private volatile IHandleEventListener? _listener;
 
     internal SocketConnection(
-        SocketTransport transport, Socket socket, Stream stream, Address local, Address remote, bool isOutgoing)
+        SocketTransport transport, SocketStream raw, Stream stream, Address local, Address remote, bool isOutgoing)
         : base(local, remote)
     {
         IsOutgoing = isOutgoing;
         _transport = transport;
         _settings = transport.Settings;
-        _socket = socket;
+        _socket = raw.Socket;
+        _raw = raw;
         _stream = stream;
         _sendQueue = new SendQueue(_settings.MaxQueuedBytes, _settings.LittleEndian);
         _frames = new FrameBuffer(isOutgoing ? _settings.MaxFrame : MaxHandshakeFrame, _settings.LittleEndian);
@@ -70,6 +73,13 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
 
     /// <summary>Whether this side initiated the connection.</summary>
     internal bool IsOutgoing { get; }
+
+    /// <summary>Whether the connection has carried a message between servers. It then avoids the thread pool.</summary>
+    internal bool LinksServers
+    {
+        get => _linksServers;
+        set => _linksServers = value;
+    }
 
     /// <summary>Whether any data has been received from the peer.</summary>
     internal bool HasReceived => _hasReceived;
@@ -95,8 +105,9 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
     /// <summary>Queues a payload that is given in two parts. Both are copied, so the caller may reuse its buffers.</summary>
     /// <param name="head">The first part of the payload.</param>
     /// <param name="tail">The second part of the payload.</param>
+    /// <param name="isUrgent">Whether the payload overtakes all others that have not begun to be sent.</param>
     /// <returns><see langword="false"/> if the send queue is full or the connection is closing.</returns>
-    public bool Write(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail)
+    public bool Write(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail, bool isUrgent = false)
     {
         if (!_hasResponded)
         {
@@ -106,7 +117,7 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
             _transport.OnFirstWrite(this);
         }
 
-        if (!_sendQueue.Post(head, tail))
+        if (!_sendQueue.Post(head, tail, isUrgent))
         {
             return false;
         }
@@ -131,7 +142,7 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
     [Obsolete("As in the base class.")]
     public override void Disassociate() => Close();
 
-    void IThreadPoolWorkItem.Execute() => _ = SendAsync();
+    void IThreadPoolWorkItem.Execute() => Send();
 
     void IFlushable.Flush() => Flush();
 
@@ -167,7 +178,7 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
     {
         if (_sendQueue.TryBeginSending())
         {
-            _ = SendAsync();
+            Send();
         }
     }
 
@@ -177,14 +188,30 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
         Abort(DisassociateInfo.Unknown);
     }
 
-    private async Task SendAsync()
+    /// <summary>Sends until the queue is empty, or leaves the rest to another thread.</summary>
+    /// <param name="mayBlock">Whether the calling thread may wait for room in the socket.</param>
+    private void Send(bool mayBlock = false)
     {
         try
         {
+            if (mayBlock)
+            {
+                _raw.Drain();
+            }
+
             for (var batches = 1; _sendQueue.TryTake(out var bytes); batches++)
             {
-                await _stream.WriteAsync(bytes).ConfigureAwait(false);
-                if (batches == MaxInlineBatches)
+                _stream.Write(bytes.Span);
+                if (mayBlock)
+                {
+                    _raw.Drain();
+                }
+                else if (_raw.HasBacklog)
+                {
+                    WaitForRoom();
+                    return;
+                }
+                else if (batches == MaxInlineBatches)
                 {
                     _transport.Sender.Enqueue(this);
                     return;
@@ -194,8 +221,33 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
             Volatile.Write(ref _lastSent, Stopwatch.GetTimestamp());
             if (_sendQueue.IsDrained)
             {
-                await HalfCloseAsync().ConfigureAwait(false);
+                _ = HalfCloseAsync();
             }
+        }
+        catch (Exception failure)
+        {
+            OnFailure(failure);
+        }
+    }
+
+    private void WaitForRoom()
+    {
+        if (LinksServers)
+        {
+            _transport.BlockingSenders.Enqueue(new BlockingSend(this));
+        }
+        else
+        {
+            _ = SendLaterAsync();
+        }
+    }
+
+    private async Task SendLaterAsync()
+    {
+        try
+        {
+            await _raw.DrainAsync().ConfigureAwait(false);
+            _transport.Sender.Enqueue(this);
         }
         catch (Exception failure)
         {
@@ -215,15 +267,22 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
             return;
         }
 
-        if (_stream is SslStream secure)
+        try
         {
-            await secure.ShutdownAsync().ConfigureAwait(false);
-        }
+            if (_stream is SslStream secure)
+            {
+                await secure.ShutdownAsync().ConfigureAwait(false);
+            }
 
-        _socket.Shutdown(SocketShutdown.Send);
-        if (_listener is null)
+            _socket.Shutdown(SocketShutdown.Send);
+            if (_listener is null)
+            {
+                Abort(DisassociateInfo.Unknown);
+            }
+        }
+        catch (Exception failure)
         {
-            Abort(DisassociateInfo.Unknown);
+            OnFailure(failure);
         }
     }
 
@@ -251,5 +310,10 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
         {
             _transport.OnUnexpectedClose(this, failure);
         }
+    }
+
+    private sealed class BlockingSend(SocketConnection connection) : IThreadPoolWorkItem
+    {
+        public void Execute() => connection.Send(mayBlock: true);
     }
 }

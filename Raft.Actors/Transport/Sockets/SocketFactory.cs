@@ -7,6 +7,10 @@ namespace Raft.Actors.Transport.Sockets;
 /// <param name="settings">The socket options.</param>
 internal sealed class SocketFactory(SocketSettings settings)
 {
+    private const int TcpLevel = 6;
+    private const int NotSentLowWatermark = 25;
+    private const int MaxUnsentBytes = 256 * 1024;
+
     /// <summary>Formats a host for an Akka address, with IPv6 addresses in brackets.</summary>
     /// <param name="ip">The socket's IP address.</param>
     /// <param name="host">The host name to use instead; null or empty to use the IP address.</param>
@@ -119,6 +123,23 @@ internal sealed class SocketFactory(SocketSettings settings)
     {
         socket.NoDelay = settings.NoDelay;
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, settings.KeepAlive);
+        if (OperatingSystem.IsLinux())
+        {
+            LimitUnsentBytes(socket);
+        }
+    }
+
+    /// <summary>Sets TCP_NOTSENT_LOWAT. Linux otherwise queues up to 4 MB, which no heartbeat can overtake.</summary>
+    private static void LimitUnsentBytes(Socket socket)
+    {
+        try
+        {
+            socket.SetRawSocketOption(TcpLevel, NotSentLowWatermark, BitConverter.GetBytes(MaxUnsentBytes));
+        }
+        catch (SocketException unknown) when (unknown.SocketErrorCode is SocketError.ProtocolOption)
+        {
+            // A sandbox may emulate Linux without this option. Acknowledged entries then still keep the leader in office.
+        }
     }
 
     private void SetBuffers(Socket socket)

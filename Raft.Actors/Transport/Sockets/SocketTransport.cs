@@ -88,6 +88,9 @@ internal sealed class SocketTransport : Akka.Remote.Transport.Transport
     /// </summary>
     internal WorkerPool Sender { get; } = new("sender", 1, runsTurns: false);
 
+    /// <summary>Sends to servers whose sockets are full. Each of those connections holds a thread meanwhile.</summary>
+    internal WorkerPool BlockingSenders { get; } = new("blocking-sender", ReaderThreads.ReservedForServers, runsTurns: false);
+
     /// <summary>
     /// Loads the certificate file configured in <c>akka.remote.dot-netty.tcp.ssl.certificate</c>, to detect errors before
     /// startup.
@@ -172,10 +175,10 @@ internal sealed class SocketTransport : Akka.Remote.Transport.Transport
                 : $"{failure.Message} {FormatAddress(remoteAddress)}");
         }
 
-        var stream = new NetworkStream(socket, ownsSocket: true);
+        var stream = new SocketStream(socket);
         if (_tls is null)
         {
-            return Open(socket, stream, remoteAddress, check: null, isOutgoing: true);
+            return Open(stream, stream, remoteAddress, check: null, isOutgoing: true);
         }
 
         var check = _tls.CreateCheck(remoteAddress, remoteAddress.ToString());
@@ -184,7 +187,7 @@ internal sealed class SocketTransport : Akka.Remote.Transport.Transport
             var secure = await _tls.AuthenticateAsClientAsync(stream, remoteAddress.Host, check, timeout.Token)
                 .ConfigureAwait(false);
             LogPolicyWarning(remoteAddress.ToString(), $"a TLS connection to {FormatAddress(remoteAddress)}", check);
-            return Open(socket, secure, remoteAddress, check, isOutgoing: true);
+            return Open(stream, secure, remoteAddress, check, isOutgoing: true);
         }
         catch (Exception failure) when (ConnectionErrors.IsConnectionError(failure))
         {
@@ -203,6 +206,7 @@ internal sealed class SocketTransport : Akka.Remote.Transport.Transport
         _server?.Dispose();
         _tls?.Dispose();
         Sender.Shutdown();
+        BlockingSenders.Shutdown();
         var connections = _connections.Keys.ToArray();
         foreach (var connection in connections)
         {
@@ -310,7 +314,8 @@ internal sealed class SocketTransport : Akka.Remote.Transport.Transport
 
             peer = remote.Address.ToString();
             _sockets.Configure(socket);
-            Stream stream = new NetworkStream(socket, ownsSocket: true);
+            var raw = new SocketStream(socket);
+            Stream stream = raw;
             if (_tls is not null)
             {
                 check = _tls.CreateCheck(target: null, remote.ToString());
@@ -320,7 +325,7 @@ internal sealed class SocketTransport : Akka.Remote.Transport.Transport
             }
 
             listener.Notify(new InboundAssociation(
-                Open(socket, stream, AddressOf(remote, null, null), check, isOutgoing: false)));
+                Open(raw, stream, AddressOf(remote, null, null), check, isOutgoing: false)));
         }
         catch (Exception failure) when (ConnectionErrors.IsConnectionError(failure))
         {
@@ -360,10 +365,10 @@ internal sealed class SocketTransport : Akka.Remote.Transport.Transport
         }
     }
 
-    private SocketConnection Open(Socket socket, Stream stream, Address remote, PeerCertificateCheck? check, bool isOutgoing)
+    private SocketConnection Open(SocketStream raw, Stream stream, Address remote, PeerCertificateCheck? check, bool isOutgoing)
     {
-        var local = AddressOf((IPEndPoint)socket.LocalEndPoint!, Settings.Hostname, null);
-        var connection = new SocketConnection(this, socket, stream, local, remote, isOutgoing) { Peer = check?.Verdict.Peer };
+        var local = AddressOf((IPEndPoint)raw.Socket.LocalEndPoint!, Settings.Hostname, null);
+        var connection = new SocketConnection(this, raw, stream, local, remote, isOutgoing) { Peer = check?.Verdict.Peer };
         _connections.TryAdd(connection, true);
         if (_isShutDown || connection.Ended.IsCompleted)
         {

@@ -48,7 +48,7 @@ public sealed class OtherHistoryTests
 
         var health = await GroupHealth.SurveyAsync(
             "test", Two[1].Address, [Two[1].Address],
-            address => Task.FromResult<RaftStatus?>(address == Two[0].Address ? leader : excluded));
+            address => Task.FromResult<RaftStatus?>(address == Two[0].Address ? leader : excluded), Task.Delay);
 
         Assert.Equal("n2 is no longer a member, and is not serving: it is excluded", health.Problem);
     }

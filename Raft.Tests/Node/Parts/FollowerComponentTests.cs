@@ -17,7 +17,7 @@ public sealed class FollowerComponentTests
         State.Leader.Set(Server2);
         var quiescence = new FollowerQuiescence(State, Outbox, _fixture.Serving, _fixture.Snapshots);
         _appendHandler = new AppendEntriesHandler(
-            State, Outbox, _fixture.Machine, _fixture.Serving, _fixture.Retained, _fixture.Snapshots, quiescence);
+            State, Outbox, _fixture.Machine, _fixture.Serving, _fixture.Retained, _fixture.Snapshots, quiescence, static () => 0);
         _readHandler = new FollowerReadHandler(State, Outbox, _fixture.Machine, _fixture.Serving, firstSequence: 100);
     }
 

@@ -148,7 +148,8 @@ public sealed class NodeStateTests
     public void Status_reports_the_most_severe_reason_for_not_serving()
     {
         var reports = new NodeStatusReporter(
-            State, _fixture.Machine, _fixture.Serving, _fixture.Retained, new ProposalQueue(new()));
+            State, _fixture.Machine, _fixture.Serving, _fixture.Retained, new ProposalQueue(new()),
+            new PeerLinks(State, new Campaign(State, _fixture.Outbox)));
         Assert.Null(reports.Status(null).NotServing);
         _fixture.Machine.MarkStateMissing();
         Assert.Matches("it has no state", reports.Status(null).NotServing);

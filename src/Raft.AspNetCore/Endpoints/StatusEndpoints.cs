@@ -142,6 +142,9 @@ internal sealed class StatusEndpoints(
                 ? null
                 : new { status.Snapshot.Index, status.Snapshot.Term, status.Snapshot.Size },
             status.NotServing,
+            status.Lagging,
+            status.LeaderPriority,
+            UnreachablePeers = status.UnreachablePeers.Select(static peer => peer.Value),
             status.Software,
             status.Build,
             Integrity = VerifyEndpoints.Show(status.Integrity),
@@ -159,6 +162,7 @@ internal sealed class StatusEndpoints(
             {
                 Id = follower.ServerId.Value,
                 State = Name(follower.State),
+                follower.Problem,
                 follower.MatchIndex,
                 follower.NextIndex,
                 LastContactMs = Milliseconds(follower.LastContact),

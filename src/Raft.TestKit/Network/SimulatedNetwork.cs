@@ -107,7 +107,15 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     /// <summary>
     /// Undoes one call of <see cref="Cut"/> on a link. The link works again when all overlapping cuts have been undone.
     /// </summary>
-    public void Heal(ServerId from, ServerId to) => _cuts[(from, to)] = Math.Max(0, _cuts.GetValueOrDefault((from, to)) - 1);
+    public void Heal(ServerId from, ServerId to)
+    {
+        _cuts[(from, to)] = Math.Max(0, _cuts.GetValueOrDefault((from, to)) - 1);
+        if (!IsCut(from, to) && _servers.TryGetValue(from, out var sender) && _servers.TryGetValue(to, out var receiver))
+        {
+            world.Hints?.OnReconnected(sender.Address);
+            world.Hints?.OnReconnected(receiver.Address);
+        }
+    }
 
     /// <summary>Removes all cuts, drop rules and delays from all links.</summary>
     public void HealAll()

@@ -11,6 +11,20 @@ internal sealed class ConnectionHints(SimulatedWorld world)
     private readonly SeededRandom _random = SeededRandom.Stream(world.Seed, "hints");
     private readonly double _rate = SeededRandom.Stream(world.Seed, "hint rate").Pick(0, 0.3, 0.7, 1);
 
+    /// <summary>Tells all who send to a server that messages may have been lost, even if their own links were fine.</summary>
+    public void OnReconnected(string address)
+    {
+        foreach (var watcher in PeerWatch.Of(world.System).ResetWatchersOf(address))
+        {
+            var process = world.IncarnationOf(watcher.Path);
+            var delay = _random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(30));
+            if (process.IsAlive)
+            {
+                world.Schedule(delay, process, () => watcher.Tell(new ConnectionReset(address), ActorRefs.NoSender));
+            }
+        }
+    }
+
     public void OnDisconnected(string address)
     {
         if (!_random.Chance(_rate))

@@ -568,6 +568,13 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         ForPartitions("deployment: a merge's lost source cannot be recovered", "Model/PartitionMap.cs",
             "partition.IsBootstrapped && !IsUnused(partition.Id);",
             "partition.IsBootstrapped && (IsRebuilding || Owners.Contains(partition.Id));") with { Needs = "sharded,recover" },
+        ForProduct("availability: a follower counts what it has stored as applied", "Node/Follower/AppendEntriesHandler.cs",
+            "machine.CompareWith(heartbeat.LeaderApplied);",
+            "machine.Lag.Compare(state.Log.LastIndex, heartbeat.LeaderApplied);"),
+        ForProduct("availability: a blocked leader keeps leading", "Node/Leader/LeadershipTransferInitiator.cs",
+            "if (isLagging && ", "if (isLagging && state.Term < 0 && "),
+        ForProduct("availability: entries that a reset has lost wait for the timeout", "Replication/ReplicatorActor.cs",
+            "_consecutiveFailures > 0)", "_consecutiveFailures >= 0)"),
     ];
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>

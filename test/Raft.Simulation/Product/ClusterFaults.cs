@@ -64,6 +64,7 @@ internal static class ClusterFaults
         var by = run.Random.Between(TimeSpan.Zero, 2 * size) - size;
         run.Begin(FormattableString.Invariant($"{server} by {by.TotalSeconds:F1} s"));
         run.Cluster.ProcessesOf(server).ForEach(process => process.StepClock(by));
+        run.Cluster.HasClocksFarApart |= by.Duration() > TimeSpan.FromSeconds(30);
         return Task.CompletedTask;
     }
 

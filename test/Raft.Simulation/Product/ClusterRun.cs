@@ -119,6 +119,9 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         }
 
         await CheckLeaderStaysAsync(Services[0].Root);
+        var availability = new AvailabilityRules(Services[0]);
+        await availability.CheckResetAsync();
+        await availability.CheckBlockedServerAsync();
         if (Services is [LedgerService { IsPartitioned: false } ledger])
         {
             await CheckTimerAsync(ledger);

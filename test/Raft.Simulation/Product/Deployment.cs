@@ -63,7 +63,7 @@ internal sealed class Deployment(Service service)
             ? _servers[observer].Process.ContactsOf(service.Name).Prepend(self)
             : state.Map.AddressesOf(state.Map.Find(group.Id)!.Replicas);
         var health = await GroupHealth.SurveyAsync(
-            group.Name, self, [.. contacts], address => AskAsync(observer, group, address));
+            group.Name, self, [.. contacts], address => AskAsync(observer, group, address), Cluster.DelayAsync);
         return health with { OtherHistory = isRoot ? ReportOf(observer)?.OtherHistory : null };
     }
 

@@ -160,8 +160,8 @@ internal static class PodActions
             var server = service.Demoted = run.Pick(cluster.Members);
             await RepeatAsync(index => new DemoteVoter(server) { PreviousIndex = index });
             await run.WaitAsync();
-            if (service.Root.Leader?.Node is { } leader && leader.CommitIndex == leader.Log.LastIndex
-                && leader.Configuration.IsVoter(server) && cluster.Members.Contains(server) && service.Demoted == server)
+            if (CommittedConfigurationOf(service)?.IsVoter(server) == true
+                && cluster.Members.Contains(server) && service.Demoted == server)
             {
                 cluster.Report($"a server that the operator has demoted votes again; {service.Root}");
             }
@@ -173,8 +173,9 @@ internal static class PodActions
         // The index keeps a delayed request from undoing a later one.
         async Task RepeatAsync(Func<long, MembershipRequest> create)
         {
-            while (!service.Demoted.IsNone && !(service.Root.Leader?.Node is { } leader
-                && await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(create(leader.ConfigurationIndex)))))
+            while (!service.Demoted.IsNone
+                && !(service.Root.Leader?.Node is { } leader && cluster.Members.Contains(service.Demoted)
+                    && await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(create(leader.ConfigurationIndex)))))
             {
                 await cluster.PauseAsync();
             }
@@ -209,8 +210,7 @@ internal static class PodActions
             }
 
             await run.WaitAsync();
-            if (removed.Server.IncarnationCount == incarnation && service.Root.Leader?.Node is { } leader
-                && leader.CommitIndex == leader.Log.LastIndex && leader.Configuration.Contains(removed.Id))
+            if (removed.Server.IncarnationCount == incarnation && CommittedConfigurationOf(service)?.Contains(removed.Id) == true)
             {
                 cluster.Report($"a server that the operator has removed was added again; {service.Root}");
             }
@@ -244,4 +244,11 @@ internal static class PodActions
 
         bool IsReady() => !cluster.Coverage.Running.Any() && Runbook.HasWantedMembers(service) && CanBeLost(service.Root);
     }
+
+    // A leader that was paused may not know yet that it was deposed.
+    private static Configuration? CommittedConfigurationOf(Service service) =>
+        service.Root.Leader?.Node is { } leader && leader.CommitIndex == leader.Log.LastIndex
+        && service.Root.Replicas.All(one => one.Disk.Durable.Term <= leader.Term)
+            ? leader.Configuration
+            : null;
 }

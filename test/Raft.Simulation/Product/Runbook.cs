@@ -19,6 +19,13 @@ internal static class Runbook
                 continue;
             }
 
+            // A demoted server that is scaled away stays a nonvoter until its removal is committed, which may never happen.
+            if (!cluster.Members.Contains(service.Demoted) && !leader.Configuration.Contains(service.Demoted)
+                && leader.CommitIndex >= leader.ConfigurationIndex)
+            {
+                service.Demoted = default;
+            }
+
             // The first servers may all have been replaced, and must not bootstrap again when they lose their disks.
             service.State.InitialConfiguration = Configuration.Empty;
             if (!service.IsRecovering)
@@ -35,11 +42,6 @@ internal static class Runbook
                     && service.State.Map.FindServer(removal.Server.Value) is { Use: not ServerUse.None })
                 {
                     await cluster.TryAsync(service.Partitions!.SetUseAsync(removal.Server.Value, ServerUse.None));
-                }
-
-                if (change is RemoveServer && change.Server == service.Demoted)
-                {
-                    service.Demoted = default;
                 }
 
                 var conditional = change with { PreviousIndex = leader.ConfigurationIndex };

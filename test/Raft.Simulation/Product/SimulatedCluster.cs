@@ -128,6 +128,9 @@ internal sealed class SimulatedCluster : ClientEnvironment
         }
     }
 
+    /// <summary>Whether the servers' clocks may differ by more time than a run lasts.</summary>
+    public bool HasClocksFarApart { get; set; }
+
     /// <summary>Waits for a call, and returns false if it failed in a way that faults can cause.</summary>
     public async Task<bool> TryAsync(Task call)
     {

@@ -41,7 +41,10 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
                 return $"a message was lost; write {missing} of {key.Name}";
             }
 
-            if (QueryOn(leader, key, new GetTimers(key.Name)) is not long[] { Length: 0 })
+            // A timer for a time of day fires by its leader's clock, also in a partition whose leader is an hour behind.
+            var mayBeLate = IsPartitioned && Cluster.HasClocksFarApart;
+            if (QueryOn(leader, key, new GetTimers(key.Name)) is not long[] timers
+                || timers.Any(write => !(mayBeLate && write % 4 == 1)))
             {
                 return $"a timer has not fired; {key.Name}";
             }

@@ -83,7 +83,7 @@ internal sealed class Survey(TimeSpan startedAt)
     /// <summary>Whether a replica is a voter and has applied everything that was committed one polling round ago.</summary>
     public bool CouldLead(int partition, string server) =>
         LeaderOf(partition) is { } leadership && leadership.Status.Configuration.IsVoter(new ServerId(server))
-        && _lastRound.GetValueOrDefault((partition, server)) is { NotServing: null } status
+        && _lastRound.GetValueOrDefault((partition, server)) is { NotServing: null, Lagging: null } status
         && status.LastApplied >= leadership.CommittedBefore;
 
     /// <summary>

@@ -42,6 +42,9 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
         {
             Kind = GroupKind.Ordinary,
             ShutdownOnRemove = false,
+
+            // The planner balances the partitions' leaders, and a priority would undo each of its transfers.
+            LeaderPriority = 1,
             AcceptRemoteShutdown = false,
             Membership = settings.Membership with { CatchUpBytesPerSecond = partitions.MaxBytesPerSecond },
             Discovery = new DiscoverySettings(),

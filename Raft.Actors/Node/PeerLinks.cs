@@ -1,0 +1,73 @@
+using Raft.Actors.Node.State;
+
+namespace Raft.Actors.Node;
+
+/// <summary>
+/// Probes a follower's links to the other voters. Followers otherwise talk only to the leader, so nobody would notice a broken
+/// link before an election needs it, and that election would first have to open the connections. The probe is a pre-vote request
+/// with an empty log, which every server rejects. Heartbeats and status requests trigger it, so a quiescent group sends none.
+/// </summary>
+internal sealed class PeerLinks(NodeState state, Campaign campaign)
+{
+    private const int AttemptsPerTimeout = 4;
+
+    // The send time of the first probe that each voter has not responded to.
+    private readonly Dictionary<ServerId, TimeSpan> _silentSince = [];
+    private TimeSpan? _probedAt;
+
+    /// <summary>The voters that have not responded for a heartbeat timeout.</summary>
+    public ImmutableArray<ServerId> Unreachable => FindSilent(isOverdue: true);
+
+    /// <summary>The voters whose response may still arrive in time.</summary>
+    public ImmutableArray<ServerId> Unconfirmed => FindSilent(isOverdue: false);
+
+    private bool IsFollowing => state.Role == RaftRole.Follower && !state.Leader.Id.IsNone;
+
+    /// <summary>Forgets what is known, and probes at once.</summary>
+    public void OnLeaderChanged()
+    {
+        _probedAt = null;
+        ProbeIfDue();
+    }
+
+    public void ProbeIfDue()
+    {
+        var timeout = state.Settings.HeartbeatTimeout;
+        var age = state.Now - _probedAt;
+        if (!IsFollowing || age < (_silentSince.Count > 0 ? timeout / AttemptsPerTimeout : timeout))
+        {
+            return;
+        }
+
+        // A link that failed before the group quiesced may work again.
+        if (age is null || age > timeout)
+        {
+            _silentSince.Clear();
+        }
+
+        _probedAt = state.Now;
+        var peers = state.Configuration.Voters.Remove(state.Self).Remove(state.Leader.Id);
+        _silentSince.Keys.Except(peers).ToList().ForEach(removed => _silentSince.Remove(removed));
+        foreach (var peer in peers)
+        {
+            _silentSince.TryAdd(peer, state.Now);
+        }
+
+        campaign.Broadcast(
+            "rehearsal", to => new RequestPreVote(state.HeaderTo(to), LastLogIndex: 0, LastLogTerm: 0), state.Leader.Id);
+    }
+
+    public void OnResponse(ServerId peer) => _silentSince.Remove(peer);
+
+    private ImmutableArray<ServerId> FindSilent(bool isOverdue)
+    {
+        if (_silentSince.Count == 0 || !IsFollowing)
+        {
+            return [];
+        }
+
+        var overdueBefore = state.Now - state.Settings.HeartbeatTimeout;
+        return state.Configuration.Voters.RemoveAll(
+            voter => !_silentSince.TryGetValue(voter, out var since) || since < overdueBefore != isOverdue);
+    }
+}

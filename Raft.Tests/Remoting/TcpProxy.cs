@@ -1,0 +1,113 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Raft.Tests.Remoting;
+
+/// <summary>
+/// Stands for a service mesh's proxy in front of one server. It accepts connections even while the server is down, and then
+/// closes them. It has its own threads, so that it works while the thread pool is blocked.
+/// </summary>
+internal sealed class TcpProxy : IDisposable
+{
+    private readonly Socket _listener = new(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 64 * 1024 };
+    private readonly ConcurrentDictionary<Socket, bool> _sockets = new();
+    private readonly int _target;
+    private volatile bool _isDropping;
+
+    public TcpProxy(int port, int target)
+    {
+        _target = target;
+        _listener.Bind(new IPEndPoint(IPAddress.Loopback, port));
+        _listener.Listen();
+        Start(Accept);
+    }
+
+    /// <summary>The rate of each connection; 0 for unlimited.</summary>
+    public int BytesPerSecond { get; set; }
+
+    /// <summary>Loses all data for the server until the next reset.</summary>
+    public void Drop() => _isDropping = true;
+
+    public void Reset()
+    {
+        foreach (var socket in _sockets.Keys)
+        {
+            Close(socket);
+        }
+
+        _isDropping = false;
+    }
+
+    public void Dispose()
+    {
+        _listener.Dispose();
+        Reset();
+    }
+
+    private static void Start(Action work, Action? then = null) => new Thread(() =>
+    {
+        try
+        {
+            work();
+        }
+        catch (Exception closed) when (closed is SocketException or ObjectDisposedException)
+        {
+            // That is how each connection ends.
+        }
+
+        then?.Invoke();
+    })
+    { IsBackground = true }.Start();
+
+    private void Close(Socket socket)
+    {
+        if (_sockets.TryRemove(socket, out _))
+        {
+            socket.Close(timeout: 0);
+        }
+    }
+
+    private void Accept()
+    {
+        while (true)
+        {
+            var client = _listener.Accept();
+            var server = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+            _sockets[client] = true;
+            _sockets[server] = true;
+            Start(Relay, CloseBoth);
+
+            void Relay()
+            {
+                client.NoDelay = true;
+                server.Connect(IPAddress.Loopback, _target);
+                Start(() => Copy(server, client), CloseBoth);
+                Copy(client, server);
+            }
+
+            void CloseBoth()
+            {
+                Close(client);
+                Close(server);
+            }
+        }
+    }
+
+    private void Copy(Socket from, Socket to)
+    {
+        var buffer = new byte[32 * 1024];
+        while (from.Receive(buffer) is var read and > 0)
+        {
+            if (!_isDropping)
+            {
+                to.Send(buffer.AsSpan(0, read));
+            }
+
+            if (BytesPerSecond is > 0 and var rate)
+            {
+                Thread.Sleep(TimeSpan.FromSeconds((double)read / rate));
+            }
+        }
+    }
+}

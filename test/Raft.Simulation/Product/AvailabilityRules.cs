@@ -1,0 +1,90 @@
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>
+/// Checks, in a cluster that has recovered from all other faults, that requests complete promptly while a majority is healthy and
+/// connected, and that a server which cannot serve says so.
+/// </summary>
+internal sealed class AvailabilityRules(Service service)
+{
+    // raft.health.max-lag, some heartbeats, and a leadership transfer.
+    private static readonly TimeSpan DetectionTime = TimeSpan.FromSeconds(4.5);
+
+    // Less than raft.replication.response-timeout, after which lost entries are sent again anyway.
+    private static readonly TimeSpan PromptTime = TimeSpan.FromMilliseconds(700);
+
+    private readonly SeededRandom _random = SeededRandom.Stream(service.Cluster.World.Seed, "availability");
+
+    private SimulatedCluster Cluster => service.Cluster;
+
+    private ReplicaGroup Group => service.Root;
+
+    public async Task CheckResetAsync()
+    {
+        if (!await Cluster.TryAsync(WriteAsync()) || Group.Leader is not { Node.Term: var term } leader)
+        {
+            return;
+        }
+
+        // The transport reconnects at once, so it reports no server as unreachable.
+        var network = service.State.NetworkOf(Group.Id);
+        var followers = Group.Voters.FindAll(one => one != leader);
+        var hints = Cluster.World.Hints;
+        Cluster.World.Hints = null;
+        followers.ForEach(follower => network.Cut(leader.Id, follower.Id));
+        Cluster.World.Hints = hints;
+        var write = Cluster.TryAsync(WriteAsync());
+        await Cluster.DelayAsync(TimeSpan.FromMilliseconds(30));
+        followers.ForEach(follower => network.Heal(leader.Id, follower.Id));
+        await RequirePromptAsync(write, $"the connections of leader {leader.Id} were reset");
+        if (Group.Leader?.Node?.Term != term)
+        {
+            Cluster.Report($"a connection reset has deposed the leader; {leader.Id} in term {term} of {Group}");
+        }
+    }
+
+    public async Task CheckBlockedServerAsync()
+    {
+        var blocked = _random.Chance(0.5) ? Group.Leader : _random.Pick<Replica>([.. Group.Voters]);
+        if (blocked?.Server.Incarnation is not { } incarnation)
+        {
+            return;
+        }
+
+        var until = Cluster.Now + DetectionTime + (3 * PromptTime);
+        incarnation.BlockedUntil = until.Ticks;
+        var first = Cluster.TryAsync(WriteAsync());
+        await Cluster.DelayAsync(DetectionTime);
+        if (await service.Deployment.AskLocallyAsync(blocked.Id) is { Lagging: null })
+        {
+            Cluster.Report($"a blocked server does not say so; {blocked.Id} of {Group}");
+        }
+
+        await RequirePromptAsync(Cluster.TryAsync(WriteAsync()), $"the state machine of {blocked.Id} is blocked");
+        await Cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(new TransferLeadership(default)));
+        if (Group.Leader == blocked && Cluster.Now < until)
+        {
+            Cluster.Report($"a blocked server has become the leader; {blocked.Id} of {Group}");
+        }
+
+        await Cluster.UntilAsync(() => Cluster.Now > until + PromptTime);
+        await first;
+    }
+
+    private Task<IRaftReply> WriteAsync() => service.Admin.RequestAsync<IRaftReply>(new ApplyBarrier());
+
+    private async Task RequirePromptAsync(Task<bool> write, string situation)
+    {
+        var deadline = Cluster.Now + PromptTime;
+        while (!write.IsCompleted && Cluster.Now < deadline)
+        {
+            await Cluster.DelayAsync(TimeSpan.FromMilliseconds(20));
+        }
+
+        if (!write.IsCompleted || !await write)
+        {
+            Cluster.Report($"a healthy majority does not serve promptly; {situation}; {Group}");
+        }
+    }
+}
