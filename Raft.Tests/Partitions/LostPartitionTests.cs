@@ -31,6 +31,36 @@ public sealed class LostPartitionTests
             service.IsRecovering = false;
         });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void One_call_recovers_the_lost_partitions_and_the_map_and_leaves_the_others_alone(bool isMapLost) =>
+        Run("sharded", 3, async (cluster, service) =>
+        {
+            service.IsClosed = true;
+            await cluster.UntilAsync(() => service.PendingCalls == 0);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(2));
+            var owners = service.State.Map.Owners;
+            RecoveryActions.Lose(service.GroupOf(1), service.GroupOf(1)[N1]);
+            RecoveryActions.Lose(service.GroupOf(2), service.GroupOf(2)[N2]);
+            if (isMapLost)
+            {
+                await RecoveryActions.RecoverMapGroupAsync(service.Root[N1]);
+            }
+
+            await cluster.DelayAsync(TimeSpan.FromSeconds(5));
+
+            var map = await service.Partitions!.RecoverAllAsync();
+
+            Assert.False(map.NeedsRebuild);
+            Assert.Equal(owners.AsEnumerable(), map.Owners);
+            await cluster.UntilAsync(() => service.DataGroups.TrueForAll(static group => group.Leader is not null));
+            Assert.Equal([true, true, false], Enumerable.Range(1, 3).Select(id => WasRecovered(service.GroupOf(id))));
+            service.IsRecovering = false;
+
+            static bool WasRecovered(ReplicaGroup group) => group.Leader!.Node!.Value.Term >> TermLimits.ElectionBits > 0;
+        });
+
     [Fact]
     public void Replica_that_lost_its_disk_and_caught_up_does_not_count_toward_a_majority() =>
         Run("sharded", 1, seconds: 20, script: async (_, service) =>

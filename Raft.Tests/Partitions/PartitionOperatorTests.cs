@@ -35,7 +35,7 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
         string[][] commands =
         [
             ["split", ids[0]], ["merge", ids[0], ids[1]], ["cancel"], ["use", "n1", "none"],
-            ["recover", ids[0], "--yes"], ["reset", ids[0], "--yes"], ["rebuild"],
+            ["recover", ids[0], "--yes"], ["reset", ids[0], "--yes"], ["rebuild"], ["recover-all", "--yes"],
         ];
         foreach (var command in commands)
         {

@@ -19,6 +19,13 @@ internal static class PartitionCommands
         {Precondition}
         """;
 
+    private const string RecoverAllWarning = $"""
+        This recovers every partition that has lost its majority from its newest survivor, and rebuilds the map if necessary.
+        - Writes that those survivors lack are lost, even acknowledged ones.
+        - Every server that still has replicas must be running, and be listed by 'raftctl status'.
+        {Precondition}
+        """;
+
     private const string ResetWarning = $"""
         This gives the partition's slots to a new, empty partition.
         - All data in these slots is lost. If a replica survives, use 'partition recover' instead.
@@ -49,6 +56,7 @@ internal static class PartitionCommands
             Repair(
                 options, new("recover", "Recover a partition that lost its majority from a surviving replica") { id, from }, id,
                 RecoverWarning, parsed => parsed.GetValue(from) is { } name ? $"?from={Uri.EscapeDataString(name)}" : null),
+            RecoverAll(options),
             Repair(
                 options, new("reset", "Replace a lost partition with an empty one") { id }, id, ResetWarning, static _ => null),
             options.WithRequest(
@@ -61,6 +69,24 @@ internal static class PartitionCommands
             Action<JsonElement>? show = parsed.GetValue(options.AsJson) ? null : status => Show(parsed, status);
             return await servers.SendAndPrintAsync(
                 parsed, HttpMethod.Get, "partitions", show, cancellationToken: cancellationToken);
+        });
+        return command;
+    }
+
+    private static CliCommand RecoverAll(ServerOptions options)
+    {
+        var yes = CommandHelpers.Yes();
+        var command = new CliCommand("recover-all", "Bring all partitions and their map back after a lost quorum") { yes };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            if (parsed.GetValue(yes))
+            {
+                return await options.RequestAsync(parsed, (HttpMethod.Post, "partitions/recover-all"), null, cancellationToken);
+            }
+
+            await parsed.Output().WriteLineAsync(RecoverAllWarning);
+            await parsed.Error().WriteLineAsync("nothing was changed; add --yes to proceed");
+            return ExitCode.Failure;
         });
         return command;
     }

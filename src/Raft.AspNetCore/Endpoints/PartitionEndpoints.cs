@@ -23,6 +23,7 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
         routes.MapGet("/partitions/{id}/survivors", context => resolve(context).ShowSurvivorsAsync(context));
         routes.MapPost("/partitions/{id}/recover", context => resolve(context).RecoverAsync(context));
         routes.MapPost("/partitions/{id}/reset", context => resolve(context).ResetAsync(context));
+        routes.MapPost("/partitions/recover-all", context => resolve(context).RecoverAllAsync(context));
         routes.MapPost("/partitions/rebuild", context => resolve(context).RebuildAsync(context));
         routes.MapPost("/partitions/cancel", context => resolve(context).CancelAsync(context));
         routes.MapPut("/partitions/servers/{id}", context => resolve(context).SetUseAsync(context));
@@ -118,6 +119,14 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
         return RespondAsync(
             context, client.RecoverAsync(id, server, context.RequestAborted),
             map => new { map.Generation, RecoveringFrom = map.Find(id)!.Wanted[0] });
+    }
+
+    private Task RecoverAllAsync(HttpContext context)
+    {
+        _ = Allow(context);
+        return RespondAsync(
+            context, client.RecoverAllAsync(context.RequestAborted),
+            static map => new { map.Generation, Partitions = map.Partitions.Select(static partition => partition.Id) });
     }
 
     private Task ResetAsync(HttpContext context)

@@ -7,6 +7,12 @@ namespace Raft.Partitions;
 // The repairs of a lost partition and of a lost map.
 public sealed partial class PartitionClient
 {
+    // Each survey takes a second or more, so replicas that are starting or electing have time to show it.
+    private const int SurveysUntilLost = 10;
+
+    private static readonly TimeSpan RecoveryPollInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(30);
+
     /// <summary>
     /// Starts recovering a partition that has lost its majority: one surviving replica becomes its only member, and the servers
     /// then add replicas again. <b>Writes that this replica lacks are lost, even acknowledged ones.</b>
@@ -35,6 +41,48 @@ public sealed partial class PartitionClient
             ? await ChangeAsync(new RecoverPartition(partition, lost.Partition.Changed, server), cancellationToken)
                 .ConfigureAwait(false)
             : throw Refused($"{server} has no surviving replica of partition {partition}; use: {string.Join(", ", survivors)}");
+    }
+
+    /// <summary>
+    /// Brings all partitions back after a lost quorum: recovers each that has lost its majority from its newest surviving
+    /// replica, and rebuilds the map if it was recovered or lost. <b>Writes that those replicas lack are lost, even acknowledged
+    /// ones.</b> After a failure, call this method again.
+    /// </summary>
+    /// <param name="cancellationToken">Cancels the wait. Recoveries that have begun continue.</param>
+    /// <returns>The map, once no partition is lost or recovering.</returns>
+    /// <remarks>
+    /// Every server that still has replicas must be a running member of the map's group, and the others must be stopped. A
+    /// partition counts as lost after ten seconds without a majority, unless a running server's replica may still be starting.
+    /// </remarks>
+    /// <exception cref="RaftRequestException">
+    /// Some partitions are not back, as the message says, or the request's outcome is unknown.
+    /// </exception>
+    public async Task<PartitionMap> RecoverAllAsync(CancellationToken cancellationToken = default)
+    {
+        var map = await GetMapAsync(cancellationToken).ConfigureAwait(false);
+        if (map.NeedsRebuild && !map.IsRebuilding)
+        {
+            map = await ChangeAsync(new AdoptReplicas(), cancellationToken).ConfigureAwait(false);
+        }
+
+        var lost = await FindAllLostAsync(map, cancellationToken).ConfigureAwait(false);
+        var undecided = lost.FindAll(static one => one.Survivors.IsEmpty || one.MayHaveStartingReplica);
+        foreach (var (partition, _, survivors) in lost.Except(undecided))
+        {
+            var recover = new RecoverPartition(partition.Id, partition.Changed, survivors[0].ServerId.Value);
+            await ChangeAsync(recover, cancellationToken).ConfigureAwait(false);
+        }
+
+        map = await AwaitRecoveriesAsync(cancellationToken).ConfigureAwait(false);
+        if (map.NeedsRebuild)
+        {
+            return await RebuildMapAsync(force: false, cancellationToken).ConfigureAwait(false);
+        }
+
+        return undecided.Count == 0
+            ? map
+            : throw Refused($"these partitions are still lost: {string.Join(", ", undecided.Select(one => one.Partition.Id))}. "
+                + "No replica survives, or one on a running server does not respond; see 'raftctl partition recover ID'");
     }
 
     /// <summary>
@@ -83,7 +131,7 @@ public sealed partial class PartitionClient
         if (!force && plan.Gap is not null)
         {
             throw Refused($"the rebuild is unfinished: {plan.Gap}. Start the missing servers and add them to the map's group, "
-                + "or run 'raftctl partition recover' for each partition that has lost its majority. Then try again; force the "
+                + "or run 'raftctl partition recover-all' if partitions have lost their majority. Then try again; force the "
                 + "rebuild only if no replica of the missing slots is left");
         }
 
@@ -124,6 +172,43 @@ public sealed partial class PartitionClient
         var map = await GetMapAsync(cancellationToken).ConfigureAwait(false);
         var survey = await ClientSurvey.RunAsync(_groups, map, MapGroup.Time, cancellationToken).ConfigureAwait(false);
         return LostPartition.Find(map, survey, partition, out var refusal) ?? throw Refused(refusal);
+    }
+
+    /// <summary>Returns the partitions that are lost in every one of several surveys, other than those being recovered.</summary>
+    private async Task<List<LostPartition>> FindAllLostAsync(PartitionMap map, CancellationToken cancellationToken)
+    {
+        var suspects = map.Partitions.Where(static one => !one.IsRecovering).Select(static one => one.Id).ToList();
+        List<LostPartition> lost = [];
+        for (var round = 0; round < SurveysUntilLost && suspects.Count > 0; round++)
+        {
+            var survey = await ClientSurvey.RunAsync(_groups, map, MapGroup.Time, cancellationToken).ConfigureAwait(false);
+            lost = [.. suspects.Select(id => LostPartition.Find(map, survey, id, out _)).OfType<LostPartition>()];
+            suspects = lost.ConvertAll(static one => one.Partition.Id);
+        }
+
+        return lost;
+    }
+
+    private async Task<PartitionMap> AwaitRecoveriesAsync(CancellationToken cancellationToken)
+    {
+        var startedAt = MapGroup.Time.GetTimestamp();
+        while (true)
+        {
+            var map = await GetMapAsync(cancellationToken).ConfigureAwait(false);
+            var recovering = map.Partitions.Where(static one => one.IsRecovering).Select(static one => one.Id).ToList();
+            if (recovering.Count == 0)
+            {
+                return map;
+            }
+
+            if (MapGroup.Time.GetElapsedTime(startedAt) > RecoveryTimeout)
+            {
+                throw Refused($"these partitions are still recovering: {string.Join(", ", recovering)}. Run the command again; "
+                    + "if they do not finish, see the logs of their servers");
+            }
+
+            await Task.Delay(RecoveryPollInterval, MapGroup.Time, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     private static RaftRequestException Refused(string reason) => new(new ConfigurationRefused(reason));

@@ -271,23 +271,10 @@ internal static class RecoveryActions
     {
         var service = survivor.Group.Service;
         var cluster = service.Cluster;
-        var servers = service.State.Map.Servers;
         var rewind = BeginRewind(service, [.. lost.SelectMany(KeysOf).Distinct()], PeekSurvivor);
         lost.ForEach(group => group.Accept(survivor.Id));
         lost.ForEach(group => Lose(group, group[survivor.Id]));
-        Lose(service.Root, survivor);
-        RecoverOffline(survivor);
-        await cluster.UntilAsync(() => survivor.Node is { Role: RaftRole.Leader } node && node.LastApplied == node.Log.LastIndex);
-        foreach (var server in servers)
-        {
-            var add = new AddVoter(new ServerId(server.Id), server.Address);
-            while (service.State.Map.FindServer(server.Id) is not { IsMember: true })
-            {
-                await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(add));
-                await cluster.PauseAsync();
-            }
-        }
-
+        await RecoverMapGroupAsync(survivor);
         var attemptsWithoutFaults = 0;
         while (service.State.Map.NeedsRebuild || lost.Count > 0)
         {
@@ -325,6 +312,26 @@ internal static class RecoveryActions
 
         long[] PeekSurvivor(KeyHistory key) =>
             service.GroupOf(key)[survivor.Id] is { IsIntact: true } replica ? service.Peek(replica, key) : [];
+    }
+
+    /// <summary>Loses the other replicas of the map, recovers its group, and adds the servers again.</summary>
+    public static async Task RecoverMapGroupAsync(Replica survivor)
+    {
+        var service = survivor.Group.Service;
+        var cluster = service.Cluster;
+        var servers = service.State.Map.Servers;
+        Lose(service.Root, survivor);
+        RecoverOffline(survivor);
+        await cluster.UntilAsync(() => survivor.Node is { Role: RaftRole.Leader } node && node.LastApplied == node.Log.LastIndex);
+        foreach (var server in servers)
+        {
+            var add = new AddVoter(new ServerId(server.Id), server.Address);
+            while (service.State.Map.FindServer(server.Id) is not { IsMember: true })
+            {
+                await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(add));
+                await cluster.PauseAsync();
+            }
+        }
     }
 
     // A leader may apply entries that only its followers have synced. Its state then promises more than its disk can keep.

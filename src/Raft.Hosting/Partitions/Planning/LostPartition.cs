@@ -6,6 +6,9 @@ namespace Raft.Partitions.Planning;
 /// <param name="Survivors">The replicas that responded and have data, the one with the newest log first.</param>
 internal sealed record LostPartition(Partition Partition, int Slots, ImmutableArray<RaftStatus> Survivors)
 {
+    /// <summary>Whether a running server's replica is silent. It may have the newest log, and still be reading it.</summary>
+    public bool MayHaveStartingReplica { get; init; }
+
     /// <summary>Returns what is left of a partition, or null with the reason why it does not count as lost.</summary>
     public static LostPartition? Find(PartitionMap map, Survey survey, int id, out string refusal)
     {
@@ -32,6 +35,14 @@ internal sealed record LostPartition(Partition Partition, int Slots, ImmutableAr
             : hasMajority ? $"partition {id} is not lost: a majority of its replicas responds. If they elect no leader, see "
                 + "their status, and move the directories of damaged replicas away"
             : string.Empty;
-        return refusal.Length == 0 ? new LostPartition(partition, map.SlotsOf(id).Length, survivors) : null;
+        if (refusal.Length > 0)
+        {
+            return null;
+        }
+
+        return new LostPartition(partition, map.SlotsOf(id).Length, survivors)
+        {
+            MayHaveStartingReplica = partition.Replicas.Any(server => survey.IsUp(server) && !survey.IsRunning(id, server)),
+        };
     }
 }
