@@ -30,7 +30,7 @@ internal sealed class AvailabilityRules(Service service)
         // The transport reconnects at once, so it reports no server as unreachable.
         var network = service.State.NetworkOf(Group.Id);
         var followers = Group.Voters.FindAll(one => one != leader);
-        var hints = Cluster.World.Hints;
+        var hints = Cluster.World.Hints ?? new ConnectionHints(Cluster.World);
         Cluster.World.Hints = null;
         followers.ForEach(follower => network.Cut(leader.Id, follower.Id));
         Cluster.World.Hints = hints;

@@ -125,8 +125,8 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     {
         var (name, list, _) = (SecondRelease.Bulletin)TypedPayloads.Decode<SecondRelease.Bulletin>(delivery.Payload)!;
 
-        // A state machine that was blocked a moment ago may not have heard yet that its node was deposed.
-        var blockedUntil = replica.Server.Incarnation!.BlockedUntil;
+        // A state machine that was blocked or paused a moment ago may not have heard yet that its node was deposed.
+        var blockedUntil = Math.Max(replica.Server.Incarnation!.BlockedUntil, replica.Server.Incarnation.PausedUntil);
         var isCatchingUp = blockedUntil > 0 && Cluster.Now.Ticks < blockedUntil + TimeSpan.TicksPerSecond;
         var term = isCatchingUp ? 0 : replica.Node?.Term ?? 0;
         Keys.Find(key => key.Name == name)!.Observe(list, TimeSpan.Zero, "a message");
