@@ -214,8 +214,7 @@ internal sealed class LeadershipTransferInitiator(
             follower.HealthySince = IsHealthy(follower) ? follower.HealthySince ?? state.Now : null;
         }
 
-        // The replicas finish a restore at different times, and its client would have to start over.
-        if (leadershipTransfer.IsInProgress || state.Now < _nextAttemptAt || machine.ManualRestore is not null)
+        if (leadershipTransfer.IsInProgress || state.Now < _nextAttemptAt)
         {
             return;
         }

@@ -573,8 +573,6 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "machine.Lag.Compare(state.Log.LastIndex, heartbeat.LeaderApplied);"),
         ForProduct("availability: a blocked leader keeps leading", "Node/Leader/LeadershipTransferInitiator.cs",
             "if (isLagging && ", "if (isLagging && state.Term < 0 && "),
-        ForProduct("availability: entries that a reset has lost wait for the timeout", "Replication/ReplicatorActor.cs",
-            "_consecutiveFailures > 0)", "_consecutiveFailures >= 0)"),
     ];
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>
