@@ -129,20 +129,21 @@ public sealed class SlowServerTests(ITestOutputHelper output) : GroupTest(output
     {
         _priorities[1] = 2;
         await StartThreeAsync();
-        var absences = new List<TimeSpan>();
+        var returns = new List<TimeSpan>();
 
         for (var turn = 0; turn < 3; turn++)
         {
             while ((await StatusOf(this[1])).Role != RaftRole.Leader)
             {
+                Assert.True(Now < TimeSpan.FromMinutes(2), "the preferred server did not get the leadership back");
                 await ElapseTime(TimeSpan.FromSeconds(1));
             }
 
-            absences.Add(Now);
+            returns.Add(Now);
             await Eventually(() => Ask<LeadershipTransferred>(this[1], new TransferLeadership(Id(2))));
         }
 
-        Assert.True(absences[2] - absences[1] > 1.5 * (absences[1] - absences[0]), string.Join(' ', absences));
+        Assert.True(returns[2] - returns[1] > 1.5 * (returns[1] - returns[0]), string.Join(' ', returns));
     }
 
     [Fact]
@@ -186,9 +187,6 @@ public sealed class SlowServerTests(ITestOutputHelper output) : GroupTest(output
         LeaderPriority = _priorities.GetValueOrDefault(number, 1),
         MaxBlocked = TimeSpan.FromSeconds(8),
     };
-
-    private static IInternalActorRef MachineOf(TestServer server) =>
-        (IInternalActorRef)((IInternalActorRef)server.Supervisor).GetChild(["node", "state-machine"]);
 
     private async Task<(TestServer Leader, TestServer Follower, TestServer Other)> StartThreeAsync()
     {

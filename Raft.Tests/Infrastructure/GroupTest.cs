@@ -242,6 +242,10 @@ public abstract class GroupTest : IDisposable
         ];
     }
 
+    /// <summary>Returns a server's state machine actor. Suspending it stands for a command that blocks.</summary>
+    protected static IInternalActorRef MachineOf(TestServer server) =>
+        (IInternalActorRef)((IInternalActorRef)server.Supervisor).GetChild(["node", "state-machine"]);
+
     protected Task<RaftStatus> StatusOf(TestServer server) => Ask<RaftStatus>(server, new GetStatus());
 
     protected async Task<Applied> Apply(TestServer server, string command) =>

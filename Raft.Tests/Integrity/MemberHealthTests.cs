@@ -9,7 +9,7 @@ public sealed class MemberHealthTests(ITestOutputHelper output) : IntegrityTest(
     {
         var (leader, follower, _) = await StartThree();
         await AwaitStatus(follower, static status => status.LastApplied > 0);
-        var machine = (IInternalActorRef)((IInternalActorRef)follower.Supervisor).GetChild(["node", "state-machine"]);
+        var machine = MachineOf(follower);
         machine.Suspend();
         await Apply(leader, "pay");
 
@@ -28,8 +28,7 @@ public sealed class MemberHealthTests(ITestOutputHelper output) : IntegrityTest(
     {
         var (leader, _, _) = await StartThree();
         await Apply(leader, "pay");
-        var machines = Servers.Select(static server =>
-            (IInternalActorRef)((IInternalActorRef)server.Supervisor).GetChild(["node", "state-machine"])).ToList();
+        var machines = Servers.Select(MachineOf).ToList();
         machines.ForEach(static machine => machine.Suspend());
         leader.Supervisor.Tell(new Apply("pay"), ActorRefs.NoSender);
 

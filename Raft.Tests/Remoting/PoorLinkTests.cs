@@ -57,8 +57,21 @@ public sealed class PoorLinkTests : IAsyncLifetime, IDisposable
     {
         await StartAsync("sockets", "raft { heartbeat-timeout = 4s, election-timeout = 4s, leader-lease-timeout = 4s }");
         var proxy = (isResponseLost ? _follower : _leader).Proxy;
-        proxy.Drop();
+        _leader.Machine.Gate.Reset();
+        if (!isResponseLost)
+        {
+            proxy.Drop();
+        }
+
         var read = _follower.AskAsync(new Read(new byte[1]));
+        if (isResponseLost)
+        {
+            // The leader needs the follower to confirm the read, so the link must work until the query runs.
+            await UntilAsync(() => Task.FromResult(_leader.Machine.Queries > 0));
+            proxy.Drop();
+        }
+
+        _leader.Machine.Gate.Set();
         var write = _follower.AskAsync(new Apply(new byte[1]));
         await Task.WhenAny(read, write, Task.Delay(TimeSpan.FromMilliseconds(200)));
 
@@ -117,8 +130,10 @@ public sealed class PoorLinkTests : IAsyncLifetime, IDisposable
         _leader.Machine.Gate.Reset();
         Task read = isForwarded ? _follower.AskAsync(new Read(new byte[1])) : client.ReadAsync(new byte[1], timeout: Timeout);
 
-        // This outlasts the leadership transfer and the client's attempt timeout.
-        await Task.Delay(TimeSpan.FromSeconds(3));
+        await UntilAsync(async () => await _follower.AskAsync(new GetStatus()) is RaftStatus { Role: RaftRole.Leader });
+
+        // The client's attempt timeout elapses meanwhile, and must not cause a resend.
+        await Task.Delay(TimeSpan.FromSeconds(2));
         var successor = (RaftStatus)await _follower.AskAsync(new GetStatus());
         _leader.Machine.Gate.Set();
         await read;
@@ -137,6 +152,15 @@ public sealed class PoorLinkTests : IAsyncLifetime, IDisposable
         await _leader.System.Terminate();
 
         Assert.Equal(_leader.Address, (await hints.Reader.ReadAsync().AsTask().WaitAsync(Timeout)).Address);
+    }
+
+    private static async Task UntilAsync(Func<Task<bool>> condition)
+    {
+        using var timeout = new CancellationTokenSource(Timeout);
+        while (!await condition())
+        {
+            await Task.Delay(50, timeout.Token);
+        }
     }
 
     private async Task StartAsync(string transport, string settings = "")
@@ -173,12 +197,7 @@ public sealed class PoorLinkTests : IAsyncLifetime, IDisposable
             _members.Add(new Member(system, system.StartRaft(() => machine), proxy, addresses[index], machine));
         }
 
-        using var timeout = new CancellationTokenSource(Timeout);
-        while (await _members[0].AskAsync(new Apply(new byte[1])) is not Applied)
-        {
-            await Task.Delay(50, timeout.Token);
-        }
-
+        await UntilAsync(async () => await _members[0].AskAsync(new Apply(new byte[1])) is Applied);
         var status = (RaftStatus)await _members[0].AskAsync(new GetStatus());
         _leader = _members[status.Role == RaftRole.Leader ? 0 : 1];
         _follower = _members.Single(member => member != _leader);

@@ -81,7 +81,14 @@ internal sealed class TcpProxy : IDisposable
             void Relay()
             {
                 client.NoDelay = true;
-                server.Connect(IPAddress.Loopback, _target);
+                if (!TryConnect(server))
+                {
+                    // A reset could make the client's connect fail, as if there were no proxy.
+                    client.Shutdown(SocketShutdown.Send);
+                    client.Receive(new byte[1]);
+                    return;
+                }
+
                 Start(() => Copy(server, client), CloseBoth);
                 Copy(client, server);
             }
@@ -91,6 +98,19 @@ internal sealed class TcpProxy : IDisposable
                 Close(client);
                 Close(server);
             }
+        }
+    }
+
+    private bool TryConnect(Socket server)
+    {
+        try
+        {
+            server.Connect(IPAddress.Loopback, _target);
+            return true;
+        }
+        catch (SocketException refused) when (refused.SocketErrorCode == SocketError.ConnectionRefused)
+        {
+            return false;
         }
     }
 

@@ -278,6 +278,26 @@ public sealed class LeaderComponentTests
         Assert.Equal([4, 3], _leader.Monitor.Statuses().Select(static follower => follower.Transfer!.Index));
     }
 
+    /// <summary>As in hashicorp/raft's TestRaft_LeadershipTransferPickServer.</summary>
+    [Fact]
+    public void Transfer_target_among_otherwise_equal_followers_has_the_longest_log_or_else_is_the_first()
+    {
+        Assert.Equal(Server2, _leader.TransferInitiator.SelectTarget());
+
+        _leader.Handle(Command);
+        AcknowledgeEntries(Server3);
+
+        Assert.Equal(Server3, _leader.TransferInitiator.SelectTarget());
+    }
+
+    [Fact]
+    public void Transfer_has_no_target_while_no_follower_responds()
+    {
+        _fixture.Now += 2 * State.Settings.LeaderLeaseTimeout;
+
+        Assert.Equal(default, _leader.TransferInitiator.SelectTarget());
+    }
+
     private void AcknowledgeHeartbeat(ServerId server, long round = 0, long stoppedAt = 0) =>
         _leader.Handle(new HeartbeatAcknowledged(
             _fixture.HeaderFrom(server), 2, round, _fixture.Now, OwnCapabilities, null, new(2, stoppedAt)));
