@@ -68,6 +68,6 @@ internal sealed class PeerLinks(NodeState state, Campaign campaign)
 
         var overdueBefore = state.Now - state.Settings.HeartbeatTimeout;
         return state.Configuration.Voters.RemoveAll(
-            voter => !_silentSince.TryGetValue(voter, out var since) || since < overdueBefore != isOverdue);
+            voter => !_silentSince.TryGetValue(voter, out var since) || (since < overdueBefore) != isOverdue);
     }
 }

@@ -29,8 +29,8 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
     public void OnQueries(RunQueries request)
     {
         var clock = replica.Clock;
-        var sendAt = clock.HighResMonotonicClock + Turn.MaxDuration;
-        replica.Busy.QuerySince = clock.HighResMonotonicClock;
+        var startedAt = clock.HighResMonotonicClock;
+        replica.Busy.QuerySince = startedAt;
         foreach (var query in request.Queries)
         {
             if (RunOrStartQuery(query, request.Group) is { } response)
@@ -39,12 +39,12 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             }
 
             // Slow queries must not hold back the responses of a whole batch, or add up to look like a blocked one.
-            if (clock.HighResMonotonicClock >= sendAt)
+            if (clock.HighResMonotonicClock >= startedAt + Turn.MaxDuration)
             {
                 SendQueryResponses();
-                replica.Busy.Since = clock.HighResMonotonicClock;
-                replica.Busy.QuerySince = replica.Busy.Since;
-                sendAt = clock.HighResMonotonicClock + Turn.MaxDuration;
+                startedAt = clock.HighResMonotonicClock;
+                replica.Busy.Since = startedAt;
+                replica.Busy.QuerySince = startedAt;
             }
         }
 

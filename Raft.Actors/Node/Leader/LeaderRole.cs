@@ -288,16 +288,17 @@ internal sealed class LeaderRole
     {
         if (Followers.Find(progress.Follower) is { } follower)
         {
-            var matchIndex = Followers.MatchIndexOf(follower);
+            var previousMatchIndex = Followers.MatchIndexOf(follower);
             follower.Progress = progress;
-            if (Followers.MatchIndexOf(follower) > matchIndex)
+            var matchIndex = Followers.MatchIndexOf(follower);
+            if (matchIndex > previousMatchIndex)
             {
                 _leadership.Lease.RecordProgress(progress.Follower, _state.Now);
             }
 
             follower.HasLostEntries |= progress.HasLostEntries;
             SnapshotTransfers.ReleaseRetainedEntries(follower);
-            _leadership.Commitment.Match(progress.Follower, Followers.MatchIndexOf(follower));
+            _leadership.Commitment.Match(progress.Follower, matchIndex);
         }
     }
 

@@ -108,7 +108,6 @@ internal static class IntegrityFormat
         };
     }
 
-    /// <summary>Returns whether a status has non-default integrity fields, which must therefore be written.</summary>
     public static void Write(ref WireWriter writer, RaftStatus status)
     {
         var block = writer.BeginBlock();

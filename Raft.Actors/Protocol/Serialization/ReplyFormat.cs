@@ -137,9 +137,9 @@ internal static class ReplyFormat
     }
 
     public static RaftStatus ReadRaftStatus(ref WireReader reader) =>
-        IntegrityFormat.ReadInto(ReadBasics(ref reader), ref reader);
+        IntegrityFormat.ReadInto(ReadWithoutIntegrity(ref reader), ref reader);
 
-    private static RaftStatus ReadBasics(ref WireReader reader) => new(
+    private static RaftStatus ReadWithoutIntegrity(ref WireReader reader) => new(
         reader.Text(),
         reader.Server(),
         (RaftRole)reader.Choice((byte)RaftRole.Leader, "role"),
