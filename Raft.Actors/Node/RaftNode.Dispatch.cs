@@ -175,6 +175,9 @@ internal sealed partial class RaftNode
             case Terminated terminated when _machine.Is(terminated.ActorRef):
                 _faults.RestartNode("its state machine actor was stopped");
                 return true;
+            case JournalQuarantined:
+                _machine.Integrity.OnJournalQuarantined();
+                return true;
             case SettingsChanged changed:
                 OnSettingsChanged(changed.Settings);
                 return true;

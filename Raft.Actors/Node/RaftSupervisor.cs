@@ -274,6 +274,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         var history = _environment.IntegrityHistory;
         _environment = _environment with { IntegrityHistory = history with { Repairs = history.Repairs + 1 } };
         _environment.Metrics.RecordRepair();
+
+        // A node that was started a moment ago recovers from the new journal, with the count from before.
+        _node?.Tell(quarantined, Self);
         if (Timers.IsTimerActive(Tick.Restart))
         {
             Timers.Cancel(Tick.Restart);
