@@ -204,7 +204,10 @@ internal static class PodActions
             }
 
             var request = new RemoveServer(removed.Id) { PreviousIndex = before.ConfigurationIndex };
-            if (!await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(request)))
+            service.Removed = removed.Id;
+            var isRemoved = await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(request));
+            service.Removed = default;
+            if (!isRemoved)
             {
                 return;
             }

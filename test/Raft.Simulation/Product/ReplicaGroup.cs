@@ -55,8 +55,12 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
     public Replica this[ServerId server] => ReplicaOn(state.ServerOf(partition, server));
 
     /// <summary>Returns whether the group needs no operator if a server loses its data now.</summary>
+    /// <remarks>
+    /// A voter that the operator is taking away does not count. No leader can know of a loss at once, and the two voters that
+    /// the operator wants would not survive it a moment later either (seed 24294).
+    /// </remarks>
     public bool CanLose(ServerId server) => !service.IsRecovering && Leader?.Node is { } leader
-        && leader.Configuration.Voters.Length >= 3
+        && leader.Configuration.Voters.Count(id => id == server || (id != service.Demoted && id != service.Removed)) >= 3
         && leader.Configuration.Voters.All(id => id == server || (this[id].IsIntact && Voters.Contains(this[id])))
         && Voters.TrueForAll(one => one.Id == server || one.Node!.Value.Configuration.Equals(leader.Configuration));
 

@@ -38,6 +38,9 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
     /// <summary>The member that the operator wants as a nonvoter for now; none if all are to vote.</summary>
     public ServerId Demoted { get; set; }
 
+    /// <summary>The running member that the operator is removing for a while; none otherwise.</summary>
+    public ServerId Removed { get; set; }
+
     /// <summary>The operator's client of the group, or of its map.</summary>
     public RaftClient Admin { get; private set; } = null!;
 
