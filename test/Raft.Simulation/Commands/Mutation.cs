@@ -573,6 +573,8 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "machine.Lag.Compare(state.Log.LastIndex, heartbeat.LeaderApplied);"),
         ForProduct("availability: a blocked leader keeps leading", "Node/Leader/LeadershipTransferInitiator.cs",
             "if (isLagging && ", "if (isLagging && state.Term < 0 && "),
+        ForProduct("availability: entries lost in a reset wait for the response timeout", "Replication/ReplicatorActor.cs",
+            "is null || _consecutiveFailures > 0)", "is null || _consecutiveFailures >= 0)"),
     ];
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>

@@ -1,3 +1,4 @@
+using Raft.Actors.Common.Dispatch;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
@@ -34,7 +35,7 @@ internal sealed class AvailabilityRules(Service service)
         Cluster.World.Hints = null;
         followers.ForEach(follower => network.Cut(leader.Id, follower.Id));
         Cluster.World.Hints = hints;
-        var write = Cluster.TryAsync(WriteAsync());
+        var write = WriteOnceAsync(leader);
         await Cluster.DelayAsync(TimeSpan.FromMilliseconds(30));
         followers.ForEach(follower => network.Heal(leader.Id, follower.Id));
         await RequirePromptAsync(write, $"the connections of leader {leader.Id} were reset");
@@ -73,6 +74,20 @@ internal sealed class AvailabilityRules(Service service)
     }
 
     private Task<IRaftReply> WriteAsync() => service.Admin.RequestAsync<IRaftReply>(new ApplyBarrier());
+
+    // A client would resend the write, and the leader's second entry would reveal that the first was lost.
+    private async Task<bool> WriteOnceAsync(Replica leader)
+    {
+        var server = service.State.Connect(leader.Id, Group.Id, service.ProcessOf(leader.Id).Address);
+        try
+        {
+            return await server.AskRemoteAsync(new ApplyBarrier(), DetectionTime, CancellationToken.None) is not RaftFailure;
+        }
+        catch (AskTimeoutException)
+        {
+            return false;
+        }
+    }
 
     private async Task RequirePromptAsync(Task<bool> write, string situation)
     {
