@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 
@@ -10,7 +11,9 @@ namespace Raft.Tests.Remoting;
 /// </summary>
 internal sealed class TcpProxy : IDisposable
 {
-    private readonly Socket _listener = new(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 64 * 1024 };
+    private const int QueueBytes = 64 * 1024;
+
+    private readonly Socket _listener = new(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = QueueBytes };
     private readonly ConcurrentDictionary<Socket, bool> _sockets = new();
     private readonly int _target;
     private volatile bool _isDropping;
@@ -25,6 +28,9 @@ internal sealed class TcpProxy : IDisposable
 
     /// <summary>The rate of each connection; 0 for unlimited.</summary>
     public int BytesPerSecond { get; set; }
+
+    /// <summary>The time that data takes in each direction. Later data does not wait for it.</summary>
+    public TimeSpan Delay { get; set; }
 
     /// <summary>Loses all data for the server until the next reset.</summary>
     public void Drop() => _isDropping = true;
@@ -73,7 +79,7 @@ internal sealed class TcpProxy : IDisposable
         while (true)
         {
             var client = _listener.Accept();
-            var server = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+            var server = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveBufferSize = QueueBytes };
             _sockets[client] = true;
             _sockets[server] = true;
             Start(Relay, CloseBoth);
@@ -117,17 +123,40 @@ internal sealed class TcpProxy : IDisposable
     private void Copy(Socket from, Socket to)
     {
         var buffer = new byte[32 * 1024];
-        while (from.Receive(buffer) is var read and > 0)
+        var delayed = new BlockingCollection<(long SentAt, byte[] Data)>();
+        Start(() => SendDelayed(delayed, to));
+        try
         {
-            if (!_isDropping)
+            while (from.Receive(buffer) is var read and > 0)
             {
-                to.Send(buffer.AsSpan(0, read));
-            }
+                if (!_isDropping && Delay > TimeSpan.Zero)
+                {
+                    delayed.Add((Stopwatch.GetTimestamp(), buffer[..read]));
+                }
+                else if (!_isDropping)
+                {
+                    to.Send(buffer.AsSpan(0, read));
+                }
 
-            if (BytesPerSecond is > 0 and var rate)
-            {
-                Thread.Sleep(TimeSpan.FromSeconds((double)read / rate));
+                if (BytesPerSecond is > 0 and var rate)
+                {
+                    Thread.Sleep(TimeSpan.FromSeconds((double)read / rate));
+                }
             }
+        }
+        finally
+        {
+            delayed.CompleteAdding();
+        }
+    }
+
+    private void SendDelayed(BlockingCollection<(long SentAt, byte[] Data)> delayed, Socket to)
+    {
+        foreach (var (sentAt, data) in delayed.GetConsumingEnumerable())
+        {
+            var remaining = Delay - Stopwatch.GetElapsedTime(sentAt);
+            Thread.Sleep(remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero);
+            to.Send(data);
         }
     }
 }

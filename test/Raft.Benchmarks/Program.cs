@@ -1,3 +1,4 @@
+using Raft.Benchmarks.Availability;
 using Raft.Benchmarks.ColdStart;
 using Raft.Benchmarks.Compare;
 using Raft.Benchmarks.Endurance;
@@ -13,10 +14,8 @@ using Raft.Benchmarks.Processes;
 using Raft.Benchmarks.Snapshots;
 
 // Terminate the child server processes when this process exits, for whatever reason.
-using var end = args
-    is ["node" or "dotnext-node" or "kommander-node" or "entity-node" or "partition-node" or "move-node" or "hog", ..]
-    ? null
-    : ProcessGroup.DisposeAllOnSignal();
+var isChild = args is [var first, ..] && (first == "hog" || first.EndsWith("node", StringComparison.Ordinal));
+using var end = isChild ? null : ProcessGroup.DisposeAllOnSignal();
 try
 {
     return args switch
@@ -25,6 +24,7 @@ try
         ["cold-start", .. var options] => await ColdStartCommand.RunAsync(options),
         ["failover", .. var options] => await FailoverCommand.RunAsync(options),
         ["lifecycle", .. var options] => await LifecycleCommand.RunAsync(options),
+        ["availability", .. var options] => await AvailabilityCommand.RunAsync(options),
         ["check-pause", .. var options] => await CheckPauseCommand.RunAsync(options),
         ["micro", .. var options] => MicroCommand.Run(options),
         ["quiescence", .. var options] => await QuiescenceCommand.RunAsync(options),
@@ -39,6 +39,7 @@ try
         ["millions", .. var options] => await MillionsCommand.RunAsync(options),
         ["partition-failover", .. var options] => await PartitionFailoverCommand.RunAsync(options),
         ["move", .. var options] => await MoveCommand.RunAsync(options),
+        ["application-node", var way, var file] => await ApplicationNode.RunAsync(way, file),
         ["move-node", .. var settings] => await MoveNode.RunAsync(settings),
         ["partition-node", .. var settings] => await PartitionNode.RunAsync(settings),
         ["entity-node", var hocon] => await EntityNode.RunAsync(hocon),
@@ -70,6 +71,9 @@ static int Usage()
                     [--times N] [--only PART-OF-NAME]
           lifecycle  pauses when a leader is killed or stopped, starts and memory, in turn with another build of the benchmarks
                      [--only kill,stop,client,entities,partitions,memory,growth] [--against DIRECTORY] [--turns N]
+          availability  pauses and elections with slow or blocked servers, and with reset, narrow or long links; 35 minutes
+                     [--only restart,restart-replay,blocked,reset,reset-forwarded,burst,delay,kill,kill-proxied,pool-WAY]
+                     [--against DIRECTORY] [--turns N]
           check-pause  the longest write during a consistency check of a 26 MB JsonSnapshot [--turns N]
           micro     BenchmarkDotNet on the parts that need no disk or network: serializers, log, batches, quorum, reads
                     [--filter GLOB]

@@ -57,7 +57,7 @@ internal static class ColdStartCommand
 
     private static async Task<Start> MeasureAsync(string directory, string host, TimeSpan duration)
     {
-        using var group = new HostGroup(directory, host);
+        using var group = new HostGroup(directory, HostGroup.CommandOfHost(host));
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false, ActivityHeadersPropagator = null });
         var clock = Stopwatch.StartNew();
         group.StartAll();

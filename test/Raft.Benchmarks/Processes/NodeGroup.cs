@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Raft.Settings;
 
 namespace Raft.Benchmarks.Processes;
@@ -34,7 +33,7 @@ internal sealed class NodeGroup : ProcessGroup
                   servers = [ {{list}} ]
                   storage.directory = {{HoconText.Quote(nodeDirectory)}}
                 }
-                {{(hasTls ? CreateCertificate($"n{i + 1}") : string.Empty)}}
+                {{(hasTls ? ServerCertificates.Create(Path.Combine(Root, "tls"), "bench", $"n{i + 1}") : string.Empty)}}
                 akka {
                   loglevel = WARNING
                   stdout-loglevel = OFF
@@ -56,24 +55,4 @@ internal sealed class NodeGroup : ProcessGroup
         .Sum(static file => file.Exists ? file.Length : 0);
 
     protected override string[] CommandOf(int index) => [_executable, "node", _files[index]];
-
-    /// <summary>Creates a server's certificate, and returns the settings that use it.</summary>
-    private string CreateCertificate(string server)
-    {
-        var directory = Path.Combine(Root, "certificates");
-        using var issuer = Process.Start(new ProcessStartInfo(
-            HostExecutable, ["certificates", "--out", directory, "--group", "bench", "--servers", $"{server}=127.0.0.1"])
-        {
-            RedirectStandardOutput = true,
-        })!;
-        var output = issuer.StandardOutput.ReadToEnd();
-        issuer.WaitForExit();
-        return issuer.ExitCode != 0 ? throw new InvalidOperationException($"failed to create a certificate: {output}") : $$"""
-            raft.tls.authority = {{HoconText.Quote(Path.Combine(directory, "authority.pem"))}}
-            akka.remote.dot-netty.tcp {
-              enable-ssl = true
-              ssl.certificate.path = {{HoconText.Quote(Path.Combine(directory, server, $"{server}.pfx"))}}
-            }
-            """;
-    }
 }

@@ -72,6 +72,18 @@ internal abstract class ProcessGroup : IDisposable
         return new Registrations(interrupt, terminate);
     }
 
+    /// <summary>Runs one of <c>raftctl</c>'s commands, which the host has too, and throws if it fails.</summary>
+    public static void RunHostCommand(params string[] arguments)
+    {
+        using var process = Process.Start(new ProcessStartInfo(HostExecutable, arguments) { RedirectStandardOutput = true })!;
+        var output = process.StandardOutput.ReadToEnd();
+        process.WaitForExit();
+        if (process.ExitCode != 0)
+        {
+            throw new InvalidOperationException($"'{string.Join(' ', arguments)}' exited with {process.ExitCode}: {output}");
+        }
+    }
+
     public string DirectoryOf(int index) => Path.Combine(Root, $"n{index + 1}");
 
     public NodeProcess Start(int index) => _nodes[index] = new NodeProcess(CommandOf(index));
