@@ -22,6 +22,14 @@ internal static class HealthRules
         _ => null,
     };
 
+    /// <summary>Returns why only a process restart can help the node with this status response, or null.</summary>
+    public static string? FindLivenessProblem(object? response) => response switch
+    {
+        Unavailable { OnlyRestartHelps: true } dead => dead.Reason,
+        RaftStatus { NeedsRestart: true } blocked => blocked.NotServing ?? blocked.Lagging,
+        _ => null,
+    };
+
     /// <summary>Reports that the server lags and, on a leader, the followers that are not healthy.</summary>
     public static string? FindReplicationProblem(RaftStatus status)
     {

@@ -105,8 +105,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
 
     private string? FindProblem(HealthCheckKind kind, object response) => (kind, response) switch
     {
-        (HealthCheckKind.Live, Unavailable { OnlyRestartHelps: true } dead) => dead.Reason,
-        (HealthCheckKind.Live, RaftStatus { NeedsRestart: true } blocked) => blocked.NotServing ?? blocked.Lagging,
+        (HealthCheckKind.Live, _) => HealthRules.FindLivenessProblem(response),
         (HealthCheckKind.Ready, RaftStatus status) => FindReadinessProblem(status),
         (HealthCheckKind.Replication, RaftStatus status) => HealthRules.FindReplicationProblem(status),
         (HealthCheckKind.Snapshots, RaftStatus status) => HealthRules.FindSnapshotProblem(
@@ -115,7 +114,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
             _settings.Value.Snapshots.ThresholdEntries,
             limits.SnapshotAge),
         (HealthCheckKind.Integrity, RaftStatus status) => status.Integrity.Problem,
-        (not HealthCheckKind.Live, RaftFailure failure) => failure.Message,
+        (_, RaftFailure failure) => failure.Message,
         (HealthCheckKind.Ready, _) => $"the node responded with {response.GetType().Name} instead of a status",
 
         // If the server returns no status, only the readiness check fails.

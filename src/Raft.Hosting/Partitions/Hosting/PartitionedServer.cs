@@ -83,6 +83,7 @@ internal sealed class PartitionedServer
         var health = new ReplicaHealth(system, _settings);
         AdditionalHealthChecks.Of(system).Partitions[name] = health.ListPartitionsAsync;
         var checks = AdditionalHealthChecks.Of(system).All;
+        checks[(name, HealthCheckKind.Live)] = health.FindLivenessProblemAsync;
         checks[(name, HealthCheckKind.Ready)] = health.FindReadinessProblemAsync;
         checks[(name, HealthCheckKind.Replication)] = health.FindReplicationProblemAsync;
         checks[(name, HealthCheckKind.Integrity)] = health.FindIntegrityProblemAsync;

@@ -12,6 +12,16 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     // overlap, which at worst queries a replica twice.
     private volatile int[]? _behind;
 
+    /// <summary>Describes the first local replica that only a process restart can help; null if there is none.</summary>
+    public async Task<string?> FindLivenessProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var responses = await AskOwnStatusesAsync(timeout, cancellationToken).ConfigureAwait(false);
+        return responses.Select(static one => (one.Id, Problem: HealthRules.FindLivenessProblem(one.Response)))
+            .Where(static replica => replica.Problem is not null)
+            .Select(static replica => $"the replica of partition {replica.Id} needs a restart: {replica.Problem}")
+            .FirstOrDefault();
+    }
+
     /// <summary>
     /// Returns why the server is not ready, or null. Readiness, and so a rolling restart, waits until each replica has caught
     /// up once. Later problems are ignored, because one moving or leaderless partition must not take the server out of
@@ -119,13 +129,8 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     /// </summary>
     public async Task<string?> FindIntegrityProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        List<int> localPartitions = await ReadOwnMapAsync(timeout / 2, cancellationToken).ConfigureAwait(false) is { } map
-            ? [.. OwnPartitions(map)]
-            : [];
-        var statuses = await Task
-            .WhenAll(localPartitions.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
-            .ConfigureAwait(false);
-        var problems = localPartitions.Zip(statuses, static (id, status) => (Id: id, (status as RaftStatus)?.Integrity.Problem))
+        var responses = await AskOwnStatusesAsync(timeout, cancellationToken).ConfigureAwait(false);
+        var problems = responses.Select(static one => (one.Id, (one.Response as RaftStatus)?.Integrity.Problem))
             .Where(static replica => replica.Problem is not null).ToList();
         return problems is [var first, .. var others]
             ? $"partition {first.Id} (raftctl replica verify --partition {first.Id}): {first.Problem}"
@@ -149,6 +154,19 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             .. map.Partitions.Where(partition => map.Owners.Contains(partition.Id))
                 .Select(partition => (Partition.GroupOf(settings.Group, partition.Id), map.AddressesOf(partition.Replicas))),
         ];
+    }
+
+    /// <summary>Asks each local replica for its status. The result is empty if the partition map is unavailable.</summary>
+    private async Task<(int Id, object? Response)[]> AskOwnStatusesAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (await ReadOwnMapAsync(timeout / 2, cancellationToken).ConfigureAwait(false) is not { } map)
+        {
+            return [];
+        }
+
+        var responses = OwnPartitions(map)
+            .Select(async id => (id, await AskAsync(id, new GetStatus(), timeout / 2, cancellationToken).ConfigureAwait(false)));
+        return await Task.WhenAll(responses).ConfigureAwait(false);
     }
 
     private async Task<PartitionMap?> ReadOwnMapAsync(TimeSpan timeout, CancellationToken cancellationToken)
