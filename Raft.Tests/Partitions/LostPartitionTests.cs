@@ -62,6 +62,29 @@ public sealed class LostPartitionTests
         });
 
     [Fact]
+    public void Recovery_of_all_fails_while_a_partition_has_a_majority_but_no_leader() =>
+        Run("sharded", 3, async (cluster, service) =>
+        {
+            service.IsClosed = true;
+            await cluster.UntilAsync(() => service.PendingCalls == 0);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(2));
+            var network = service.State.NetworkOf(1);
+            var voters = service.GroupOf(1).Voters.ConvertAll(static voter => voter.Id);
+            var links = voters.SelectMany((from, index) => voters.Skip(index + 1).Select(to => (From: from, To: to))).ToList();
+            RecoveryActions.Lose(service.GroupOf(2), service.GroupOf(2)[N2]);
+            links.ForEach(link => network.Cut(link.From, link.To));
+            await cluster.DelayAsync(TimeSpan.FromSeconds(10));
+
+            var error = await Assert.ThrowsAsync<RaftRequestException>(() => service.Partitions!.RecoverAllAsync());
+
+            // Partition 2 was recovered, so the caller must not be told that nothing was done.
+            Assert.Equal(Outcome.Unknown, error.Outcome);
+            Assert.Contains("have no leader: 1.", error.Message, StringComparison.Ordinal);
+            links.ForEach(link => network.Heal(link.From, link.To));
+            service.IsRecovering = false;
+        });
+
+    [Fact]
     public void Replica_that_lost_its_disk_and_caught_up_does_not_count_toward_a_majority() =>
         Run("sharded", 1, seconds: 20, script: async (_, service) =>
         {

@@ -49,7 +49,7 @@ public sealed partial class PartitionClient
     /// ones.</b> After a failure, call this method again.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait. Recoveries that have begun continue.</param>
-    /// <returns>The map, once no partition is lost or recovering.</returns>
+    /// <returns>The map, once each partition with slots has a leader.</returns>
     /// <remarks>
     /// Every server that still has replicas must be a running member of the map's group, and the others must be stopped. A
     /// partition counts as lost after ten seconds without a majority, unless a running server's replica may still be starting.
@@ -79,10 +79,15 @@ public sealed partial class PartitionClient
             return await RebuildMapAsync(force: false, cancellationToken).ConfigureAwait(false);
         }
 
-        return undecided.Count == 0
-            ? map
-            : throw Refused($"these partitions are still lost: {string.Join(", ", undecided.Select(one => one.Partition.Id))}. "
-                + "No replica survives, or one on a running server does not respond; see 'raftctl partition recover ID'");
+        if (undecided.Count > 0)
+        {
+            var ids = string.Join(", ", undecided.Select(static one => one.Partition.Id));
+            throw Unfinished($"these partitions are still lost: {ids}. No replica survives, or one on a running server does not "
+                + "respond; see 'raftctl partition recover ID'");
+        }
+
+        await AwaitLeadersAsync(map, cancellationToken).ConfigureAwait(false);
+        return map;
     }
 
     /// <summary>
@@ -203,13 +208,33 @@ public sealed partial class PartitionClient
 
             if (MapGroup.Time.GetElapsedTime(startedAt) > RecoveryTimeout)
             {
-                throw Refused($"these partitions are still recovering: {string.Join(", ", recovering)}. Run the command again; "
-                    + "if they do not finish, see the logs of their servers");
+                throw Unfinished($"these partitions are still recovering: {string.Join(", ", recovering)}. Run the command "
+                    + "again; if they do not finish, see the logs of their servers");
             }
 
             await Task.Delay(RecoveryPollInterval, MapGroup.Time, cancellationToken).ConfigureAwait(false);
         }
     }
+
+    private async Task AwaitLeadersAsync(PartitionMap map, CancellationToken cancellationToken)
+    {
+        var leaderless = map.Owners.Distinct().Order().ToList();
+        for (var round = 0; round < SurveysUntilLost && leaderless.Count > 0; round++)
+        {
+            var survey = await ClientSurvey.RunAsync(_groups, map, MapGroup.Time, cancellationToken).ConfigureAwait(false);
+            leaderless.RemoveAll(id => survey.LeaderOf(id) is not null);
+        }
+
+        if (leaderless.Count > 0)
+        {
+            throw Unfinished($"these partitions are not lost, but have no leader: {string.Join(", ", leaderless)}. Check the "
+                + "links between their servers, and see 'raftctl status'");
+        }
+    }
+
+    // Other partitions may have been recovered by then, so the outcome is not "not done".
+    private static RaftRequestException Unfinished(string reason) =>
+        new(new DeadlineExceeded(Outcome.Unknown, Attempts: 1, reason));
 
     private static RaftRequestException Refused(string reason) => new(new ConfigurationRefused(reason));
 }
