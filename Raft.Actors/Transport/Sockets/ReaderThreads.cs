@@ -11,6 +11,9 @@ internal sealed class ReaderThreads(int maxThreads)
     /// <summary>The additional threads for connections between servers, so that clients cannot take them all.</summary>
     public const int ReservedForServers = 64;
 
+    /// <summary>How long a connection may keep its thread without completing Akka.Remote's handshake.</summary>
+    public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(1);
+
     private int _count;
 
     /// <summary>Returns whether a thread is available.</summary>

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Net.Sockets;
 using Akka.Remote.Transport;
 using Raft.Actors.Common.Dispatch;
 
@@ -15,7 +17,12 @@ internal sealed partial class SocketConnection
             return;
         }
 
-        _ = ReadAsync(listener);
+        // One asynchronous read registers a socket with .NET's event loop for good, and each arrival then wakes that too. TLS
+        // and outgoing connections are registered already; the others avoid it by starting on a thread.
+        if (IsOutgoing || _stream != _raw || !TryStartThread(listener, isForServer: false))
+        {
+            _ = ReadAsync(listener);
+        }
     }
 
     /// <summary>
@@ -58,26 +65,56 @@ internal sealed partial class SocketConnection
     private bool TryMoveToThread(IHandleEventListener listener)
     {
         var isForServer = LinksServers;
-        return (IsOutgoing ? isForServer : _hasResponded)
-            && _transport.Readers.HasRoom(isForServer)
-            && _transport.Readers.TryStart($"reader {RemoteAddress}", isForServer, () => ReadOnThread(listener));
+        return (IsOutgoing ? isForServer : _hasResponded) && TryStartThread(listener, isForServer);
     }
+
+    private bool TryStartThread(IHandleEventListener listener, bool isForServer) =>
+        _transport.Readers.HasRoom(isForServer)
+        && _transport.Readers.TryStart($"reader {RemoteAddress}", isForServer, () => ReadOnThread(listener));
 
     private void ReadOnThread(IHandleEventListener listener)
     {
         try
         {
-            while (_stream.Read(_frames.FreeSpace.Span) is var read and > 0)
+            var startedAt = Stopwatch.GetTimestamp();
+            while (MayKeepThread(startedAt))
             {
+                var read = _stream.Read(_frames.FreeSpace.Span);
+                if (read == 0)
+                {
+                    OnEndOfStream();
+                    return;
+                }
+
                 OnBytesRead(read, listener);
             }
 
-            OnEndOfStream();
+            _ = ReadAsync(listener);
         }
         catch (Exception failure)
         {
             OnFailure(failure);
         }
+    }
+
+    /// <summary>Before the handshake has completed, waits for data, and returns false if the peer takes too long.</summary>
+    private bool MayKeepThread(long startedAt)
+    {
+        while (!_hasResponded)
+        {
+            var remaining = ReaderThreads.HandshakeTimeout - Stopwatch.GetElapsedTime(startedAt);
+            if (remaining <= TimeSpan.Zero)
+            {
+                return false;
+            }
+
+            if (_socket.Poll(remaining, SelectMode.SelectRead))
+            {
+                return true;
+            }
+        }
+
+        return true;
     }
 
     /// <summary>
