@@ -268,7 +268,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
         _report = null;
     }
 
-    /// <summary>Counts a repair that the supervisor has completed, and recorded in the metrics, while this node started.</summary>
+    /// <summary>Counts a repair that the supervisor completed, and put in the metrics, while this node started.</summary>
     public void OnJournalQuarantined() => History = History with { Repairs = History.Repairs + 1 };
 
     public void OnRepairBlocked(string reason) => _repairObstacle = Isolation is null ? null : $" (an attempt failed: {reason})";
