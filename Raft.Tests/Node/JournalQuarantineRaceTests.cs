@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Node;
