@@ -20,8 +20,8 @@ internal static class Runbook
             }
 
             // A demoted server that is scaled away stays a nonvoter until its removal is committed, which may never happen.
-            if (!cluster.Members.Contains(service.Demoted) && !leader.Configuration.Contains(service.Demoted)
-                && leader.CommitIndex >= leader.ConfigurationIndex)
+            // By then the operator may want it back, as a new voter (product seed 349).
+            if (!leader.Configuration.Contains(service.Demoted) && leader.CommitIndex >= leader.ConfigurationIndex)
             {
                 service.Demoted = default;
             }
