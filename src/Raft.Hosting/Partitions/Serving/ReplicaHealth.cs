@@ -93,12 +93,8 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
                 + "the replicas have moved";
         }
 
-        var localPartitions = OwnPartitions(map).ToList();
-        var statuses = await Task
-            .WhenAll(localPartitions.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
-            .ConfigureAwait(false);
-        var stopped = localPartitions
-            .Zip(statuses, static (id, status) => (Id: id, Problem: Survey.ProblemOf(status as RaftStatus)))
+        var responses = await AskStatusesAsync(map, timeout / 2, cancellationToken).ConfigureAwait(false);
+        var stopped = responses.Select(static one => (one.Id, Problem: Survey.ProblemOf(one.Response as RaftStatus)))
             .Where(static replica => replica.Problem is not null).ToList();
         if (stopped is [var first, .. var others])
         {
@@ -107,9 +103,9 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
                 + (others is [] ? null : $"; also partitions {string.Join(", ", others.Select(static other => other.Id))}");
         }
 
-        var leaderless = localPartitions.Where((_, index) => statuses[index] is not RaftStatus status
+        var leaderless = responses.Where(static one => one.Response is not RaftStatus status
             || (status.LeaderId.IsNone && status.Configuration.IsVoter(status.ServerId)));
-        if (string.Join(", ", leaderless) is { Length: > 0 } ids)
+        if (string.Join(", ", leaderless.Select(static one => one.Id)) is { Length: > 0 } ids)
         {
             return $"the replicas of these partitions do not respond or know no leader: {ids}; see 'raftctl partition'";
         }
@@ -159,15 +155,14 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     /// <summary>Asks each local replica for its status. The result is empty if the partition map is unavailable.</summary>
     private async Task<(int Id, object? Response)[]> AskOwnStatusesAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (await ReadOwnMapAsync(timeout / 2, cancellationToken).ConfigureAwait(false) is not { } map)
-        {
-            return [];
-        }
-
-        var responses = OwnPartitions(map)
-            .Select(async id => (id, await AskAsync(id, new GetStatus(), timeout / 2, cancellationToken).ConfigureAwait(false)));
-        return await Task.WhenAll(responses).ConfigureAwait(false);
+        var map = await ReadOwnMapAsync(timeout / 2, cancellationToken).ConfigureAwait(false);
+        return map is null ? [] : await AskStatusesAsync(map, timeout / 2, cancellationToken).ConfigureAwait(false);
     }
+
+    private Task<(int Id, object? Response)[]> AskStatusesAsync(
+        PartitionMap map, TimeSpan timeout, CancellationToken cancellationToken) =>
+        Task.WhenAll(OwnPartitions(map)
+            .Select(async id => (id, await AskAsync(id, new GetStatus(), timeout, cancellationToken).ConfigureAwait(false))));
 
     private async Task<PartitionMap?> ReadOwnMapAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
