@@ -27,7 +27,8 @@ internal static class SlowServers
         });
         var pause = await hosts.MeasurePauseAsync(follower, stopping);
         var restart = Stopwatch.StartNew();
-        hosts.Restart(leader);
+        hosts.Group.Kill(leader);
+        hosts.Group.Start(leader).DiscardOutput();
         await hosts.UntilHealthyAsync(follower);
         return [("write pause, ms", pause), ("until healthy, ms", restart.Elapsed.TotalMilliseconds)];
     }

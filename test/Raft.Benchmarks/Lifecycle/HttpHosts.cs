@@ -38,18 +38,12 @@ internal sealed class HttpHosts(HostGroup group) : IDisposable
 
     public int Next(int host) => (host + 1) % Group.Count;
 
-    /// <summary>Kills a host if it still runs, and starts it.</summary>
-    public void Restart(int host)
-    {
-        Group.Kill(host);
-        Group.Start(host).DiscardOutput();
-    }
-
-    /// <summary>Restarts a host, and returns how long it took to serve reads.</summary>
+    /// <summary>Kills a host if it still runs, starts it, and returns how long it took to serve reads.</summary>
     public async Task<TimeSpan> RestartAsync(int host)
     {
-        Restart(host);
+        Group.Kill(host);
         var clock = Stopwatch.StartNew();
+        Group.Start(host).DiscardOutput();
         await UntilAsync(() => TrySendAsync(host, "kv/a?consistency=follower", null));
         return clock.Elapsed;
     }
