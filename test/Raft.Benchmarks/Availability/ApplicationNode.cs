@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Raft.Benchmarks.Processes;
 using Raft.Hosting;
 using Raft.Messages;
 
@@ -24,7 +25,7 @@ internal static class ApplicationNode
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(1);
 
-    public static string[] CommandOf(string way) => [Environment.ProcessPath!, "application-node", way];
+    public static string[] CommandOf(string way) => [ProcessGroup.BenchmarkExecutable, "application-node", way];
 
     public static async Task<int> RunAsync(string way, string file)
     {

@@ -61,7 +61,7 @@ internal static class SteadyCommand
         var leader = await group.LeaderAsync();
         await leader.AskAsync($"mixed {Clients} {Bytes} 0 0 5");
         var firstTerm = (await leader.StatusAsync()).Term;
-        using var hog = new NodeProcess([Environment.ProcessPath!, "hog", hogs.ToString(CultureInfo.InvariantCulture)]);
+        using var hog = new NodeProcess([ProcessGroup.BenchmarkExecutable, "hog", hogs.ToString(CultureInfo.InvariantCulture)]);
         for (var slice = 1; slice <= minutes * 60 / SliceSeconds; slice++)
         {
             leader = await group.LeaderAsync();

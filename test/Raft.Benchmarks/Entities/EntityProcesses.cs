@@ -31,7 +31,7 @@ internal sealed class EntityProcesses(string directory, string hocon, string? da
                 akka.persistence.journal.plugin = "akka.persistence.journal.sql"
                 akka.persistence.journal.sql { connection-string = "{{database}}", provider-name = "PostgreSQL.15" }
                 """;
-        return [executable ?? Environment.ProcessPath!, "entity-node", $$"""
+        return [executable ?? BenchmarkExecutable, "entity-node", $$"""
             akka.loglevel = ERROR
             akka.persistence.snapshot-store.plugin = "akka.persistence.no-snapshot-store"
             {{journal}}

@@ -18,6 +18,8 @@ internal static class Experiments
 {
     public static string HostOf(string build) => Path.Combine(build, Path.GetFileName(ProcessGroup.HostExecutable));
 
+    public static string BenchmarksOf(string build) => Path.Combine(build, Path.GetFileName(ProcessGroup.BenchmarkExecutable));
+
     public static async Task<int> RunAsync(
         string command, string[] arguments, string[] names, int defaultTurns, ExperimentFactory create)
     {

@@ -3,7 +3,7 @@ namespace Raft.Benchmarks.Lifecycle;
 /// <summary>Measures pauses, starts and memory with default settings, in alternating turns with another build.</summary>
 internal static class LifecycleCommand
 {
-    private static readonly string[] Names = ["kill", "stop", "client", "entities", "partitions", "memory", "growth"];
+    private static readonly string[] Names = ["kill", "stop", "client", "entities", "partitions", "memory", "growth", "bulk"];
 
     public static Task<int> RunAsync(string[] arguments) => Experiments.RunAsync("lifecycle", arguments, Names, 20, Create);
 
@@ -14,7 +14,8 @@ internal static class LifecycleCommand
         {
             "kill" or "stop" => new HostFailover(new HttpHosts(directory, host), isGraceful: name == "stop"),
             "memory" or "growth" => new HostMemory(directory, host, isLarge: name == "growth"),
-            _ => new NodeFailover(name, directory, Path.Combine(build, Path.GetFileName(Environment.ProcessPath!))),
+            "bulk" => new StateTransfers(directory, host),
+            _ => new NodeFailover(name, directory, Experiments.BenchmarksOf(build)),
         };
     }
 }

@@ -19,7 +19,7 @@ internal sealed class PartitionProcesses(
     {
         string[] command =
         [
-            executable ?? Environment.ProcessPath!,
+            executable ?? BenchmarkExecutable,
             NodeCommand,
             $"Partitions={partitions}",
             $"Raft:ServerId=n{index + 1}",

@@ -16,7 +16,7 @@ internal sealed class DotNextGroup(
 
     protected override string[] CommandOf(int index) =>
     [
-        Environment.ProcessPath!,
+        BenchmarkExecutable,
         "dotnext-node",
         Directory.CreateDirectory(DirectoryOf(index)).FullName,
         index.ToString(CultureInfo.InvariantCulture),

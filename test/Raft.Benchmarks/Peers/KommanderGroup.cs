@@ -11,7 +11,7 @@ internal sealed class KommanderGroup(string directory, int servers, int partitio
 {
     protected override string[] CommandOf(int index) =>
     [
-        Environment.ProcessPath!,
+        BenchmarkExecutable,
         "kommander-node",
         Directory.CreateDirectory(DirectoryOf(index)).FullName,
         index.ToString(CultureInfo.InvariantCulture),

@@ -17,7 +17,7 @@ internal sealed class NodeGroup : ProcessGroup
     public NodeGroup(string directory, int servers, string hocon, string? executable = null, bool hasTls = false)
         : base(directory, servers)
     {
-        _executable = executable ?? Environment.ProcessPath!;
+        _executable = executable ?? BenchmarkExecutable;
         var scheme = hasTls ? "akka.ssl.tcp" : "akka.tcp";
         var list = string.Join(
             ", ",

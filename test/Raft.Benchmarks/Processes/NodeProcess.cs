@@ -37,6 +37,16 @@ internal sealed class NodeProcess : IDisposable
         }
     }
 
+    /// <summary>The highest working set since the start or <see cref="ResetPeakWorkingSet"/>, in bytes.</summary>
+    public long PeakWorkingSet
+    {
+        get
+        {
+            _process.Refresh();
+            return _process.PeakWorkingSet64;
+        }
+    }
+
     /// <summary>The resident memory that no file backs. Requires Linux.</summary>
     public long AnonymousBytes => File.ReadLines($"/proc/{_process.Id}/status")
         .Where(static line => line.StartsWith("RssAnon:", StringComparison.Ordinal))
@@ -64,6 +74,9 @@ internal sealed class NodeProcess : IDisposable
         await _process.WaitForExitAsync();
         throw new InvalidOperationException($"a server process exited with code {_process.ExitCode}; see its error output");
     }
+
+    /// <summary>Lowers the peak to the current working set. Requires Linux.</summary>
+    public void ResetPeakWorkingSet() => File.WriteAllText($"/proc/{_process.Id}/clear_refs", "5");
 
     /// <summary>Discards the output of a process that takes no commands, which would block once its pipe is full.</summary>
     public void DiscardOutput() => _process.BeginOutputReadLine();

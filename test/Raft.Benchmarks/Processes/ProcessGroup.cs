@@ -31,8 +31,10 @@ internal abstract class ProcessGroup : IDisposable
     }
 
     /// <summary>The executable of the host that was built with the benchmarks.</summary>
-    public static string HostExecutable =>
-        Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "Raft.Host.exe" : "Raft.Host");
+    public static string HostExecutable => ExecutableOf("Raft.Host");
+
+    /// <summary>The benchmarks' own executable. The path of this process may instead be that of <c>dotnet</c>.</summary>
+    public static string BenchmarkExecutable => ExecutableOf("Raft.Benchmarks");
 
     public int Count => _nodes.Length;
 
@@ -73,9 +75,12 @@ internal abstract class ProcessGroup : IDisposable
     }
 
     /// <summary>Runs one of <c>raftctl</c>'s commands, which the host has too, and throws if it fails.</summary>
-    public static void RunHostCommand(params string[] arguments)
+    public static void RunHostCommand(params string[] arguments) => RunCommand(HostExecutable, arguments);
+
+    /// <summary>Runs a program, and throws if it fails.</summary>
+    public static void RunCommand(string executable, string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo(HostExecutable, arguments) { RedirectStandardOutput = true })!;
+        using var process = Process.Start(new ProcessStartInfo(executable, arguments) { RedirectStandardOutput = true })!;
         var output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();
         if (process.ExitCode != 0)
@@ -103,11 +108,13 @@ internal abstract class ProcessGroup : IDisposable
         RemoveProcess(index);
     }
 
-    /// <summary>Kills a server's process abruptly (SIGKILL) and keeps its files.</summary>
+    /// <summary>Kills a server's process abruptly (SIGKILL) if it runs, and keeps its files.</summary>
     public void Kill(int index)
     {
-        this[index].Kill();
-        RemoveProcess(index);
+        if (_nodes[index] is not null)
+        {
+            RemoveProcess(index);
+        }
     }
 
     public int IndexOf(NodeProcess node) => Array.IndexOf(_nodes, node);
@@ -168,6 +175,9 @@ internal abstract class ProcessGroup : IDisposable
 
         return ports;
     }
+
+    private static string ExecutableOf(string name) =>
+        Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? $"{name}.exe" : name);
 
     private void RemoveProcess(int index)
     {
