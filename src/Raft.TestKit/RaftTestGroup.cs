@@ -1,5 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Client;
+using Raft.Actors.StateMachine.Integrity;
 using Raft.Settings;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Servers;
@@ -213,7 +214,7 @@ public sealed class RaftTestGroup
         static string HashOf(SimulatedServer server)
         {
             using var snapshot = server.StateMachine!.TakeSnapshot();
-            return TypedStateMachine.HashOf((ICanonicalSnapshot)snapshot);
+            return StateHasher.HashOf((ICanonicalSnapshot)snapshot);
         }
     }
 

@@ -1,11 +1,11 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Raft.Actors.Protocol.Serialization;
 
 /// <summary>
-/// CRC-32C (Castagnoli), as used by iSCSI, ext4 and LevelDB. Modern CPUs compute it in hardware at about 10 GB/s, which is
-/// negligible compared with the write that follows.
+/// CRC-32C (Castagnoli), as used by iSCSI, ext4 and LevelDB. CPUs compute it in hardware; .NET has only the single step.
 /// </summary>
 internal static class Crc32C
 {
@@ -13,12 +13,23 @@ internal static class Crc32C
     private const uint One = 1u << 31;
     private const uint Polynomial = 0x82F63B78;
 
+    private const int StripeBytes = 4096;
+
+    // Multiplying a checksum by this has the effect of appending a stripe of zeros.
+    private static readonly uint StripeFactor = Concatenate(One, 0, StripeBytes);
+
     public static uint Of(ReadOnlySpan<byte> bytes) => Continue(0, bytes);
 
     /// <summary>Extends a checksum with more bytes. The checksum of empty input is 0.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static uint Continue(uint checksum, ReadOnlySpan<byte> bytes)
     {
         checksum = ~checksum;
+        for (; bytes.Length >= 3 * StripeBytes; bytes = bytes[(3 * StripeBytes)..])
+        {
+            checksum = ContinueThreeStripes(checksum, bytes);
+        }
+
         for (; bytes.Length >= sizeof(ulong); bytes = bytes[sizeof(ulong)..])
         {
             checksum = BitOperations.Crc32C(checksum, BinaryPrimitives.ReadUInt64LittleEndian(bytes));
@@ -44,12 +55,30 @@ internal static class Crc32C
         return first ^ second;
     }
 
+    // Each step waits three cycles for the one before it, so three independent checksums take no longer than one.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static uint ContinueThreeStripes(uint first, ReadOnlySpan<byte> bytes)
+    {
+        var second = 0u;
+        var third = 0u;
+        for (var offset = 0; offset < StripeBytes; offset += sizeof(ulong))
+        {
+            var words = bytes.Slice(offset, (2 * StripeBytes) + sizeof(ulong));
+            first = BitOperations.Crc32C(first, BinaryPrimitives.ReadUInt64LittleEndian(words));
+            second = BitOperations.Crc32C(second, BinaryPrimitives.ReadUInt64LittleEndian(words[StripeBytes..]));
+            third = BitOperations.Crc32C(third, BinaryPrimitives.ReadUInt64LittleEndian(words[(2 * StripeBytes)..]));
+        }
+
+        return Multiply(Multiply(first, StripeFactor) ^ second, StripeFactor) ^ third;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static uint Multiply(uint left, uint right)
     {
         var product = 0u;
-        for (var term = One; term != 0; term >>= 1)
+        for (; left != 0; left <<= 1)
         {
-            product ^= (left & term) == 0 ? 0 : right;
+            product ^= (left >> 31) * right;
             right = (right >> 1) ^ ((right & 1) * Polynomial);
         }
 

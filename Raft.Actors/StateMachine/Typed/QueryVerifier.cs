@@ -1,4 +1,5 @@
 using Raft.Actors.Api.Json;
+using Raft.Actors.StateMachine.Integrity;
 
 namespace Raft.Actors.StateMachine.Typed;
 
@@ -50,7 +51,7 @@ internal sealed class QueryVerifier
         {
             using var snapshot = machine.TakeStateSnapshot();
             var blocks = snapshot.Blocks().Select(static block => block.ToArray());
-            return new Capture([.. blocks], TypedStateMachine.HashOf(snapshot));
+            return new Capture([.. blocks], StateHasher.HashOf(snapshot));
         }
         catch (Exception failure) when (RoundTripException.FindIn(failure) is not null)
         {

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using System.Security.Cryptography;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Typed;
@@ -138,17 +137,6 @@ public abstract class TypedStateMachine
         }
 
         return machine;
-    }
-
-    internal static string HashOf(ICanonicalSnapshot snapshot)
-    {
-        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        foreach (var block in snapshot.CanonicalBlocks())
-        {
-            hash.AppendData(block.Span);
-        }
-
-        return Convert.ToHexStringLower(hash.GetHashAndReset(), 0, 8);
     }
 
     /// <summary>Lets a query that changes the state fail from now on.</summary>

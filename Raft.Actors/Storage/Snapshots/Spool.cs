@@ -1,5 +1,5 @@
 using System.Buffers;
-using System.Security.Cryptography;
+using System.IO.Hashing;
 using Microsoft.Win32.SafeHandles;
 using Raft.Actors.Storage.Files;
 
@@ -18,16 +18,17 @@ internal sealed class Spool(string? directory) : IDisposable
     private const int BytesPerSync = 2 * 1024 * 1024;
 
     private readonly ArrayBufferWriter<byte> _head = new();
-    private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+    private readonly XxHash128 _hash = new();
     private SafeFileHandle? _tail;
     private long _syncedLength;
+    private bool _isDisposed;
 
     // The owner and each open snapshot. Snapshots are read and disposed on other threads, and may outlive the owner.
     private int _references = 1;
 
     public long Length { get; private set; }
 
-    /// <summary>Returns the SHA-256 hash of the bytes so far.</summary>
+    /// <summary>Returns the XXH128 hash of the bytes so far.</summary>
     public string GetHash() => Convert.ToHexString(_hash.GetCurrentHash());
 
     public void Append(ReadOnlySpan<byte> bytes)
@@ -39,7 +40,7 @@ internal sealed class Spool(string? directory) : IDisposable
             RandomAccess.Write(_tail ??= CreateFile(directory!), bytes[inHead..], Length + inHead - HeadBytes);
         }
 
-        _hash.AppendData(bytes);
+        _hash.Append(bytes);
         Length += bytes.Length;
     }
 
@@ -68,8 +69,11 @@ internal sealed class Spool(string? directory) : IDisposable
 
     public void Dispose()
     {
-        _hash.Dispose();
-        Release();
+        if (!_isDisposed)
+        {
+            _isDisposed = true;
+            Release();
+        }
     }
 
     // Unlink the file at once, so that a crash leaves nothing to clean up.

@@ -1,4 +1,5 @@
 using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.StateMachine.Typed;
 using Raft.Settings;
 
@@ -131,7 +132,7 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
             }
 
             beforeReading?.Invoke();
-            return new CanonicalHash(canonical.Format, TypedStateMachine.HashOf(canonical));
+            return new CanonicalHash(canonical.Format, StateHasher.HashOf(canonical));
         }
         catch (Exception exception) when (exception is not ThrownByMachineException)
         {

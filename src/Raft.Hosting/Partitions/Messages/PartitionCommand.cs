@@ -122,7 +122,7 @@ internal sealed record Ownership(
 /// </summary>
 /// <param name="Move">The ID of the move.</param>
 /// <param name="Length">The length in bytes.</param>
-/// <param name="Hash">The SHA-256 hash of the bytes.</param>
+/// <param name="Hash">The XXH128 hash of the bytes.</param>
 /// <param name="Version">The state machine version that is required to read the copy.</param>
 internal sealed record SlotCopyId(long Move, long Length, string Hash, int Version)
 {
