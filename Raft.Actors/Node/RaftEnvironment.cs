@@ -84,6 +84,12 @@ internal sealed record RaftEnvironment(
     /// </summary>
     public string? FixedBuild { get; init; }
 
+    /// <summary>
+    /// The clock that times the state machine's commands; null for the scheduler's. In a simulation, that one stands still while
+    /// a command runs.
+    /// </summary>
+    public Func<TimeSpan>? ApplyClock { get; init; }
+
     /// <summary>The replica's faults and repairs, as recorded before the node's last restart.</summary>
     public IntegrityHistory IntegrityHistory { get; init; } = IntegrityHistory.Empty;
 

@@ -8,6 +8,8 @@ namespace Raft.Actors.Node;
 /// <summary>Graceful shutdown: the node transfers leadership, then responds to its pending requests.</summary>
 internal sealed partial class RaftNode
 {
+    private bool _isStopWaitingForSnapshot;
+
     /// <summary>
     /// Starts a graceful shutdown. A leader transfers leadership first, so that the group does not have to wait for an
     /// election timeout.
@@ -41,7 +43,7 @@ internal sealed partial class RaftNode
 
     /// <summary>
     /// Stops accepting requests and fails the uncommitted commands. The node stops once all committed commands have responses
-    /// and all journal writes are durable, or when the journal times out.
+    /// and all journal writes and any last snapshot are durable, or when that times out.
     /// </summary>
     private void BecomeStopping()
     {
@@ -49,9 +51,11 @@ internal sealed partial class RaftNode
         Timers.Cancel(NodeTick.Election);
         EndLeadership();
 
-        Timers.StartSingleTimer(NodeTick.StopDeadline, NodeTick.StopDeadline, _state.Settings.Journal.StallTimeout);
+        var timeout = _state.Settings.Journal.StallTimeout;
+        Timers.StartSingleTimer(NodeTick.StopDeadline, NodeTick.StopDeadline, timeout);
         _termination.IsStopping = true;
         _forwarder.Stop();
+        _isStopWaitingForSnapshot = _state.Safety.Violation is null && _snapshots.TryTakeAtStop(timeout);
         BecomeInactive(Stopping);
     }
 
@@ -69,11 +73,15 @@ internal sealed partial class RaftNode
             case StateMachineFault fault:
                 _faults.OnFault(fault);
                 break;
+            case ViewTaken or SnapshotStored or SnapshotFailed when _isStopWaitingForSnapshot:
+                _snapshots.Handle(message);
+                break;
             case ViewTaken view:
                 view.Discard(_logger);
                 break;
             case NodeTick.StopDeadline:
-                _logger.Warning("{Server} timed out waiting for its journal and is stopping", PersistenceId);
+                var work = _isStopWaitingForSnapshot && _state.Journal.IsEmpty ? "last snapshot" : "journal";
+                _logger.Warning("{Server} timed out waiting for its {Work} and is stopping", PersistenceId, work);
                 Context.Stop(Self);
                 break;
             case ForwardedRequest or (IRaftRequest and not Shutdown):
@@ -84,7 +92,8 @@ internal sealed partial class RaftNode
 
     private void StopIfDrained()
     {
-        if (_termination.IsStopping && _proposals.InFlight == 0 && _forwarder.Count == 0 && _state.Journal.IsEmpty)
+        if (_termination.IsStopping && _proposals.InFlight == 0 && _forwarder.Count == 0 && _state.Journal.IsEmpty
+            && !(_isStopWaitingForSnapshot && _snapshots.Pending is not null))
         {
             Context.Stop(Self);
         }

@@ -157,7 +157,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var replica = new ReplicaEnvironment(
             _environment.StateMachine, _environment.Codec, _state.Settings, source, _environment.StateDirectory,
             _environment.PreviousFailure, _environment.Metrics, _environment.Files, _environment.FixedBuild,
-            _environment.RestoreResources, space, _environment.Changes, _machine.Busy, _environment.Outbox);
+            _environment.RestoreResources, space, _environment.Changes, _machine.Busy, _environment.Outbox,
+            _environment.ApplyClock);
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(replica));
         _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
         base.PreStart();
@@ -176,7 +177,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _state.Log.View, _state.Journal.DurableIndex, _state.CommitIndex, _machine.LastApplied, _state.Configuration,
         _proposals.InFlight, _machine.HasState, _machine.StoppedAt?.Index ?? 0,
         new QueueSizes(
-            _proposals.WaitingCount, (_leader?.Reads.Count ?? 0) + _followerReads.Count, _state.Journal.Size, _state.Log.Bytes))
+            _proposals.WaitingCount, (_leader?.Reads.Count ?? 0) + _followerReads.Count, _state.Journal.Size,
+            _state.LimitedLogBytes))
     {
         BrokenSafety = _state.Safety.Violation ?? _state.Safety.Contradiction,
         ConfigurationIndex = _state.Configurations.LatestIndex,

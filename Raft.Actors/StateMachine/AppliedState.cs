@@ -13,6 +13,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 {
     private bool _isCommitDue;
     private long _lastSkip;
+    private TimeSpan _applyTime;
 
     public IStateMachine Machine { get; private set; } = NewMachine(replica);
 
@@ -76,6 +77,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         Version = bookmark.Version;
         _lastSkip = bookmark.LastSkip;
     }
+
+    public void AddApplyTime(TimeSpan elapsed) => _applyTime += elapsed;
 
     public void SetVersion(int version) => Version = version;
 
@@ -158,7 +161,13 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     {
         Reported = (index, term);
         var removalCheck = (Machine as IRemovalGuard)?.CreateRemovalCheck();
-        replica.Node.Tell(new AppliedUpTo(index, Replacement.Status) { RemovalCheck = removalCheck, FullOutbox = FullOutbox });
+        replica.Node.Tell(new AppliedUpTo(index, Replacement.Status)
+        {
+            RemovalCheck = removalCheck,
+            FullOutbox = FullOutbox,
+            ApplyTime = _applyTime,
+            IsStaging = Replacement.Bytes > 0 || Machine is IStagingStateMachine { IsStaging: true },
+        });
     }
 
     public void CountAsReported(SnapshotDescriptor restored)

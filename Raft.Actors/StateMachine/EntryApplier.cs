@@ -357,11 +357,12 @@ internal sealed class EntryApplier(
         }
     }
 
-    private bool TryApply(out TimeSpan? elapsed)
+    private bool TryApply(out TimeSpan elapsed)
     {
-        var startedAt = replica.Metrics.BeginApply();
+        var startedAt = ReadClock();
         var fault = _batch.ApplyTo(state.Machine);
-        elapsed = replica.Metrics.EndApply(startedAt);
+        elapsed = ReadClock() - startedAt;
+        state.AddApplyTime(elapsed);
         if (fault is null)
         {
             return true;
@@ -370,6 +371,8 @@ internal sealed class EntryApplier(
         replica.Control.Fail(fault);
         return false;
     }
+
+    private TimeSpan ReadClock() => replica.ApplyClock?.Invoke() ?? replica.Clock.HighResMonotonicClock;
 
     /// <summary>Verifies the state after a batch if that is due. Returns false if this has faulted the replica.</summary>
     private bool TryVerifyState(long lastIndex)

@@ -26,10 +26,11 @@ namespace Raft.Actors.StateMachine;
 /// <param name="Changes">The feed in which the state machine publishes its changes, or null.</param>
 /// <param name="Busy">Lets the node notice that the actor is blocked.</param>
 /// <param name="Outbox">Where the state machine's outbox is delivered.</param>
+/// <param name="ApplyClock">The clock that times commands; null for the scheduler's.</param>
 internal record ReplicaEnvironment(
     Func<IStateMachine> Factory, PayloadCodec Codec, RaftSettings Settings, SnapshotSource Snapshots, Func<string> Directory,
     FailedEntries? Failed, ServerMetrics Metrics, IReplicaFiles Files, string? FixedBuild, RestoreResources Resources,
-    RepairSpace Space, ChangeFeed? Changes, BusyMarker Busy, OutboxTarget Outbox);
+    RepairSpace Space, ChangeFeed? Changes, BusyMarker Busy, OutboxTarget Outbox, Func<TimeSpan>? ApplyClock);
 
 /// <summary>The environment and the actor's services, which all components of a <see cref="StateMachineActor"/> use.</summary>
 internal sealed record ReplicaContext : ReplicaEnvironment

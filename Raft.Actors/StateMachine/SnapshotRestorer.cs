@@ -84,10 +84,12 @@ internal sealed class SnapshotRestorer(
     {
         if (_restoration is { } restoration)
         {
-            replica.Snapshots.Store.Tell(
-                replica.Snapshots.Keys.Load(restoration.Snapshot.Number, restoration.NextChunk), replica.Self);
+            Load(restoration.Snapshot, restoration.NextChunk);
         }
     }
+
+    private void Load(StoredSnapshot snapshot, int chunk) =>
+        replica.Snapshots.Store.Tell(replica.Snapshots.Keys.Load(snapshot.Number, chunk), replica.Self);
 
     public void OnChunkLoaded(LoadSnapshotResult loaded)
     {
@@ -96,6 +98,12 @@ internal sealed class SnapshotRestorer(
             || loaded.ToSequenceNr != SnapshotKeys.SequenceNr(restoration.Snapshot.Number, restoration.NextChunk))
         {
             return;
+        }
+
+        // The store reads the next chunk while the state machine takes this one.
+        if (restoration.NextChunk < restoration.Snapshot.Chunks)
+        {
+            Load(restoration.Snapshot, restoration.NextChunk + 1);
         }
 
         bool isDone;
@@ -113,7 +121,6 @@ internal sealed class SnapshotRestorer(
 
         if (!isDone)
         {
-            LoadNextChunk();
             return;
         }
 

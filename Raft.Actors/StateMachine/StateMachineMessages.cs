@@ -73,6 +73,12 @@ internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore)
 
     /// <summary>The commands to refuse; null unless the outbox is full at this index.</summary>
     public FullOutbox? FullOutbox { get; init; }
+
+    /// <summary>The total time that the state machine has spent applying commands since it was created.</summary>
+    public TimeSpan ApplyTime { get; init; }
+
+    /// <summary>Whether a state is arriving through the log, as the upload of a restore or as moved slots.</summary>
+    public bool IsStaging { get; init; }
 }
 
 /// <summary>

@@ -99,7 +99,7 @@ public sealed class MetricNamesTests
         server.RecordCommitted(1, TimeSpan.Zero);
         server.RecordJournalWrite(TimeSpan.Zero, 1);
         server.OnMessageHandled(commitIndex: 1);
-        server.RecordApplied(server.EndApply(server.BeginApply()), 1);
+        server.RecordApplied(TimeSpan.Zero, 1);
         server.RecordRefused(new Overloaded(1, TimeSpan.Zero));
         server.RecordLost(1);
         server.RecordRestart();

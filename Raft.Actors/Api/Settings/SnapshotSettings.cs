@@ -38,6 +38,7 @@ public sealed record SnapshotSettings
         Interval = ReadDuration(raft, "snapshots.interval");
         ThresholdEntries = ReadInt(raft, "snapshots.threshold-entries");
         ThresholdBytes = ReadByteSize(raft, "snapshots.threshold-bytes", long.MaxValue);
+        ThresholdApplyTime = ReadDuration(raft, "snapshots.threshold-apply-time");
         MaxAge = ReadDuration(raft, "snapshots.max-age");
         Retain = ReadInt(raft, "snapshots.retain");
         TrailingEntries = ReadInt(raft, "snapshots.trailing-entries");
@@ -85,6 +86,13 @@ public sealed record SnapshotSettings
     public long ThresholdBytes { get; init; }
 
     /// <summary>
+    /// The time spent applying the commands since the last snapshot that triggers a new one (<c>threshold-apply-time</c>),
+    /// because a restart would spend it again. A large state waits for as long as its snapshot takes to load. Must not be
+    /// negative; zero disables this trigger. The default is 2 seconds.
+    /// </summary>
+    public TimeSpan ThresholdApplyTime { get; init; }
+
+    /// <summary>
     /// The age of the last snapshot that triggers a new one, provided that entries were applied since (<c>max-age</c>). Must
     /// not be negative. The default, zero, disables this trigger.
     /// </summary>
@@ -109,8 +117,11 @@ public sealed record SnapshotSettings
     /// </summary>
     public long TrailingBytes { get; init; }
 
-    /// <summary>The size of a stored snapshot chunk, in bytes. Each chunk is one row in the snapshot store.</summary>
-    internal int ChunkBytes { get; init; } = 256 * 1024;
+    /// <summary>
+    /// The size of a stored snapshot chunk, in bytes. Each is one row or file, and costs a sync. With its header, it fits into a
+    /// pooled buffer of 1 MiB.
+    /// </summary>
+    internal int ChunkBytes { get; init; } = 960 * 1024;
 
     /// <summary>
     /// The maximum number of unacknowledged InstallSnapshot requests per follower. Each carries up to
@@ -131,7 +142,7 @@ public sealed record SnapshotSettings
     /// <remarks>
     /// At the limit, a leader responds with <see cref="Overloaded"/> and a follower accepts no entries until a
     /// snapshot is stored. The effective limit is at least twice the sum of <see cref="ThresholdBytes"/> and
-    /// <see cref="TrailingBytes"/>.
+    /// <see cref="TrailingBytes"/>. The upload of a manual restore does not count, up to <see cref="MaxRestoreBytes"/>.
     /// </remarks>
     public long MaxLogBytes { get; init; }
 
@@ -177,6 +188,9 @@ public sealed record SnapshotSettings
         RaftSettings.CheckPositive(Interval, "raft.snapshots.interval");
         RaftSettings.Check(Interval <= TimeSpan.FromDays(30), "raft.snapshots.interval", Interval, "must be at most 30 days");
         RaftSettings.CheckPositive(ThresholdBytes, "raft.snapshots.threshold-bytes");
+        RaftSettings.Check(
+            ThresholdApplyTime >= TimeSpan.Zero, "raft.snapshots.threshold-apply-time", ThresholdApplyTime,
+            "must not be negative");
         RaftSettings.Check(MaxAge >= TimeSpan.Zero, "raft.snapshots.max-age", MaxAge, "must not be negative");
         RaftSettings.CheckPositive(Retain, "raft.snapshots.retain");
         RaftSettings.Check(TrailingEntries >= 0, "raft.snapshots.trailing-entries", TrailingEntries, "must not be negative");

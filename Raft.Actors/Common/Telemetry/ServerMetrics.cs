@@ -229,23 +229,14 @@ internal sealed class ServerMetrics(string group, ServerId server)
         }
     }
 
-    /// <summary>Starts timing a batch of commands.</summary>
-    /// <returns>The current time, or null if there is no listener.</returns>
-    public TimeSpan? BeginApply() => Instruments.ApplyDuration.Enabled ? Now : null;
-
-    /// <summary>Stops timing a batch of commands.</summary>
-    /// <param name="startedAt">The value that <see cref="BeginApply"/> returned.</param>
-    /// <returns>The elapsed time, or null if there is no listener.</returns>
-    public TimeSpan? EndApply(TimeSpan? startedAt) => startedAt is { } since ? Now - since : null;
-
     /// <summary>
     /// Records the duration and size of an applied batch. Called after the responses were sent to the clients.
     /// </summary>
-    /// <param name="elapsed">The value that <see cref="EndApply"/> returned.</param>
+    /// <param name="duration">The time that the state machine took.</param>
     /// <param name="commands">The number of commands in the batch.</param>
-    public void RecordApplied(TimeSpan? elapsed, int commands)
+    public void RecordApplied(TimeSpan duration, int commands)
     {
-        if (commands > 0 && elapsed is { } duration)
+        if (commands > 0)
         {
             Instruments.ApplyDuration.Record(duration.TotalSeconds, _tags);
             Instruments.ApplyBatch.Record(commands, _tags);

@@ -83,7 +83,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     /// to compact its log, so it waits until the log reaches half its size limit.
     /// </summary>
     public bool DefersRepair =>
-        History.Suspension is not null && state.Log.Bytes < state.Settings.Snapshots.EffectiveMaxLogBytes / 2;
+        History.Suspension is not null && !state.IsLogHalfFull;
 
     /// <summary>
     /// The reason why the replica is out of service because of a damaged or diverged state; null if it is not.

@@ -22,6 +22,7 @@ internal sealed class StateMachineProxy(
     private IActorRef _actor = ActorRefs.Nobody;
     private string? _loadFailure;
     private bool _hasQueriedVersion;
+    private TimeSpan _loadStartedAt;
 
     // The last index of the log with which the node started.
     private long _replayEnd;
@@ -55,6 +56,15 @@ internal sealed class StateMachineProxy(
 
     /// <summary>The manual restore in progress as of <see cref="LastApplied"/>; null if there is none.</summary>
     public RestoreStatus? ManualRestore { get; private set; }
+
+    /// <inheritdoc cref="AppliedUpTo.IsStaging"/>
+    public bool IsStaging { get; private set; }
+
+    /// <inheritdoc cref="AppliedUpTo.ApplyTime"/>
+    public TimeSpan ApplyTime { get; private set; }
+
+    /// <summary>Decides when the commands since the newest snapshot would take too long to replay.</summary>
+    public ReplayBudget Replay { get; } = new();
 
     /// <summary>The index by which the last large upload was completed or discarded; 0 if there was none.</summary>
     public long LargeUploadEndedAt { get; private set; }
@@ -286,6 +296,8 @@ internal sealed class StateMachineProxy(
         LastApplied = applied.Index;
         Lag.OnApplied(applied.Index);
         ManualRestore = applied.Restore;
+        IsStaging = applied.IsStaging;
+        ApplyTime = applied.ApplyTime;
         RemovalCheck = applied.RemovalCheck;
         FullOutbox = applied.FullOutbox;
         state.Metrics.LastApplied = applied.Index;
@@ -335,6 +347,7 @@ internal sealed class StateMachineProxy(
     {
         HasState = false;
         Loading = snapshot;
+        _loadStartedAt = state.Now;
         if (version.Supports(snapshot))
         {
             Tell(new RestoreState(snapshot, libraryOnly));
@@ -366,7 +379,8 @@ internal sealed class StateMachineProxy(
         Loading = null;
         HasState = true;
         LastDispatched = Math.Max(LastDispatched, snapshot.Index);
-        OnApplied(new AppliedUpTo(Math.Max(LastApplied, snapshot.Index), ManualRestore));
+        Replay.OnLoaded(ApplyTime, state.Now - _loadStartedAt);
+        OnApplied(new AppliedUpTo(Math.Max(LastApplied, snapshot.Index), ManualRestore) { ApplyTime = ApplyTime });
 
         // Dispatch the entries committed during the load, unless a snapshot from the leader is replacing the log and will
         // cover them.

@@ -27,10 +27,9 @@ internal sealed class RestoreRequests(
 
     private readonly List<(long RestoreId, IActorRef Client)> _awaitingCheck = [];
 
-    // An upload arrives faster than snapshots of a large state compact it. It may fill only half of the log, because a full log
-    // would refuse the application's commands too.
-    private bool IsCompactionBehind => (snapshots.Pending is not null || snapshots.IsBackingOff)
-        && state.Log.Bytes >= state.Settings.Snapshots.EffectiveMaxLogBytes / 2;
+    // Repeated uploads can exceed their own limit, and then count toward the log's. They may fill only half of it, because a full
+    // log would refuse the application's commands too.
+    private bool IsCompactionBehind => (snapshots.Pending is not null || snapshots.IsBackingOff) && state.IsLogHalfFull;
 
     /// <summary>Passes a check to the state machine, with this server's limits. Any role does so.</summary>
     public void OnCheck(CheckRestore check, (long Free, long Total)? disk)

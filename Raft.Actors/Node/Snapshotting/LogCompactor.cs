@@ -59,7 +59,7 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
 
         // A damaged state cannot be sent as a snapshot, so keep the log while there is room: it is the only way to catch up
         // an intact replica that is behind.
-        if (machine.Integrity.Damage is not null && state.Log.Bytes < state.Settings.Snapshots.EffectiveMaxLogBytes / 2)
+        if (machine.Integrity.Damage is not null && !state.IsLogHalfFull)
         {
             return;
         }

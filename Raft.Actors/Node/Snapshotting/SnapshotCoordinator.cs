@@ -29,6 +29,7 @@ internal sealed class SnapshotCoordinator(
     private readonly List<IActorRef> _waitingClients = [];
     private TimeSpan _startedAt;
     private long _startedAtIndex;
+    private (TimeSpan At, TimeSpan ApplyTime) _view;
     private TimeSpan _noEarlySnapshotBefore;
     private long? _turn;
 
@@ -54,6 +55,10 @@ internal sealed class SnapshotCoordinator(
     public long NextSnapshotBytes => machine.IsDurable || !state.Settings.Snapshots.IsEnabled
         ? 0
         : (retained.Newest?.Content.Bytes ?? 0) + _policy.BytesSinceSnapshot;
+
+    // A state on disk replays only what it has not committed itself.
+    private bool IsReplayTooLong =>
+        !machine.IsDurable && machine.Replay.IsDue(machine.ApplyTime, state.Settings.Snapshots.ThresholdApplyTime, state.Now);
 
     /// <summary>Starts the snapshot policy and its timer after recovery.</summary>
     public void Start()
@@ -133,7 +138,7 @@ internal sealed class SnapshotCoordinator(
         // After a restore, the newest snapshot has the old state and the upload. It wastes disk space, and a restart would have
         // to build both states again.
         var isUrgent = state.IsLogFull || machine.LargeUploadEndedAt > retained.NewestIndex;
-        if (_policy.IsDue(machine.LastApplied, state.Now, retained.Newest?.Content.Bytes ?? 0) || (isUrgent && !IsBackingOff))
+        if (IsDueByPolicy() || ((isUrgent || IsReplayTooLong) && !IsBackingOff))
         {
             BeginTaking();
         }
@@ -142,6 +147,29 @@ internal sealed class SnapshotCoordinator(
             TakeEarly(disk.FreeBytes);
         }
     }
+
+    /// <summary>
+    /// Takes a last snapshot at a graceful stop, if it is quick and shortens the next start. Returns whether one is being taken.
+    /// </summary>
+    /// <param name="timeout">How long the stop may take.</param>
+    public bool TryTakeAtStop(TimeSpan timeout)
+    {
+        var settings = state.Settings.Snapshots;
+        var isQuick = machine.Replay.LoadTime <= timeout / 3 && NextSnapshotBytes <= settings.ThresholdBytes
+            && !machine.IsReplaying && !machine.Lag.IsBehind && !state.IsJournalStalled && state.Disk.Shortage is null;
+        if (!isQuick || machine.IsDurable || IsBackingOff
+            || !machine.Replay.IsDueAtStop(machine.ApplyTime, settings.ThresholdApplyTime))
+        {
+            return false;
+        }
+
+        TakeIfPossible();
+        return Pending is { IsReceived: false };
+    }
+
+    private bool IsDueByPolicy() => machine.IsStaging
+        ? _policy.IsDueWhileStaging(state.Now, state.ExemptLogBytes)
+        : _policy.IsDue(machine.LastApplied, state.Now, retained.Newest?.Content.Bytes ?? 0);
 
     /// <summary>
     /// Takes a snapshot to release the log and the deleted data on a low disk. It must leave a margin, because a full disk
@@ -302,6 +330,7 @@ internal sealed class SnapshotCoordinator(
             return;
         }
 
+        _view = (state.Now, machine.ApplyTime);
         var (index, configuration) = state.Configurations.At(view.Index);
         outbox.Logger.Debug("{Server} started writing a snapshot at index {Index}", state.Name, view.Index);
         outbox.Tell(retained.Snapshotter, new WriteSnapshot(view, configuration, index));
@@ -355,6 +384,7 @@ internal sealed class SnapshotCoordinator(
         var index = snapshot.Index;
         var bytes = snapshot.Content.Bytes;
         PauseEarlySnapshots();
+        machine.Replay.OnTaken(_view.ApplyTime, state.Now - _view.At, state.Now);
         if (machine.Integrity.UnstorableState is not null)
         {
             outbox.Tell(outbox.Self, new StateVerified(Problem: null));

@@ -124,9 +124,18 @@ internal sealed class NodeState
     /// </summary>
     public bool IsLogFull => HasLogReachedLimitTimes(1);
 
+    /// <summary>The bytes of uploads in the log that are exempt from its limit, because they have a limit of their own.</summary>
+    public long ExemptLogBytes => Math.Min(Log.UploadBytes, Settings.Snapshots.MaxRestoreBytes);
+
+    /// <summary>The size of the log that counts toward its limit.</summary>
+    public long LimitedLogBytes => Log.Bytes - ExemptLogBytes;
+
+    /// <summary>Whether the log has reached half of its size limit.</summary>
+    public bool IsLogHalfFull => LimitedLogBytes >= Settings.Snapshots.EffectiveMaxLogBytes / 2;
+
     /// <summary>Returns whether the in-memory log has reached a multiple of its size limit.</summary>
     public bool HasLogReachedLimitTimes(int factor) =>
-        Settings.Snapshots.IsEnabled && Log.Bytes >= factor * Settings.Snapshots.EffectiveMaxLogBytes;
+        Settings.Snapshots.IsEnabled && LimitedLogBytes >= factor * Settings.Snapshots.EffectiveMaxLogBytes;
 
     /// <summary>Creates the header of a message to a server, with the current term unless another is given.</summary>
     public PeerHeader HeaderTo(ServerId to, long? term = null) =>

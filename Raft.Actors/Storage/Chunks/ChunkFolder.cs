@@ -24,15 +24,13 @@ internal sealed class ChunkFolder(IFileSystem fileSystem, string path)
     /// <exception cref="IOException">The write failed, and the chunk may not be durable.</exception>
     public void Save(long sequenceNr, StoredObject stored)
     {
-        var header = new WireWriter(HeaderSizeHint);
-        header.Signed(stored.Serializer);
-        header.Text(stored.Manifest);
-        header.Index(stored.Bytes.Length);
-        var start = header.ToArray();
-        var content = new byte[sizeof(uint) + start.Length + stored.Bytes.Length];
-        start.CopyTo(content, sizeof(uint));
-        stored.Bytes.Span.CopyTo(content.AsSpan(sizeof(uint) + start.Length));
-        BinaryPrimitives.WriteUInt32LittleEndian(content, Crc32C.Of(content.AsSpan(sizeof(uint))));
+        var writer = new WireWriter(HeaderSizeHint);
+        writer.Signed(stored.Serializer);
+        writer.Text(stored.Manifest);
+        writer.Index(stored.Bytes.Length);
+        var metadata = writer.ToArray();
+        byte[] header = [0, 0, 0, 0, .. metadata];
+        BinaryPrimitives.WriteUInt32LittleEndian(header, Crc32C.Continue(Crc32C.Of(metadata), stored.Bytes.Span));
 
         // The directory may have been deleted while the server was running. A later read detects the missing chunks.
         if (!fileSystem.DirectoryExists(path))
@@ -41,7 +39,13 @@ internal sealed class ChunkFolder(IFileSystem fileSystem, string path)
             fileSystem.SyncDirectory(Path.GetDirectoryName(path)!);
         }
 
-        AtomicFile.Replace(fileSystem, FileOf(sequenceNr), _ => content, isDurable: true);
+        AtomicFile.Replace(fileSystem, FileOf(sequenceNr), Write, isDurable: true);
+
+        void Write(IFile file, string _)
+        {
+            file.Write(header, 0);
+            file.Write(stored.Bytes.Span, header.Length);
+        }
     }
 
     /// <summary>Returns the highest stored sequence number at or below the given one, or null if there is none.</summary>

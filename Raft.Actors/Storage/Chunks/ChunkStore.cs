@@ -36,7 +36,7 @@ internal sealed class ChunkStore : UntypedActor
                     () =>
                     {
                         CheckOwner(save.Metadata.PersistenceId);
-                        _folder.Save(save.Metadata.SequenceNr, Serialize(save.Snapshot));
+                        Save(save.Metadata.SequenceNr, save.Snapshot);
                         return new SaveSnapshotSuccess(save.Metadata);
                     },
                     cause => new SaveSnapshotFailure(save.Metadata, cause));
@@ -93,11 +93,14 @@ internal sealed class ChunkStore : UntypedActor
             RaftMessageSerializer.ReadStored(Context.System, stored.Bytes, stored.Serializer, stored.Manifest));
     }
 
-    private static StoredObject Serialize(object snapshot)
+    private void Save(long sequenceNr, object snapshot)
     {
         var serializer = Context.System.Serialization.FindSerializerFor(snapshot);
         var manifest = Akka.Serialization.Serialization.ManifestFor(serializer, snapshot);
-        return new StoredObject(serializer.Identifier, manifest, serializer.ToBinary(snapshot));
+        var pooled = (serializer as RaftMessageSerializer)?.ToPooled(snapshot);
+        var bytes = pooled?.Memory ?? serializer.ToBinary(snapshot);
+        _folder.Save(sequenceNr, new StoredObject(serializer.Identifier, manifest, bytes));
+        pooled?.Return();
     }
 
     private void CheckOwner(string persistenceId)

@@ -20,7 +20,12 @@ internal static class AtomicFile
     /// <param name="isPublic">Whether other users may read a new file. A replaced file keeps its owner and mode.</param>
     /// <exception cref="IOException">The write failed, or another process is creating the file concurrently.</exception>
     public static void Replace(
-        IFileSystem fileSystem, string path, Func<string, byte[]> content, bool isDurable, bool isPublic = false)
+        IFileSystem fileSystem, string path, Func<string, byte[]> content, bool isDurable, bool isPublic = false) =>
+        Replace(fileSystem, path, (file, tempPath) => file.Write(content(tempPath), 0), isDurable, isPublic);
+
+    /// <summary>Atomically creates or replaces a file. The callback writes to the temporary file, whose path it gets.</summary>
+    public static void Replace(
+        IFileSystem fileSystem, string path, Action<IFile, string> write, bool isDurable, bool isPublic = false)
     {
         var tempPath = path + ".new";
 
@@ -28,7 +33,7 @@ internal static class AtomicFile
         fileSystem.Delete(tempPath);
         using (var file = fileSystem.Create(tempPath, isPublic))
         {
-            file.Write(content(tempPath), 0);
+            write(file, tempPath);
             fileSystem.CopyOwner(path, tempPath);
             if (isDurable)
             {

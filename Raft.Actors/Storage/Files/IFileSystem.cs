@@ -79,7 +79,7 @@ internal static class FileSystemExtensions
             throw new IOException($"{path} has {length} bytes, which is too large");
         }
 
-        var bytes = new byte[length];
+        var bytes = GC.AllocateUninitializedArray<byte>((int)length);
         return file.Read(bytes, 0) == length ? bytes : throw new EndOfStreamException($"{path} ends before byte {length}");
     }
 }

@@ -54,6 +54,9 @@ internal sealed class RaftLog
     /// <summary>The total size of the entries in bytes, as counted for size limits.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The part of <see cref="Bytes"/> that the uploads of manual restores take.</summary>
+    public long UploadBytes { get; private set; }
+
     /// <summary>The size of the tail that is in memory.</summary>
     public long CachedBytes { get; private set; }
 
@@ -100,7 +103,7 @@ internal sealed class RaftLog
 
         _segments[segment][slot] = new LogSlot(entry);
         CachedBytes += entry.Size;
-        Bytes += entry.Size;
+        Count(_segments[segment][slot], 1);
         LastIndex = entry.Index;
         LastTerm = entry.Term;
         _view = null;
@@ -116,7 +119,7 @@ internal sealed class RaftLog
             throw new ArgumentOutOfRangeException(nameof(index), index, $"the log contains entries {FirstIndex} to {LastIndex}");
         }
 
-        Bytes -= SizeOf(index, LastIndex);
+        Uncount(index, LastIndex);
         CachedBytes -= SizeOf(Math.Max(index, _evictedTo + 1), LastIndex);
         _evictedTo = Math.Min(_evictedTo, index - 1);
         LastTerm = TermAt(index - 1)!.Value;
@@ -147,7 +150,7 @@ internal sealed class RaftLog
         }
 
         BaseTerm = TermAt(index)!.Value;
-        Bytes -= SizeOf(FirstIndex, index);
+        Uncount(FirstIndex, index);
         CachedBytes -= SizeOf(_evictedTo + 1, index);
         _evictedTo = Math.Max(_evictedTo, index);
         BaseIndex = index;
@@ -191,6 +194,7 @@ internal sealed class RaftLog
         _segments = new LogSlot[4][];
         CachedBytes = 0;
         Bytes = 0;
+        UploadBytes = 0;
         BaseIndex = baseIndex;
         BaseTerm = baseTerm;
         LastIndex = baseIndex;
@@ -213,7 +217,7 @@ internal sealed class RaftLog
         }
 
         MutableSlot(entry.Index) = new LogSlot(entry) { SequenceNr = sequenceNr };
-        Bytes += entry.Size;
+        Count(MutableSlot(entry.Index), 1);
         BaseIndex = entry.Index - 1;
         BaseTerm = previousTerm;
         _view = null;
@@ -259,6 +263,23 @@ internal sealed class RaftLog
 
             CachedBytes -= slot.Size;
             _evictedTo++;
+        }
+    }
+
+    private void Count(in LogSlot slot, int sign)
+    {
+        Bytes += sign * slot.Size;
+        if (slot.Kind == EntryKind.RestoreBlock)
+        {
+            UploadBytes += sign * slot.Size;
+        }
+    }
+
+    private void Uncount(long from, long to)
+    {
+        for (var index = from; index <= to; index++)
+        {
+            Count(SlotAt(index), -1);
         }
     }
 

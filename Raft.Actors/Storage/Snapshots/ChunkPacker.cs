@@ -31,7 +31,10 @@ internal sealed class ChunkPacker(long number, int chunkBytes)
         {
             // Grow the first chunk on demand: many states are small, and a full-size buffer would be allocated on the large
             // object heap.
-            Array.Resize(ref _buffer, Chunks > 0 ? chunkBytes : (int)Math.Min(chunkBytes, 2L * (_length + count)));
+            var size = Chunks > 0 ? chunkBytes : (int)Math.Min(chunkBytes, 2L * (_length + count));
+            var larger = GC.AllocateUninitializedArray<byte>(size);
+            _buffer.AsSpan(0, _length).CopyTo(larger);
+            _buffer = larger;
         }
 
         bytes[..count].CopyTo(_buffer.AsSpan(_length));

@@ -68,8 +68,7 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
 
         // A large state is not rewritten for a little log (dissertation, section 5.1.2).
         var proportional = Math.Min(lastSnapshotBytes / 4, Settings.EffectiveMaxLogBytes / 2);
-        if (BytesSinceSnapshot >= Math.Max(Settings.ThresholdBytes, proportional)
-            || (Settings.MaxAge > TimeSpan.Zero && now - _takenAt >= Settings.MaxAge))
+        if (BytesSinceSnapshot >= Math.Max(Settings.ThresholdBytes, proportional) || IsTooOld(now))
         {
             return true;
         }
@@ -83,6 +82,15 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
         return entries >= Settings.ThresholdEntries
             && (proportional <= Settings.ThresholdBytes || BytesSinceSnapshot >= proportional / 8);
     }
+
+    /// <summary>
+    /// Returns whether a snapshot is due while a state arrives through the log. It would repeat all that has arrived so far, and
+    /// be obsolete soon, so it waits for half of the log's limit.
+    /// </summary>
+    /// <param name="now">The current time.</param>
+    /// <param name="exemptBytes">The bytes in the log that do not count toward its limit.</param>
+    public bool IsDueWhileStaging(TimeSpan now, long exemptBytes) =>
+        !IsBackingOff(now) && (BytesSinceSnapshot - exemptBytes >= Settings.EffectiveMaxLogBytes / 2 || IsTooOld(now));
 
     /// <summary>Records a completed snapshot and resets the backoff.</summary>
     /// <param name="index">The snapshot's index.</param>
@@ -104,4 +112,6 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
         var pause = minBackoff.Ticks << Math.Min(_failures++, 20);
         _notBefore = now + (pause > 0 && pause < maxBackoff.Ticks ? TimeSpan.FromTicks(pause) : maxBackoff);
     }
+
+    private bool IsTooOld(TimeSpan now) => Settings.MaxAge > TimeSpan.Zero && now - _takenAt >= Settings.MaxAge;
 }

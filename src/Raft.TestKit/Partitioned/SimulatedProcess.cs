@@ -55,7 +55,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             id.Value, Address, state.Plan.Partitions, state.Plan.Settings with { Zone = zone }, state.GroupsFrom(id), this,
             state.Plan.ChunkBytes)
         {
-            SnapshotThresholdBytes = state.Plan.Snapshots.ThresholdBytes,
+            MaxLogBytes = state.Plan.Snapshots.EffectiveMaxLogBytes,
             IsFixed = state.Plan.Kind == GroupKind.FixedMap,
             Repairs = this,
         };

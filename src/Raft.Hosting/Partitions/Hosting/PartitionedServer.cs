@@ -100,10 +100,10 @@ internal sealed class PartitionedServer
             _placement,
             PartitionClient.GroupsOf(system, client),
             replicas,
-            Math.Min(MaxChunkBytes, _settings.Admission.MaxCommandBytes / 2))
+            Math.Min(MaxChunkBytes, _settings.Admission.MaxCommandBytes / 3 * 2))
         {
             IsFixed = _settings.Kind == GroupKind.FixedMap,
-            SnapshotThresholdBytes = _settings.Snapshots.ThresholdBytes,
+            MaxLogBytes = _settings.Snapshots.EffectiveMaxLogBytes,
             Repairs = replicas,
         };
         system.ActorOf(

@@ -10,7 +10,6 @@ namespace Raft.Partitions.Messages;
 [JsonDerivedType(typeof(StartPartitionEpoch), "epoch")]
 [JsonDerivedType(typeof(ClosePartition), "close")]
 [JsonDerivedType(typeof(FreezeSlots), "freeze")]
-[JsonDerivedType(typeof(InstallSlotChunk), "take")]
 [JsonDerivedType(typeof(ConcludeMove), "conclude")]
 internal abstract record PartitionCommand;
 

@@ -4,17 +4,25 @@ namespace Raft.Partitions.Messages;
 
 /// <summary>
 /// Serializes the commands, queries, results and snapshots of partitioned groups as JSON. They need no entry in
-/// <c>raft.types</c>.
+/// <c>raft.types</c>. Only the bytes of a <see cref="SlotChunk"/> stay binary: Base64 would cost more than the rest of a move.
 /// </summary>
 internal static class PartitionJson
 {
+    // A chunk is this tag, its header as JSON, the tag again, and its bytes. The tag never occurs in UTF-8.
+    private const byte ChunkTag = 0xF7;
+
     private static readonly JsonSerializerOptions Options = new()
     {
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true,
     };
 
-    public static byte[] Write<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, Options);
+    public static byte[] Write<T>(T value) => value switch
+    {
+        SlotChunk chunk => WriteChunk(chunk),
+        InstallSlotChunk install => WriteChunk(install.Chunk),
+        _ => JsonSerializer.SerializeToUtf8Bytes(value, Options),
+    };
 
     /// <exception cref="InvalidDataException">The payload is not a valid value of this type.</exception>
     public static T Read<T>(object? payload)
@@ -31,11 +39,35 @@ internal static class PartitionJson
     {
         try
         {
-            return SlotEnvelope.BytesOf(payload) is { } bytes ? JsonSerializer.Deserialize<T>(bytes.Span, Options) : null;
+            return SlotEnvelope.BytesOf(payload) switch
+            {
+                null => null,
+                { Span: [ChunkTag, ..] } bytes => ReadChunk<T>(bytes),
+                { } bytes => JsonSerializer.Deserialize<T>(bytes.Span, Options),
+            };
         }
         catch (Exception malformed) when (malformed is JsonException or NotSupportedException)
         {
             return null;
         }
     }
+
+    private static byte[] WriteChunk(SlotChunk chunk) =>
+        [ChunkTag, .. Write(new ChunkHeader(chunk.Copy, chunk.Offset)), ChunkTag, .. chunk.Bytes.Span];
+
+    private static T? ReadChunk<T>(ReadOnlyMemory<byte> bytes)
+        where T : class
+    {
+        var rest = bytes[1..];
+        var headerLength = rest.Span.IndexOf(ChunkTag);
+        if (headerLength < 0 || JsonSerializer.Deserialize<ChunkHeader>(rest.Span[..headerLength], Options) is not { } header)
+        {
+            return null;
+        }
+
+        var chunk = new SlotChunk(header.Copy, header.Offset, rest[(headerLength + 1)..]);
+        return chunk as T ?? new InstallSlotChunk(chunk) as T;
+    }
+
+    private sealed record ChunkHeader(SlotCopyId Copy, long Offset);
 }

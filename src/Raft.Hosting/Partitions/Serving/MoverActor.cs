@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
@@ -27,7 +26,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     private const int MaxWindowBytes = 512 * 1024;
     private const int MaxWindowChunks = 16;
 
-    // The windows of a large copy that the target's snapshot does not cover yet, and that its log therefore holds in memory.
+    // The windows of a large copy that the target's snapshot does not cover yet, and that therefore fill its log.
     private readonly Queue<(long Index, int Bytes)> _uncompacted = [];
     private Confirming? _confirming;
     private bool _isBusy;
@@ -305,14 +304,14 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     {
         if (target is not null)
         {
-            _uncompacted.Enqueue((target.LastLogIndex, Base64.GetMaxEncodedToUtf8Length(pacing.SentBytes)));
+            _uncompacted.Enqueue((target.LastLogIndex, pacing.SentBytes));
             while (_uncompacted.TryPeek(out var oldest) && oldest.Index <= target.Snapshot.Index)
             {
                 _uncompacted.Dequeue();
             }
         }
 
-        var isSnapshotDue = _uncompacted.Sum(static window => (long)window.Bytes) > environment.SnapshotThresholdBytes;
+        var isSnapshotDue = _uncompacted.Sum(static window => (long)window.Bytes) > environment.MaxLogBytes / 2;
         var delay = TimeToSend(pacing.SentBytes) - (Now - _windowStartedAt)
             + (isSnapshotDue ? environment.Settings.Interval : TimeSpan.Zero);
         if (delay > TimeSpan.Zero)

@@ -15,9 +15,7 @@ namespace Raft.Partitions.Serving;
 /// <param name="Settings">The placement settings.</param>
 /// <param name="Groups">Provides access to the partition map's group and the partitions.</param>
 /// <param name="Replicas">This server's replicas.</param>
-/// <param name="ChunkBytes">
-/// The chunk size for moving slots. Base64 encoding in JSON adds a third, and the encoded chunk must fit in a command.
-/// </param>
+/// <param name="ChunkBytes">The chunk size for moving slots. A chunk and its header must fit in a command.</param>
 internal sealed record ServerEnvironment(
     string Self, string Address, int Partitions, PartitionSettings Settings, GroupAccess Groups, IReplicas Replicas,
     int ChunkBytes)
@@ -25,8 +23,8 @@ internal sealed record ServerEnvironment(
     /// <inheritdoc cref="PartitionMap.IsFixed"/>
     public bool IsFixed { get; init; }
 
-    /// <summary>The size of a partition's new log entries at which it takes a snapshot.</summary>
-    public required long SnapshotThresholdBytes { get; init; }
+    /// <summary>The size of a partition's log at which it refuses commands.</summary>
+    public required long MaxLogBytes { get; init; }
 
     /// <summary>The repairs that work on this server's files.</summary>
     public required IReplicaRepairs Repairs { get; init; }

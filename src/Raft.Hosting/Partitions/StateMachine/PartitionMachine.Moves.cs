@@ -8,7 +8,7 @@ namespace Raft.Partitions.StateMachine;
 /// </summary>
 internal sealed partial class PartitionMachine
 {
-    private const int ChunksPerSerializationStep = 4;
+    private const int ChunksPerSerializationStep = 8;
 
     private long _lastConcludedMove;
     private Frozen? _frozen;
@@ -25,6 +25,8 @@ internal sealed partial class PartitionMachine
     /// A counter that increases whenever the set of served slots changes. The simulation's invariants use it.
     /// </summary>
     public long OwnershipChanges => (2 * _lastConcludedMove) + (_isOpen ? 1 : 0) + (_frozen is null ? 0 : 1);
+
+    public bool IsStaging => _incoming is not null;
 
     private bool Freeze(FreezeSlots freeze, in Command command)
     {

@@ -9,7 +9,7 @@ namespace Raft.Partitions.StateMachine;
 /// </summary>
 internal sealed partial class PartitionMachine
     : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ITypedSource, IRestoreObserver, IStateMachineWrapper,
-        IDiskReserveRule, IQuotaReporter, IOperatorRule, ICommandFilter, IRevisionSource
+        IDiskReserveRule, IQuotaReporter, IOperatorRule, ICommandFilter, IRevisionSource, IStagingStateMachine
 {
     private readonly Func<IStateMachine> _factory;
     private readonly PayloadCodec _codec;
