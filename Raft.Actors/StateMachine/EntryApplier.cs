@@ -314,7 +314,8 @@ internal sealed class EntryApplier(
             state.Sessions.Decide(entry),
         { Kind: EntryKind.EraseResults } => state.Sessions.Decide(entry),
         { Kind: EntryKind.BeginRestore or EntryKind.RestoreBlock } =>
-            SessionVerdict.Reply(state.Replacement.ApplyStep(entry, state.Sessions.Time)),
+            SessionVerdict.Reply(
+                state.Replacement.ApplyStep(entry, state.Sessions.Time, state.Disk is null ? state.Machine.BeginRestore : null)),
         _ => SessionVerdict.Reply(new Applied(entry.Index, entry.Term, null)),
     };
 

@@ -127,7 +127,7 @@ public sealed record SnapshotSettings
     /// The maximum number of unacknowledged InstallSnapshot requests per follower. Each carries up to
     /// <see cref="ReplicationSettings.MaxBytesPerMessage"/> bytes.
     /// </summary>
-    internal int MaxMessagesInFlight { get; init; } = 8;
+    internal int MaxMessagesInFlight { get; init; } = 32;
 
     /// <summary>
     /// The number of journal events that log compaction deletes per request. If a sixteenth of the deletable events is more than

@@ -2,22 +2,17 @@ using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.Storage.Snapshots;
 
-/// <summary>Builds the state of a complete upload beside the current state, in steps between which commands run.</summary>
-internal sealed class PreparedState : IDisposable
+/// <summary>
+/// Builds the state of an upload beside the current state. It takes the bytes as they arrive, or else reads them from the
+/// complete upload, in steps between which commands run.
+/// </summary>
+internal sealed class PreparedState(IStateMachineRestore restore) : IDisposable
 {
     private const long BytesPerStep = 1024 * 1024;
 
-    private readonly IStateMachineRestore _restore;
-    private readonly IStateMachineSnapshot _content;
-    private readonly IEnumerator<ReadOnlyMemory<byte>> _chunks;
     private readonly FrameReader _frames = new();
-
-    public PreparedState(StagedUpload upload, IStateMachineRestore restore)
-    {
-        _restore = restore;
-        _content = upload.TakeSnapshot();
-        _chunks = _content.Blocks().GetEnumerator();
-    }
+    private IStateMachineSnapshot? _content;
+    private IEnumerator<ReadOnlyMemory<byte>>? _chunks;
 
     public long BytesRead { get; private set; }
 
@@ -25,21 +20,41 @@ internal sealed class PreparedState : IDisposable
     public bool IsReady { get; private set; }
 
     /// <inheritdoc cref="IPartialRestore.IsOutdated" />
-    public bool IsOutdated => _restore is IPartialRestore { IsOutdated: true };
+    public bool IsOutdated => restore is IPartialRestore { IsOutdated: true };
 
-    /// <summary>Passes the next blocks to the state machine, and throws if it rejects them.</summary>
-    public void Step()
+    /// <summary>Passes the next bytes to the state machine, and throws if it rejects them.</summary>
+    public void Add(ReadOnlyMemory<byte> bytes)
     {
+        BytesRead += bytes.Length;
+        while (_frames.TryRead(ref bytes, out var block))
+        {
+            // The library's blocks, such as the session table, belong to the group that took the snapshot.
+            if (_frames.Section == SnapshotSection.StateMachine)
+            {
+                restore.Add(block);
+            }
+        }
+    }
+
+    /// <summary>Continues with a complete upload, of which all bytes or none were added. Throws if they are rejected.</summary>
+    public void Step(StagedUpload upload)
+    {
+        if (BytesRead == 0)
+        {
+            _content ??= upload.TakeSnapshot();
+            _chunks ??= _content.Blocks().GetEnumerator();
+        }
+
         var end = BytesRead + BytesPerStep;
         while (!IsReady && BytesRead < end)
         {
-            if (_chunks.MoveNext())
+            if (_chunks?.MoveNext() == true)
             {
                 Add(_chunks.Current);
             }
             else if (_frames.IsComplete)
             {
-                _restore.Check();
+                restore.Check();
                 IsReady = true;
             }
             else
@@ -50,33 +65,20 @@ internal sealed class PreparedState : IDisposable
     }
 
     /// <summary>Reads any remaining blocks, and replaces the current state.</summary>
-    public void Install()
+    public void Install(StagedUpload upload)
     {
         while (!IsReady)
         {
-            Step();
+            Step(upload);
         }
 
-        _restore.Complete();
+        restore.Complete();
     }
 
     public void Dispose()
     {
-        _chunks.Dispose();
-        _content.Dispose();
-        _restore.Dispose();
-    }
-
-    private void Add(ReadOnlyMemory<byte> bytes)
-    {
-        BytesRead += bytes.Length;
-        while (_frames.TryRead(ref bytes, out var block))
-        {
-            // The library's blocks, such as the session table, belong to the group that took the snapshot.
-            if (_frames.Section == SnapshotSection.StateMachine)
-            {
-                _restore.Add(block);
-            }
-        }
+        _chunks?.Dispose();
+        _content?.Dispose();
+        restore.Dispose();
     }
 }

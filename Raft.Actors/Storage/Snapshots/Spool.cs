@@ -21,6 +21,7 @@ internal sealed class Spool(string? directory) : IDisposable
     private readonly XxHash128 _hash = new();
     private SafeFileHandle? _tail;
     private long _syncedLength;
+    private long _releasedLength;
     private bool _isDisposed;
 
     // The owner and each open snapshot. Snapshots are read and disposed on other threads, and may outlive the owner.
@@ -54,6 +55,16 @@ internal sealed class Spool(string? directory) : IDisposable
         {
             DurableFile.Sync(_tail, directory!);
             _syncedLength = Length;
+        }
+    }
+
+    /// <summary>Releases the synced bytes from the page cache. Reading them still works, but needs the disk.</summary>
+    public void ReleaseCache()
+    {
+        if (_syncedLength > _releasedLength)
+        {
+            PageCache.Release(_tail!);
+            _releasedLength = _syncedLength;
         }
     }
 

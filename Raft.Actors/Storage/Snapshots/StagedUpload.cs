@@ -38,6 +38,7 @@ internal sealed class StagedUpload(string? directory, Action<Exception> onWriteF
         try
         {
             _spool.SyncIfDue();
+            _spool.ReleaseCache();
             _spool.Append(chunk);
             return true;
         }

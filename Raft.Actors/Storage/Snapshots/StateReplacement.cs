@@ -8,8 +8,8 @@ namespace Raft.Actors.Storage.Snapshots;
 /// size.
 /// </summary>
 /// <remarks>
-/// A replica can prepare the new state before the completion entry, which shows that it is readable and fits. The prepared state
-/// is not replicated: a replica without one reads the upload when it applies that entry, with the same result.
+/// A replica prepares the new state while the chunks arrive, which shows that it is readable and fits. The prepared state is not
+/// replicated: a replica without one reads the upload when it is asked or applies the completion entry, with the same result.
 /// </remarks>
 /// <param name="resources">The disk and the memory to use.</param>
 /// <param name="onWriteFailed">Reports that an upload cannot be written to disk.</param>
@@ -59,6 +59,10 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         {
             Reset();
         }
+        else if (IsReceiving(_id) && time - _touchedAt > IdleTimeoutMilliseconds)
+        {
+            DiscardPrepared();
+        }
     }
 
     /// <summary>
@@ -66,13 +70,15 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
     /// </summary>
     /// <param name="entry">The committed entry.</param>
     /// <param name="time">The current log time, in milliseconds.</param>
-    public IRaftReply ApplyStep(LogEntry entry, long time) => RestoreFormat.Decode(entry.Kind, entry.Data) switch
-    {
-        BeginRestore begin => Begin(entry.Index, begin, time),
-        RestoreBlock block => Add(block, time),
-        CancelRestore cancel => Cancel(cancel.RestoreId),
-        var step => throw new InvalidOperationException($"unexpected restore step {step}"),
-    };
+    /// <param name="beginRestore">Starts a restore in the state machine; null to prepare nothing yet.</param>
+    public IRaftReply ApplyStep(LogEntry entry, long time, Func<IStateMachineRestore>? beginRestore = null) =>
+        RestoreFormat.Decode(entry.Kind, entry.Data) switch
+        {
+            BeginRestore begin => Begin(entry.Index, begin, time),
+            RestoreBlock block => Add(block, time, beginRestore),
+            CancelRestore cancel => Cancel(cancel.RestoreId),
+            var step => throw new InvalidOperationException($"unexpected restore step {step}"),
+        };
 
     /// <summary>Returns how far this replica is from being able to complete a restore, or why it never will be.</summary>
     public IRaftReply GetReadiness(long id)
@@ -103,12 +109,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
             return false;
         }
 
-        if (TryStep(begin) is { } problem)
-        {
-            DiscardPrepared();
-            _refusal = new RestoreRefused(problem, Outcome.NotDone);
-        }
-
+        ContinuePreparing(begin, prepared => prepared.Step(_upload!));
         return _prepared is { IsReady: false };
     }
 
@@ -172,8 +173,8 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
             DiscardPrepared();
         }
 
-        _prepared ??= new PreparedState(_upload!, begin());
-        _prepared.Install();
+        _prepared ??= new PreparedState(begin());
+        _prepared.Install(_upload!);
         _completedId = _id;
         _completed = new SnapshotRestored(entry.Index, entry.Term, Bytes);
         Reset();
@@ -247,7 +248,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         return new RestoreBegun(id, 0);
     }
 
-    private IRaftReply Add(RestoreBlock block, long time)
+    private IRaftReply Add(RestoreBlock block, long time, Func<IStateMachineRestore>? begin)
     {
         if (_target is not { } target || block.RestoreId != _id)
         {
@@ -258,6 +259,10 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         if (block.Offset == Bytes && block.Bytes.Length <= target.Bytes - Bytes)
         {
             Append(block.Bytes);
+            if (begin is not null && block.Offset == (_prepared?.BytesRead ?? 0))
+            {
+                ContinuePreparing(begin, prepared => prepared.Add(block.Bytes));
+            }
         }
 
         return new RestoreBlockAccepted(_id, Bytes);
@@ -281,13 +286,22 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
 
     private bool IsReceiving(long id) => id == _id && Bytes < _target?.Bytes;
 
+    private void ContinuePreparing(Func<IStateMachineRestore> begin, Action<PreparedState> step)
+    {
+        if (TryStep(begin, step) is { } problem)
+        {
+            DiscardPrepared();
+            _refusal = new RestoreRefused(problem, Outcome.NotDone);
+        }
+    }
+
     /// <summary>Reads more of the upload, and returns why its state cannot be used, or null.</summary>
-    private string? TryStep(Func<IStateMachineRestore> begin)
+    private string? TryStep(Func<IStateMachineRestore> begin, Action<PreparedState> step)
     {
         try
         {
-            _prepared ??= new PreparedState(_upload!, begin());
-            _prepared.Step();
+            _prepared ??= new PreparedState(begin());
+            step(_prepared);
             return resources.FindHeapShortage(0);
         }
         catch (MalformedMessageException exception)

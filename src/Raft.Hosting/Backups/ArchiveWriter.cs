@@ -36,7 +36,7 @@ internal sealed class ArchiveWriter(Stream output)
             T result;
             await using (file.ConfigureAwait(false))
             {
-                var writer = new ArchiveWriter(file) { Sync = () => DurableFile.Sync(file.SafeFileHandle, partial) };
+                var writer = new ArchiveWriter(file) { Sync = SyncFile };
                 result = await write(writer).ConfigureAwait(false);
                 await writer._syncing.ConfigureAwait(false);
                 writer.Sync();
@@ -49,6 +49,12 @@ internal sealed class ArchiveWriter(Stream output)
         finally
         {
             File.Delete(partial);
+        }
+
+        void SyncFile()
+        {
+            DurableFile.Sync(file.SafeFileHandle, partial);
+            PageCache.Release(file.SafeFileHandle);
         }
     }
 

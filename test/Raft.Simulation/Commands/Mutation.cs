@@ -481,7 +481,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         ForProduct("recovery: another state machine's archive is restored", "StateMachine/RestorePreparation.cs",
             "name != state.StateMachineName", "name.Length < 0")
             with { Needs = "ledger,wrong restore" },
-        ForProduct("recovery: an unreadable archive is restored", "Storage/Snapshots/PreparedState.cs", "_restore.Check();", "")
+        ForProduct("recovery: an unreadable archive is restored", "Storage/Snapshots/PreparedState.cs", "restore.Check();", "")
             with { Needs = "ledger,wrong restore" },
         ForProduct("recovery: a forced recovery starts no epoch", "StateMachine/EntryApplier.cs",
             "(previousTerm, entry.Term)", "(previousTerm, previousTerm)")
