@@ -192,6 +192,9 @@ internal sealed partial class RaftNode
             case ReplacementChecked result:
                 _restores.OnReplacementChecked(result, _leader?.Admission);
                 return true;
+            case ChunksStored stored:
+                _snapshotInstaller.OnChunksStored(stored);
+                return true;
             case SnapshotStored stored when _snapshotInstaller.IsReceiving(stored.Snapshot):
                 _snapshotInstaller.OnStored(stored.Snapshot);
                 return true;

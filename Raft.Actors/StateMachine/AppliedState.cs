@@ -64,6 +64,10 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
             "{Server} failed to stage a restore in {Directory}, and keeps it in memory: {Reason}",
             replica.Settings.PersistenceId, replica.Resources.Directory, failure.Message));
 
+    /// <summary>Starts to build the state of a snapshot beside this one.</summary>
+    public StateRestoration BeginRestoration(RestoreState request) =>
+        new(request, SessionBlocks.BeginRestore(replica.Codec, ReplaceSessions), Machine.BeginRestore, NewReplacement(replica));
+
     public void AdvanceTo(long index, long term)
     {
         LastApplied = index;

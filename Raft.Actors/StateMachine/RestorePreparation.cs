@@ -4,7 +4,8 @@ namespace Raft.Actors.StateMachine;
 
 /// <summary>Determines whether the state of a manual restore works and fits on this replica, without changing anything.</summary>
 internal sealed class RestorePreparation(
-    ReplicaContext replica, StateCondition condition, AppliedState state, SnapshotRestorer restorer)
+    ReplicaContext replica, StateCondition condition, AppliedState state, SnapshotRestorer restorer,
+    SnapshotPreloader preloader)
 {
     // An upload is in its temporary file, in the newest snapshot, and in the snapshot that is being written.
     private const int CopiesOfUpload = 3;
@@ -17,7 +18,8 @@ internal sealed class RestorePreparation(
     // The restore for which a ReplicaTick.Prepare is in the mailbox; null if there is none.
     private long? _preparing;
 
-    private bool CanPrepare => state.Disk is null && condition.Fault is null && !condition.IsUnavailable;
+    private bool CanPrepare =>
+        state.Disk is null && condition.Fault is null && !condition.IsUnavailable && !preloader.IsPreloading;
 
     public void OnCheckRestore(RestoreCheckRequested check)
     {

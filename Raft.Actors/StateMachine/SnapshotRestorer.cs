@@ -9,7 +9,7 @@ namespace Raft.Actors.StateMachine;
 /// <summary>Restores the state from a snapshot, and holds back the entries that are committed meanwhile.</summary>
 internal sealed class SnapshotRestorer(
     ReplicaContext replica, StateCondition condition, AppliedState state, StoredMarks marks, TimedCommands timedCommands,
-    ReplicaChecks checks, DurableState durable, StateFetcher fetcher)
+    ReplicaChecks checks, DurableState durable, StateFetcher fetcher, SnapshotPreloader preloader)
 {
     private readonly List<ApplyCommitted> _deferred = [];
     private StateRestoration? _restoration;
@@ -40,11 +40,8 @@ internal sealed class SnapshotRestorer(
             return;
         }
 
-        _restoration = new StateRestoration(
-            restore with { LibraryOnly = restore.LibraryOnly && state.Disk is null },
-            SessionBlocks.BeginRestore(replica.Codec, state.ReplaceSessions),
-            state.Machine.BeginRestore,
-            AppliedState.NewReplacement(replica));
+        _restoration = preloader.Take(restore.Snapshot)
+            ?? state.BeginRestoration(restore with { LibraryOnly = restore.LibraryOnly && state.Disk is null });
         LoadNextChunk();
     }
 
@@ -84,18 +81,13 @@ internal sealed class SnapshotRestorer(
     {
         if (_restoration is { } restoration)
         {
-            Load(restoration.Snapshot, restoration.NextChunk);
+            replica.Snapshots.Load(restoration.Snapshot, restoration.NextChunk, replica.Self);
         }
     }
 
-    private void Load(StoredSnapshot snapshot, int chunk) =>
-        replica.Snapshots.Store.Tell(replica.Snapshots.Keys.Load(snapshot.Number, chunk), replica.Self);
-
     public void OnChunkLoaded(LoadSnapshotResult loaded)
     {
-        // Ignore a chunk that was loaded for a superseded restore.
-        if (_restoration is not { } restoration
-            || loaded.ToSequenceNr != SnapshotKeys.SequenceNr(restoration.Snapshot.Number, restoration.NextChunk))
+        if (_restoration is not { } restoration || !restoration.IsNextChunk(loaded))
         {
             return;
         }
@@ -103,7 +95,7 @@ internal sealed class SnapshotRestorer(
         // The store reads the next chunk while the state machine takes this one.
         if (restoration.NextChunk < restoration.Snapshot.Chunks)
         {
-            Load(restoration.Snapshot, restoration.NextChunk + 1);
+            replica.Snapshots.Load(restoration.Snapshot, restoration.NextChunk + 1, replica.Self);
         }
 
         bool isDone;
@@ -203,6 +195,7 @@ internal sealed class SnapshotRestorer(
     private void FailRestore(StoredSnapshot snapshot, string reason)
     {
         EndRestoration();
+        preloader.Cancel();
         foreach (var pending in _deferred.SelectMany(static committed => committed.Replies))
         {
             pending.Client.Tell(new StateMachineFailed(pending.Index, reason, Outcome.Unknown));

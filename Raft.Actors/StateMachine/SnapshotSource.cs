@@ -8,4 +8,8 @@ namespace Raft.Actors.StateMachine;
 /// <param name="MinBackoff">The initial delay before an unreachable store is retried. It doubles with each failure.</param>
 /// <param name="MaxBackoff">The maximum retry delay.</param>
 /// <param name="Seed">The seed for the backoff's jitter.</param>
-internal sealed record SnapshotSource(IActorRef Store, SnapshotKeys Keys, TimeSpan MinBackoff, TimeSpan MaxBackoff, int Seed);
+internal sealed record SnapshotSource(IActorRef Store, SnapshotKeys Keys, TimeSpan MinBackoff, TimeSpan MaxBackoff, int Seed)
+{
+    public void Load(StoredSnapshot snapshot, int chunk, IActorRef replyTo) =>
+        Store.Tell(Keys.Load(snapshot.Number, chunk), replyTo);
+}

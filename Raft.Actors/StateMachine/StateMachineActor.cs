@@ -31,6 +31,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private readonly StateSenders _senders;
     private readonly DurableState _durable;
     private readonly StateFetcher _fetcher;
+    private readonly SnapshotPreloader _preloader;
     private readonly SnapshotRestorer _restorer;
     private readonly RestorePreparation _preparation;
     private readonly StateEraser _eraser;
@@ -56,8 +57,9 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _senders = new(_replica, _state);
         _durable = new(_replica, _condition, _state, _timedCommands, _readers, _scrubs, _quarantine, _senders);
         _fetcher = new(_replica, _condition, _state, _marks, _timedCommands, _durable);
-        _restorer = new(_replica, _condition, _state, _marks, _timedCommands, _checks, _durable, _fetcher);
-        _preparation = new(_replica, _condition, _state, _restorer);
+        _preloader = new(_replica, _state);
+        _restorer = new(_replica, _condition, _state, _marks, _timedCommands, _checks, _durable, _fetcher, _preloader);
+        _preparation = new(_replica, _condition, _state, _restorer, _preloader);
         _eraser = new(_replica, _condition, _state, _quarantine);
         _held = new(_replica);
         _logReader = new(environment.Settings, Context.Parent, Context.ActorOf);
@@ -159,6 +161,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _relay.Stop();
         using (_state.Disk)
         {
+            _preloader.Cancel();
             _restorer.Abort();
             _state.Replacement.Dispose();
             _fetcher.Abort();
@@ -268,10 +271,15 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             case ReplicaTick.Prepare:
                 _preparation.ContinuePreparing();
                 break;
+            case ChunksStored stored:
+                OnChunksStored(stored);
+                break;
             case LoadSnapshotResult loaded:
+                _preloader.OnChunkLoaded(loaded);
                 _restorer.OnChunkLoaded(loaded);
                 break;
             case LoadSnapshotFailed failed:
+                _preloader.Cancel();
                 _restorer.OnChunkLoadFailed(failed);
                 break;
             case ReplicaTick.Load:
@@ -364,6 +372,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 _fetcher.OnFetchTimeout();
                 break;
             case AbandonSnapshot:
+                _preloader.Cancel();
                 _fetcher.EndFetch();
                 break;
             case SendState send:
@@ -410,6 +419,12 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             return;
         }
 
+        // An entry may begin a manual restore, and a state machine has only one restore at a time.
+        if (committed.CommitIndex > _state.LastApplied)
+        {
+            _preloader.Cancel();
+        }
+
         _replica.Changes?.Group = committed.Group;
         var nextReply = 0;
         try
@@ -433,6 +448,15 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             // undecided.
             var reason = _condition.Fault?.Cause.Message ?? _condition.Isolation?.Reason ?? "an earlier entry may be skipped";
             pending.Client.Tell(new StateMachineFailed(pending.Index, reason, Outcome.Unknown));
+        }
+    }
+
+    private void OnChunksStored(ChunksStored stored)
+    {
+        // A state on disk is restored in place.
+        if (_state.Machine is not IDurableStateMachine && _condition.Fault is null && !_restorer.IsRestoring)
+        {
+            _preloader.OnChunksStored(stored);
         }
     }
 

@@ -417,11 +417,6 @@ internal sealed class SnapshotCoordinator(
         {
             ClearFailed(pending);
             outbox.Tell(retained.Snapshotter, new AbandonSnapshot(pending.Number));
-            if (pending.FirstChunk is { } first && Checkpoint.Is(first.Content))
-            {
-                machine.Tell(new AbandonSnapshot(pending.Number));
-            }
-
             RespondToWaiting(new SnapshotNotTaken(reason));
         }
     }
@@ -432,11 +427,19 @@ internal sealed class SnapshotCoordinator(
         var first = pending.FirstChunk;
         observations.PublishSnapshotProgress(
             SnapshotActivity.Failed, first?.Header.From ?? default, first?.Content.Index ?? 0, 0, 0);
-        Pending = null;
+        Discard();
     }
 
-    /// <summary>Discards a received snapshot that is fully stored but no longer of use.</summary>
-    public void Discard() => Pending = null;
+    /// <summary>Forgets the pending snapshot, and releases what the state machine has read or fetched of it.</summary>
+    public void Discard()
+    {
+        if (Pending is { IsReceived: true } received)
+        {
+            machine.Tell(new AbandonSnapshot(received.Number));
+        }
+
+        Pending = null;
+    }
 
     /// <summary>Responds to the clients that are waiting for a snapshot.</summary>
     public void RespondToWaiting(IRaftReply response)

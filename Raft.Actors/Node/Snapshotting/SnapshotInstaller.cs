@@ -196,6 +196,15 @@ internal sealed class SnapshotInstaller(
     public bool IsReceiving(StoredSnapshot snapshot) =>
         snapshots.Pending is { IsReceived: true, IsStored: false } pending && pending.Number == snapshot.Number;
 
+    /// <summary>Lets the state machine load the stored part of the snapshot being received.</summary>
+    public void OnChunksStored(ChunksStored stored)
+    {
+        if (IsReceiving(stored.Snapshot) && machine.Version.Supports(stored.Snapshot))
+        {
+            machine.Tell(stored);
+        }
+    }
+
     /// <summary>
     /// Installs a fully stored snapshot. The snapshot of an on-disk state machine is only a checkpoint without the state, so
     /// it is installed once the on-disk state has reached the checkpoint's index.

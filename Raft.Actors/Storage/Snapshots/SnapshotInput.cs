@@ -102,6 +102,9 @@ internal sealed class ReceivedSnapshotInput(
 
     public override bool IsAtEnd => Packer.Bytes == content.Bytes && !Packer.HasBufferedBytes;
 
+    /// <summary>The snapshot as it will be stored, if it arrives intact.</summary>
+    public StoredSnapshot Expected { get; } = new(content, number, (int)((content.Bytes - 1) / chunkBytes) + 1, chunkBytes);
+
     /// <summary>
     /// Accepts an InstallSnapshot message if it starts at the next expected offset. Otherwise responds with the offset
     /// reached so far.

@@ -76,6 +76,11 @@ internal sealed record ReceiveChunk(long Number, InstallSnapshot Chunk, IActorRe
 /// <summary>Instructs the snapshotter to abandon the snapshot that it is writing or receiving.</summary>
 internal sealed record AbandonSnapshot(long Number);
 
+/// <summary>Notifies the node, and then the state machine actor, that a received snapshot is stored in part.</summary>
+/// <param name="Snapshot">The snapshot as it will be stored.</param>
+/// <param name="Chunks">The number of its first chunks that can be loaded. The last one is never among them.</param>
+internal sealed record ChunksStored(StoredSnapshot Snapshot, int Chunks);
+
 /// <summary>Notifies the node that the snapshot is completely stored.</summary>
 internal sealed record SnapshotStored(StoredSnapshot Snapshot);
 

@@ -22,6 +22,8 @@ internal sealed class Snapshotter : UntypedActor
     private readonly SnapshotSweep _sweep;
     private SnapshotInput? _input;
     private int _inFlight;
+    private int _storedChunks;
+    private int _highestStoredChunk;
     private (long Number, IActorRef Reader)? _readBack;
 
     public Snapshotter(RaftSettings settings, IActorRef store)
@@ -60,6 +62,7 @@ internal sealed class Snapshotter : UntypedActor
                 if (IsCurrentSnapshot(saved.Metadata))
                 {
                     _inFlight--;
+                    ReportStored(SnapshotKeys.Parse(saved.Metadata.SequenceNr).Chunk);
                     Pump();
                 }
 
@@ -109,6 +112,19 @@ internal sealed class Snapshotter : UntypedActor
     private bool IsCurrentSnapshot(SnapshotMetadata metadata) =>
         _input is { } input && SnapshotKeys.Parse(metadata.SequenceNr).Number == input.Number;
 
+    private void ReportStored(int chunk)
+    {
+        _storedChunks++;
+        _highestStoredChunk = Math.Max(_highestStoredChunk, chunk);
+
+        // A store may complete writes out of order.
+        var hasGap = _highestStoredChunk > _storedChunks;
+        if (!hasGap && _input is ReceivedSnapshotInput { Expected: var snapshot } && _storedChunks < snapshot.Chunks)
+        {
+            Context.Parent.Tell(new ChunksStored(snapshot, _storedChunks));
+        }
+    }
+
     private void Begin(SnapshotInput input)
     {
         Reset();
@@ -121,6 +137,8 @@ internal sealed class Snapshotter : UntypedActor
         _input?.Dispose();
         _input = null;
         _inFlight = 0;
+        _storedChunks = 0;
+        _highestStoredChunk = 0;
         if (_readBack is { } readBack)
         {
             Context.Stop(readBack.Reader);

@@ -110,9 +110,10 @@ internal sealed class Spool(string? directory) : IDisposable
 
     private void Release()
     {
-        if (Interlocked.Decrement(ref _references) == 0)
+        if (Interlocked.Decrement(ref _references) == 0 && _tail is not null)
         {
-            _tail?.Dispose();
+            // Closing frees the file's blocks, which takes a second per gigabyte. Commands must not wait for that.
+            ThreadPool.UnsafeQueueUserWorkItem(static tail => tail.Dispose(), _tail, preferLocal: false);
         }
     }
 

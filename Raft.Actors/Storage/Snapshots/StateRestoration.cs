@@ -37,6 +37,10 @@ internal sealed class StateRestoration(
     /// <summary>The number of consecutive failures to reach the store.</summary>
     public int LoadFailures { get; set; }
 
+    /// <summary>Returns false for a chunk that was loaded twice, or for a superseded restore.</summary>
+    public bool IsNextChunk(LoadSnapshotResult loaded) =>
+        loaded.ToSequenceNr == SnapshotKeys.SequenceNr(Snapshot.Number, NextChunk);
+
     /// <summary>Processes a loaded chunk.</summary>
     /// <returns>Whether the restore is complete.</returns>
     public bool AddChunk(LoadSnapshotResult response)
