@@ -45,7 +45,8 @@ try
         ["entity-node", var hocon] => await EntityNode.RunAsync(hocon),
         ["node", .. var options] => await BenchmarkNode.RunAsync(options),
         ["hog", .. var options] => await SteadyCommand.HogAsync(options),
-        ["dotnext-node", .. var options] => await DotNextNode.RunAsync(options),
+        ["dotnext-node", .. var options] => await DotNextNode.RunAsync(options, sendsRecords: false),
+        ["dotnext-records-node", .. var options] => await DotNextNode.RunAsync(options, sendsRecords: true),
         ["kommander-node", .. var options] => await KommanderNode.RunAsync(options),
         _ => Usage(),
     };

@@ -11,6 +11,7 @@ internal sealed class SideCatalog(string hocon) : IDisposable
 {
     public const string Usage = """
         client, follower: RaftClient in the leader's or a follower's process; tls, sqlite, five: variants of client
+        records: RaftClient sends records to a typed state machine; dotnext-records: DotNext with the same JSON
         actors: actors that send to the node; json, hyperion: the same with records as commands
         group: one group of AddRaft; partitions: eight, with clients at their leaders; anywhere: eight, with any key
         slow-group, slow-partitions: with 5 ms per fsync (needs cc)
@@ -37,12 +38,15 @@ internal sealed class SideCatalog(string hocon) : IDisposable
             },
             "sqlite" => Client("raft.storage.provider = sqlite"),
             "five" => Client(string.Empty, servers: 5),
+            "records" => Client($"{Booking.SettingsFor("json")}\nbenchmark.state-machine = typed"),
             "actors" => Side.Ours(name, Servers, hocon, executable),
             "json" or "hyperion" => Side.Ours(name, Servers, $"{Booking.SettingsFor(kind)}\n{hocon}", executable),
             "group" or "slow-group" => Hosted(0, ClientPlacement.PartitionLeaders),
             "partitions" or "slow-partitions" => Hosted(Partitions, ClientPlacement.PartitionLeaders),
             "anywhere" => Hosted(Partitions, ClientPlacement.Anywhere),
             "dotnext" => Side.DotNext(Servers),
+            "dotnext-records" => new(name, static directory =>
+                new DotNextGroup(directory, Servers, DotNextGroup.DefaultTimeouts) { SendsRecords = true }),
             "kommander" => new("Kommander", static directory => new KommanderGroup(directory, Servers)),
             "kommander-partitions" => new(name, static directory => new KommanderGroup(directory, Servers, Partitions))
             {

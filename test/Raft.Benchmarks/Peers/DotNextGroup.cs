@@ -14,10 +14,13 @@ internal sealed class DotNextGroup(
 {
     public static readonly (int Lower, int Upper) DefaultTimeouts = (150, 300);
 
+    /// <summary>Whether each command is a booking that the client serializes, and that every server deserializes.</summary>
+    public bool SendsRecords { get; init; }
+
     protected override string[] CommandOf(int index) =>
     [
         BenchmarkExecutable,
-        "dotnext-node",
+        SendsRecords ? "dotnext-records-node" : "dotnext-node",
         Directory.CreateDirectory(DirectoryOf(index)).FullName,
         index.ToString(CultureInfo.InvariantCulture),
         electionTimeouts.Lower.ToString(CultureInfo.InvariantCulture),

@@ -1,6 +1,8 @@
+using System.Text.Json;
 using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
 using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
+using Raft.Benchmarks.Load;
 using IDotNextStateMachine = DotNext.Net.Cluster.Consensus.Raft.StateMachine.IStateMachine;
 
 namespace Raft.Benchmarks.Peers;
@@ -42,9 +44,11 @@ internal sealed class DotNextLog(string directory, IDotNextStateMachine stateMac
 }
 
 /// <summary>A minimal state machine that counts commands.</summary>
-internal sealed class DotNextCounter : IDotNextStateMachine
+internal sealed class DotNextCounter(bool readsRecords) : IDotNextStateMachine
 {
     private long _count;
+
+    public bool ReadsRecords => readsRecords;
 
     public long Count => Volatile.Read(ref _count);
 
@@ -54,6 +58,12 @@ internal sealed class DotNextCounter : IDotNextStateMachine
 
     ValueTask<long> IDotNextStateMachine.ApplyAsync(LogEntry entry, CancellationToken token)
     {
+        if (readsRecords && entry.TryGetPayload(out var payload) && !payload.IsEmpty && payload.FirstSpan[0] == '{')
+        {
+            var reader = new Utf8JsonReader(payload);
+            _ = JsonSerializer.Deserialize<Booking>(ref reader);
+        }
+
         Volatile.Write(ref _count, _count + 1);
         return ValueTask.FromResult(entry.Index);
     }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Text.Json;
 using DotNext.Net.Cluster.Consensus.Raft;
 using DotNext.Net.Cluster.Consensus.Raft.Membership;
 using Raft.Benchmarks.Failover;
@@ -33,7 +34,7 @@ internal sealed class DotNextNode
     /// Runs the server. The arguments are the directory, the server's index, the bounds of the election timeout, and the
     /// ports of all servers.
     /// </summary>
-    public static async Task<int> RunAsync(string[] options)
+    public static async Task<int> RunAsync(string[] options, bool sendsRecords)
     {
         var numbers = options[1..].Select(static text => int.Parse(text, CultureInfo.InvariantCulture)).ToArray();
         var servers = numbers[3..].Select(static port => new IPEndPoint(IPAddress.Loopback, port)).ToArray();
@@ -49,7 +50,7 @@ internal sealed class DotNextNode
         Array.ForEach(servers, server => members.Add(server));
         members.Build();
 
-        var counter = new DotNextCounter();
+        var counter = new DotNextCounter(sendsRecords);
         await using var log = new DotNextLog(options[0], counter);
         await using var cluster = new RaftCluster(configuration) { AuditTrail = log };
         await cluster.StartAsync(CancellationToken.None);
@@ -92,7 +93,7 @@ internal sealed class DotNextNode
 
     private async Task<bool> WriteAsync(byte[] command)
     {
-        await _cluster.ReplicateAsync(command);
+        await _cluster.ReplicateAsync(_counter.ReadsRecords ? JsonSerializer.SerializeToUtf8Bytes(Booking.Sample) : command);
         return true;
     }
 

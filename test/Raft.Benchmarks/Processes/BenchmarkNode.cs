@@ -69,12 +69,12 @@ internal sealed class BenchmarkNode
             .AddMeter(RaftTelemetry.MeterName, "System.Runtime").AddPrometheusExporter().Build();
         using var storage = RaftStorage.Open(RaftStorageSettings.Create(config), settings.ServerId, groups);
         var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
-        var isKeyValue = config.GetString("benchmark.state-machine", "count") == "key-value";
+        var machine = config.GetString("benchmark.state-machine", "count");
         var started = groups.Select(group => RaftExtension.Get(system).Start(
             settings with { Group = group },
-            () => isKeyValue ? new KeyValueStateMachine() : new CountingStateMachine())).ToArray();
+            () => CreateStateMachine(machine))).ToArray();
         var node = new BenchmarkNode(
-            system, started, isKeyValue, config.GetString("benchmark.commands", "bytes") == "objects");
+            system, started, machine == "key-value", config.GetString("benchmark.commands", "bytes") == "objects");
         while (await Console.In.ReadLineAsync() is { } line && line != "quit")
         {
             Console.WriteLine(await node.HandleCommandAsync(line.Split(' ')));
@@ -83,6 +83,13 @@ internal sealed class BenchmarkNode
         await system.Terminate();
         return 0;
     }
+
+    private static IStateMachine CreateStateMachine(string name) => name switch
+    {
+        "key-value" => new KeyValueStateMachine(),
+        "typed" => new BookingCounter(),
+        _ => new CountingStateMachine(),
+    };
 
     private async Task<string> HandleCommandAsync(string[] command) => command switch
     {
@@ -248,7 +255,7 @@ internal sealed class BenchmarkNode
             warmUp,
             seconds,
             () => TryAsync(client.ReadAsync(ReadOnlyMemory<byte>.Empty)),
-            command => TryAsync(client.ApplyAsync(command)));
+            command => TryAsync(client.ApplyAsync(_sendsObjects ? Booking.Sample : (object)command)));
     }
 
     private static async Task<bool> TryAsync(Task request)
