@@ -344,7 +344,7 @@ public sealed partial class RaftClient
         _codec ??= RaftSerialization.FindCodecOf(Actor);
         try
         {
-            return _codec is null ? value : new CapturedObject(_codec.EncodeRequest(value));
+            return _codec is null ? value : _codec.Capture(value);
         }
         catch (PayloadException cause)
         {

@@ -53,7 +53,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
         try
         {
             var (payload, copy) = codec.EncodeResult(result);
-            return new CapturedObject(payload) { Copy = copy };
+            return new CapturedObject(payload, copy);
         }
         catch (PayloadException failure)
         {
@@ -89,7 +89,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
 
     private object? DecodeResult(object? captured) => captured switch
     {
-        CapturedObject fresh => fresh.Copy ?? codec.DecodeResult(fresh.Payload),
+        CapturedObject fresh => fresh.TakeCopy() ?? codec.DecodeResult(fresh.Payload),
         EncodedPayload encoded => codec.DecodeResult(encoded),
         PayloadException cause =>
             throw new PayloadException($"the server failed to serialize the result: {cause.Message}", cause),

@@ -32,10 +32,13 @@ internal sealed class JsonContract
     // Slower, and less precise in its errors, so it is used only for a value that has shared objects.
     private readonly Lazy<JsonSerializerOptions> _sharing;
 
+    private readonly Lazy<JsonSerializerOptions> _counting;
+
     private JsonContract(bool keepsNulls)
     {
         _plain = CreateOptions(keepsNulls, allowsSharing: false);
-        _sharing = new(() => CreateOptions(keepsNulls, allowsSharing: true));
+        _sharing = new(() => CreateOptions(keepsNulls, allowsSharing: true, SharedObjects.AllowInProperties));
+        _counting = new(() => CreateOptions(keepsNulls, allowsSharing: false, UnknownMembers.CountProperties));
     }
 
     /// <summary>
@@ -102,7 +105,7 @@ internal sealed class JsonContract
     public static bool IsImmutableArray(Type type) =>
         type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ImmutableArray<>);
 
-    public static bool IsDefaultImmutableArray(object? value) => value is System.Collections.IList and ValueType
+    public static bool IsDefaultImmutableArray(object? value) => value is ValueType and System.Collections.IList
         && IsImmutableArray(value.GetType()) && value.Equals(RuntimeHelpers.GetUninitializedObject(value.GetType()));
 
     /// <summary>Returns whether UTF-8 can hold a string, which it can unless half of a surrogate pair is missing.</summary>
@@ -153,10 +156,31 @@ internal sealed class JsonContract
     {
         using var shared = JsonEnvelope.HasSharedValue(json) ? new SharedObjects(shared: null) : null;
         var options = shared is null ? _plain : _sharing.Value;
-        return JsonSerializer.Deserialize(json, options.GetTypeInfo(type)) ?? throw new JsonException("the value is null");
+        return Deserialize(json, options.GetTypeInfo(type));
     }
 
-    private static JsonSerializerOptions CreateOptions(bool keepsNulls, bool allowsSharing)
+    /// <summary>Deserializes a value like <see cref="Read(ReadOnlySpan{byte}, Type)"/>.</summary>
+    /// <param name="json">The JSON.</param>
+    /// <param name="type">The type to deserialize it as.</param>
+    /// <param name="isFullyKnown">Whether the JSON certainly has no property or enum value that the type lacks.</param>
+    public object Read(ReadOnlySpan<byte> json, Type type, out bool isFullyKnown)
+    {
+        isFullyKnown = false;
+        if (JsonEnvelope.HasSharedValue(json))
+        {
+            return Read(json, type);
+        }
+
+        var unknownBefore = UnknownMembers.Count;
+        var value = Deserialize(json, _counting.Value.GetTypeInfo(type));
+        isFullyKnown = UnknownMembers.Count == unknownBefore;
+        return value;
+    }
+
+    private static object Deserialize(ReadOnlySpan<byte> json, JsonTypeInfo info) =>
+        JsonSerializer.Deserialize(json, info) ?? throw new JsonException("the value is null");
+
+    private static JsonSerializerOptions CreateOptions(bool keepsNulls, bool allowsSharing, Action<JsonTypeInfo>? modifier = null)
     {
         var resolver = new DefaultJsonTypeInfoResolver
         {
@@ -167,9 +191,9 @@ internal sealed class JsonContract
                 info => MissingProperties.Allow(info, keepsNulls),
             },
         };
-        if (allowsSharing)
+        if (modifier is not null)
         {
-            resolver.Modifiers.Add(SharedObjects.AllowInProperties);
+            resolver.Modifiers.Add(modifier);
         }
 
         var options = new JsonSerializerOptions

@@ -103,6 +103,8 @@ internal sealed class JsonShape
     /// <summary>The derived types, by their discriminators.</summary>
     public Dictionary<string, JsonShape> Derived { get; } = new(StringComparer.Ordinal);
 
+    private bool IsConvertedEnum { get; init; }
+
     private IEnumerable<(string Label, JsonShape Shape)> Children => Properties
         .Select(property => ($"{(_omittable.Contains(property.Key) ? '?' : '.')}{property.Key}", property.Value))
         .Concat(Derived.Select(static derived => ($"${derived.Key}", derived.Value)))
@@ -145,6 +147,7 @@ internal sealed class JsonShape
         {
             Type = info.Type,
             Enum = hasMembers ? new EnumShape(info.Type) : null,
+            IsConvertedEnum = hasMembers && info.Converter.GetType().Assembly != typeof(JsonShape).Assembly,
             RemovedProperties = [.. info.Type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static one => one.Name)],
             KeepsUnknownProperties = info.Properties.Any(static property => property.IsExtensionData),
         };
@@ -181,6 +184,9 @@ internal sealed class JsonShape
 
     /// <summary>Returns the discriminators that may occur in a value of this shape, at any depth.</summary>
     public HashSet<string> FindDiscriminators() => [.. FindReachable().Keys.SelectMany(static shape => shape.Derived.Keys)];
+
+    /// <summary>Returns whether a value may contain an enum that the application's own converter reads.</summary>
+    public bool HasConvertedEnum() => FindReachable().Keys.Any(static shape => shape.IsConvertedEnum);
 
     private static JsonShapeKind KindOf(JsonTypeInfo info, Type? key, Type? element) => info.Kind switch
     {

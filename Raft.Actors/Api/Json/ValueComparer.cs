@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
@@ -96,6 +97,8 @@ internal sealed class ValueComparer
         "declare it with its own type, or with an abstract type of the same assembly");
 
     private static object? NullIfDefault(object? value) => JsonContract.IsDefaultImmutableArray(value) ? null : value;
+
+    private static IReadOnlyList<object?> ToList(IEnumerable items) => items as object?[] ?? [.. items.Cast<object?>()];
 
     private static bool IsEmpty(object value) =>
         value is "" || CollectionModel.Of(value.GetType())?.ItemsOf(value).Cast<object>().Any() == false;
@@ -327,8 +330,8 @@ internal sealed class ValueComparer
             return null;
         }
 
-        List<object?> writtenItems = [.. model.ItemsOf(written).Cast<object?>()];
-        List<object?> readItems = [.. model.ItemsOf(read).Cast<object?>()];
+        var writtenItems = ToList(model.ItemsOf(written));
+        var readItems = ToList(model.ItemsOf(read));
         if (writtenItems.Count != readItems.Count)
         {
             return new(
@@ -357,7 +360,7 @@ internal sealed class ValueComparer
     /// Puts the items that were read in the order of their originals. The collection's own lookup cannot, because a key may be
     /// compared by reference. An item without an equal is paired with a leftover, so that the difference is reported.
     /// </summary>
-    private List<object?> Align(List<object?> written, List<object?> read, Type itemType, bool isConverted)
+    private List<object?> Align(IReadOnlyList<object?> written, IReadOnlyList<object?> read, Type itemType, bool isConverted)
     {
         var byHash = read.GroupBy(static item => HashOf(item, HashDepth)).ToDictionary(static one => one.Key, Enumerable.ToList);
         var aligned = new List<object?>(written.Count);

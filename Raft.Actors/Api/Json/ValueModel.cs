@@ -78,7 +78,7 @@ internal sealed class ValueModel
     /// <summary>The fields whose values a copy of the instance must not share with it.</summary>
     public FieldModel[] FieldsToCopy => field ??= Array.FindAll(Fields, static one => !IsAlwaysImmutable(one.Info.FieldType));
 
-    /// <summary>Compares the numbers, strings and enums in two instances' fields at once, and without boxing.</summary>
+    /// <summary>Compares the numbers, strings, times and enums in two instances' fields at once, and without boxing.</summary>
     public Func<object, object, bool> HaveEqualPrimitives => field ??= CompilePrimitiveComparison();
 
     /// <summary>Whether one of the instance's own fields can change.</summary>
@@ -137,7 +137,8 @@ internal sealed class ValueModel
 
     private static bool IsPrimitive(Type type) =>
         (type.IsPrimitive && type != typeof(nint) && type != typeof(nuint)) || type.IsEnum
-        || type == typeof(string) || type == typeof(decimal) || type == typeof(Guid);
+        || type == typeof(string) || type == typeof(decimal) || type == typeof(Guid) || type == typeof(DateTime)
+        || type == typeof(DateTimeOffset) || type == typeof(TimeSpan) || type == typeof(DateOnly) || type == typeof(TimeOnly);
 
     private static IEnumerable<Type> LevelsOf(Type type)
     {
@@ -177,13 +178,26 @@ internal sealed class ValueModel
         ? field.Name[1..field.Name.LastIndexOf('>')]
         : field.Name.TrimStart('_').TrimEnd('@');
 
+    /// <summary>The operators of times ignore the kind and the offset.</summary>
+    private static Expression AreEqual(Expression left, Expression right)
+    {
+        var equal = Expression.Equal(left, right);
+        if (left.Type != typeof(DateTime) && left.Type != typeof(DateTimeOffset))
+        {
+            return equal;
+        }
+
+        var zone = left.Type == typeof(DateTime) ? nameof(DateTime.Kind) : nameof(DateTimeOffset.Offset);
+        return Expression.AndAlso(equal, Expression.Equal(Expression.Property(left, zone), Expression.Property(right, zone)));
+    }
+
     /// <summary>NaN differs from itself here, which only makes the caller compare field by field.</summary>
     private Func<object, object, bool> CompilePrimitiveComparison()
     {
         var left = Expression.Parameter(typeof(object));
         var right = Expression.Parameter(typeof(object));
         var body = Fields.Where(static one => !one.IsIgnored && IsPrimitive(one.Info.FieldType))
-            .Select(one => Expression.Equal(Read(left, one.Info), Read(right, one.Info)))
+            .Select(one => AreEqual(Read(left, one.Info), Read(right, one.Info)))
             .Aggregate<Expression, Expression>(Expression.Constant(true), Expression.AndAlso);
         return Expression.Lambda<Func<object, object, bool>>(body, left, right).Compile();
 

@@ -40,8 +40,12 @@ internal readonly record struct EncodedPayload(PayloadFormat Format, ReadOnlyMem
 /// A command, query or result that was serialized when it was handed over, so that its owner may change it afterwards.
 /// Unlike a bare <see cref="EncodedPayload"/> in a request, it has not been shown to be readable.
 /// </summary>
-internal sealed record CapturedObject(EncodedPayload Payload)
+internal sealed class CapturedObject(EncodedPayload payload, object? copy = null)
 {
-    /// <summary>For a result, the object that its verification read back, which its one receiver may keep; else null.</summary>
-    public object? Copy { get; init; }
+    private object? _copy = copy;
+
+    public EncodedPayload Payload => payload;
+
+    /// <summary>Returns the object that the verification read back, or null. Only one receiver gets it, and may modify it.</summary>
+    public object? TakeCopy() => Interlocked.Exchange(ref _copy, null);
 }

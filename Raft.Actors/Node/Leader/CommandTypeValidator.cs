@@ -26,7 +26,8 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
     /// </summary>
     public string? GetRejection(Proposal proposal)
     {
-        if (!proposal.Data.IsObject)
+        // The leader has decoded the command, so a member with the same types can too.
+        if (!proposal.Data.IsObject || !HasFollowerWithOtherTypes())
         {
             return null;
         }
@@ -101,6 +102,19 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
         }
 
         return null;
+    }
+
+    private bool HasFollowerWithOtherTypes()
+    {
+        foreach (var follower in followers.Members)
+        {
+            if (follower.Capabilities is { } known && known.Digest != machine.Version.Capabilities.Digest)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private static string? FirstUnsupported(IReadOnlyList<CarriedType> payloadTypes, Capabilities capabilities)

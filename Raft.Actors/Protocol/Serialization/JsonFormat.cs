@@ -94,9 +94,9 @@ internal sealed class JsonFormat : IObjectFormat
     /// <param name="value">The object.</param>
     /// <param name="maxBytes">The maximum size of the payload.</param>
     /// <param name="isResult">Whether unlisted collections and tuples are allowed, and only the data must be kept.</param>
-    /// <returns>The payload, and the object that was read from it.</returns>
+    /// <returns>The payload, the object that was read from it, and whether it certainly has no undeclared enum value.</returns>
     /// <exception cref="PayloadException">The object is not listed or too large, or would change.</exception>
-    public (byte[] Payload, object Copy) WriteVerified(object value, int maxBytes, bool isResult)
+    public (byte[] Payload, object Copy, bool IsFullyKnown) WriteVerified(object value, int maxBytes, bool isResult)
     {
         var actual = value.GetType();
         var type = isResult && !_byType.ContainsKey(actual) && CompositeTypes.IsComposite(actual)
@@ -104,8 +104,10 @@ internal sealed class JsonFormat : IObjectFormat
             : FindListed(actual) ?? (isResult ? FindComposite(actual) : null);
         try
         {
+            var unknownBefore = UnknownMembers.Count;
             var (json, copy) = Contract.WriteVerified(value, type?.Type ?? throw PayloadException.NotListed(actual), isResult);
-            return (type.ToPayload(json, maxBytes), copy);
+            var isFullyKnown = !isResult && UnknownMembers.Count == unknownBefore && !type.HasConvertedEnum;
+            return (type.ToPayload(json, maxBytes), copy, isFullyKnown);
         }
         catch (RoundTripException cause)
         {
@@ -118,7 +120,14 @@ internal sealed class JsonFormat : IObjectFormat
     {
         var name = NameIn(bytes.Span);
         var type = Find(name) ?? FindComposite(Text(name)) ?? throw PayloadException.NotListed(Text(name));
-        return Read(bytes.Span, type);
+        try
+        {
+            return Contract.Read(bytes.Span[type.Prefix.Length..], type.Type);
+        }
+        catch (Exception cause)
+        {
+            throw Mismatch(type, cause);
+        }
     }
 
     /// <summary>Deserializes a command or a query, which must be listed and use nothing that this release lacks.</summary>
@@ -126,10 +135,28 @@ internal sealed class JsonFormat : IObjectFormat
     public object ReadRequest(ReadOnlySpan<byte> bytes)
     {
         var name = NameIn(bytes);
-        var value = Read(bytes, Find(name) ?? throw PayloadException.NotListed(Text(name)));
-        RequireKnownMembers(bytes);
+        var type = Find(name) ?? throw PayloadException.NotListed(Text(name));
+        object value;
+        bool isFullyKnown;
+        try
+        {
+            value = Contract.Read(bytes[type.Prefix.Length..], type.Type, out isFullyKnown);
+        }
+        catch (Exception cause)
+        {
+            throw Mismatch(type, cause);
+        }
+
+        if (!isFullyKnown || type.HasConvertedEnum)
+        {
+            RequireKnownMembers(bytes);
+        }
+
         return value;
     }
+
+    /// <summary>Returns whether a payload names a listed type that fits the copy which another codec has read.</summary>
+    public bool ReadsAs(ReadOnlySpan<byte> bytes, object copy) => Find(NameIn(bytes))?.Type.IsInstanceOfType(copy) == true;
 
     /// <inheritdoc />
     public IReadOnlyList<CarriedType> TypesIn(ReadOnlySpan<byte> bytes)
@@ -216,18 +243,10 @@ internal sealed class JsonFormat : IObjectFormat
         }
     }
 
-    private static object Read(ReadOnlySpan<byte> bytes, JsonType type)
+    private static PayloadException Mismatch(JsonType type, Exception cause)
     {
-        try
-        {
-            return Contract.Read(bytes[type.Prefix.Length..], type.Type);
-        }
-        catch (Exception cause)
-        {
-            var location = (cause as JsonException)?.Path is { Length: > 1 } path ? type.Name + path[1..] : type.Name;
-            throw new PayloadException(
-                $"{location} does not match its type in this release ({JsonContract.ReasonOf(cause)})", cause);
-        }
+        var location = (cause as JsonException)?.Path is { Length: > 1 } path ? type.Name + path[1..] : type.Name;
+        return new($"{location} does not match its type in this release ({JsonContract.ReasonOf(cause)})", cause);
     }
 
     private static CarriedType Derived(CarriedType element, string discriminator) => new($"{element.Name}:{discriminator}");
@@ -303,12 +322,18 @@ internal sealed class JsonFormat : IObjectFormat
     /// <param name="HasDerived">Whether instances may contain a type discriminator.</param>
     private sealed record JsonType(Type Type, CarriedType Element, bool HasDerived)
     {
+        private readonly Lazy<bool> _hasConvertedEnum =
+            new(() => JsonShape.Build(Contract.GetTypeInfo(Type), []).HasConvertedEnum());
+
         /// <summary>The type's name in payloads.</summary>
         public string Name { get; } = JsonContract.NameOf(Type);
 
         public byte[] Prefix => field ??= [.. Encoding.UTF8.GetBytes(Name), NameSeparator];
 
         public JsonShape Shape => field ??= JsonShape.Build(Contract.GetTypeInfo(Type), []);
+
+        /// <summary>Whether it contains an enum whose values <see cref="UnknownMembers"/> does not count.</summary>
+        public bool HasConvertedEnum => _hasConvertedEnum.Value;
 
         public byte[] ToPayload(byte[] json, int maxBytes)
         {

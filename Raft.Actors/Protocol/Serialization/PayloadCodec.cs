@@ -148,11 +148,26 @@ internal sealed class PayloadCodec
     public EncodedPayload EncodeRequest(object? value) => EncodeVerified(value, isResult: false).Payload;
 
     /// <summary>
+    /// Encodes an application's object like <see cref="EncodeRequest"/>. The copy that was read back is kept, so that a server in
+    /// this process need not decode it again.
+    /// </summary>
+    /// <exception cref="PayloadException">The value cannot be encoded, or would change; the message names the member.</exception>
+    public CapturedObject Capture(object value)
+    {
+        var (payload, copy, isFullyKnown) = EncodeVerified(value, isResult: false);
+        return new CapturedObject(payload, isFullyKnown && payload.Length <= DecodedCommand.MaxBytes ? copy : null);
+    }
+
+    /// <summary>
     /// Encodes a result, and verifies that its data is read back. A comparer or the sharing of an object may be lost.
     /// </summary>
     /// <returns>The payload, and the object that was decoded from it, if any.</returns>
     /// <exception cref="PayloadException">The value cannot be encoded, or would change; the message names the member.</exception>
-    public (EncodedPayload Payload, object? Copy) EncodeResult(object? value) => EncodeVerified(value, isResult: true);
+    public (EncodedPayload Payload, object? Copy) EncodeResult(object? value)
+    {
+        var (payload, copy, _) = EncodeVerified(value, isResult: true);
+        return (payload, copy);
+    }
 
     /// <summary>
     /// Encodes a command or query like <see cref="EncodeRequest"/>, and verifies that <see cref="Decode"/> accepts it, because a
@@ -162,13 +177,23 @@ internal sealed class PayloadCodec
     /// <exception cref="PayloadException">The value cannot be encoded or decoded, or would change.</exception>
     public (EncodedPayload Payload, object? Copy) EncodeReadable(object? value)
     {
-        var (payload, copy) = EncodeVerified(value, isResult: false);
+        if (value is CapturedObject captured && captured.TakeCopy() is { } taken
+            && Find(captured.Payload.Format) is JsonFormat json && json.ReadsAs(captured.Payload.Bytes.Span, taken))
+        {
+            return (captured.Payload, taken);
+        }
+
+        var (payload, copy, isFullyKnown) = EncodeVerified(value, isResult: false);
         if (copy is null)
         {
             return (payload, payload.IsObject && value is not EncodedPayload ? Decode(payload) : null);
         }
 
-        ((JsonFormat)_formats[0].Format).RequireKnownMembers(payload.Bytes.Span);
+        if (!isFullyKnown)
+        {
+            ((JsonFormat)_formats[0].Format).RequireKnownMembers(payload.Bytes.Span);
+        }
+
         return (payload, copy);
     }
 
@@ -212,7 +237,7 @@ internal sealed class PayloadCodec
     private static CarriedType AnyIn(PayloadFormat format) => new($"any type as {format}");
 
     /// <summary>Returns the payload, and the copy if this call read one back. Hyperion verifies its objects by itself.</summary>
-    private (EncodedPayload Payload, object? Copy) EncodeVerified(object? value, bool isResult)
+    private (EncodedPayload Payload, object? Copy, bool IsFullyKnown) EncodeVerified(object? value, bool isResult)
     {
         if (value is string text && !isResult && !JsonContract.IsWellFormed(text))
         {
@@ -221,11 +246,11 @@ internal sealed class PayloadCodec
 
         if (!IsLiveObject(value) || _formats[0].Format is not JsonFormat json)
         {
-            return (Encode(value), null);
+            return (Encode(value), null, false);
         }
 
-        var (bytes, copy) = json.WriteVerified(value!, MaxBytes, isResult);
-        return (new EncodedPayload(PayloadFormat.Json, bytes), copy);
+        var (bytes, copy, isFullyKnown) = json.WriteVerified(value!, MaxBytes, isResult);
+        return (new EncodedPayload(PayloadFormat.Json, bytes), copy, isFullyKnown);
     }
 
     private IObjectFormat? Find(PayloadFormat name)
