@@ -33,9 +33,22 @@ internal sealed class CommandArena
         return new Apply(string.Empty) { OwnedCommand = (ReadOnlyMemory<byte>)copy };
     }
 
+    /// <summary>Moves a serialized command into a block, if it is small and there is one.</summary>
+    public CapturedObject Adopt(CapturedObject command)
+    {
+        var payload = command.Payload;
+        if (payload.Length > MaxCommandBytes || !TryAllocate(payload.Length, out var copy))
+        {
+            return command;
+        }
+
+        payload.Bytes.CopyTo(copy);
+        return new CapturedObject(new EncodedPayload(payload.Format, copy), command.TakeCopy());
+    }
+
     public void OnApplied(Apply request)
     {
-        var length = BytesOf(request.Command).Length;
+        var length = (request.Command as CapturedObject)?.Payload.Length ?? BytesOf(request.Command).Length;
         if (length is > 0 and <= MaxCommandBytes && Volatile.Read(ref _credit) < MaxCredit)
         {
             Interlocked.Add(ref _credit, length);

@@ -331,20 +331,20 @@ public sealed partial class RaftClient
     /// </summary>
     private ClientRequest CaptureObjects(ClientRequest request) => request.Request switch
     {
-        Apply apply when PayloadCodec.IsLiveObject(apply.Command) =>
-            request with { Request = apply with { Command = Capture(apply.Command) } },
-        Read read when PayloadCodec.IsLiveObject(read.Query) =>
-            request with { Request = read with { Query = Capture(read.Query) } },
+        Apply apply when PayloadCodec.IsLiveObject(apply.Command) && Capture(apply.Command) is { } command =>
+            request with { Request = apply with { Command = _arena.Adopt(command) } },
+        Read read when PayloadCodec.IsLiveObject(read.Query) && Capture(read.Query) is { } query =>
+            request with { Request = read with { Query = query } },
         _ => request,
     };
 
-    private object Capture(object value)
+    private CapturedObject? Capture(object value)
     {
         // Without a codec the actor is a test double, which expects the object.
         _codec ??= RaftSerialization.FindCodecOf(Actor);
         try
         {
-            return _codec is null ? value : _codec.Capture(value);
+            return _codec?.Capture(value);
         }
         catch (PayloadException cause)
         {
