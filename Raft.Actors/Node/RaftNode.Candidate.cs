@@ -75,7 +75,8 @@ internal sealed partial class RaftNode
             && _state.IsVoter && IsEligibleToLead)
         {
             _logger.Info(
-                "{Server} started an election: {Leader} is transferring leadership to it", PersistenceId, message.Header.From);
+                "{Server} started an election: {Leader} is transferring leadership to it",
+                PersistenceId, message.Header.From.Value);
             BecomeCandidate(leadershipTransfer: true);
         }
     }

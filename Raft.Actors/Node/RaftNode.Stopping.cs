@@ -34,8 +34,7 @@ internal sealed partial class RaftNode
 
     private void StopIfTransferEnded()
     {
-        if (_leadershipTransfer.IsShutdownRequested && !_termination.IsStopping
-            && (_leader is null || !_leadershipTransfer.IsResultPending))
+        if (_leadershipTransfer.IsShutdownRequested && !_termination.IsStopping && !_leadershipTransfer.IsResultPending)
         {
             BecomeStopping();
         }

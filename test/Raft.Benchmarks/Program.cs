@@ -35,10 +35,8 @@ try
         ["longrun", .. var options] => await LongRunCommand.RunAsync(options),
         ["snapshot", .. var options] => await SnapshotCommand.RunAsync(options),
         ["entities", .. var options] => await EntitiesCommand.RunAsync(options),
-        ["backup", .. var options] => await BackupCommand.RunAsync(options),
         ["millions", .. var options] => await MillionsCommand.RunAsync(options),
         ["partition-failover", .. var options] => await PartitionFailoverCommand.RunAsync(options),
-        ["move", .. var options] => await MoveCommand.RunAsync(options),
         ["application-node", var way, var file] => await ApplicationNode.RunAsync(way, file),
         ["move-node", .. var settings] => await MoveNode.RunAsync(settings),
         ["partition-node", .. var settings] => await PartitionNode.RunAsync(settings),
@@ -70,8 +68,9 @@ static int Usage()
                     [--hosts EXECUTABLE,EXECUTABLE] [--rounds N] [--seconds S]
           failover  time from kill -9 of the leader to the next commit, RaftAkka and DotNext, timeouts 150-300 ms and 1-2 s
                     [--times N] [--only PART-OF-NAME]
-          lifecycle  pauses when a leader is killed or stopped, starts and memory, in turn with another build of the benchmarks
-                     [--only kill,stop,client,entities,partitions,memory,growth] [--against DIRECTORY] [--turns N]
+          lifecycle  pauses when a leader is killed or stopped, starts, memory, and moving a state, in turn with another build
+                     [--only kill,stop,client,entities,partitions,memory,growth,bulk,move,entity-backup] [--against DIRECTORY]
+                     [--turns N] [--size BYTES of the state that the last three move]
           availability  pauses and elections with slow or blocked servers, and with reset, narrow or long links; 35 minutes
                      [--only restart,restart-replay,blocked,reset,reset-forwarded,burst,delay,kill,kill-proxied,pool-WAY]
                      [--against DIRECTORY] [--turns N]
@@ -91,13 +90,9 @@ static int Usage()
           entities  persistent actors on three RaftAkka servers versus Akka.Persistence.Sql with PostgreSQL: writes by 1, 64
                     and N entities, and their recovery [--entities N] [--events EACH] [--seconds S] [--warm-up S] [--rounds N]
                     [--beside leader|follower] [--hocon TEXT] [--against EXECUTABLE of another build]
-          backup    a backup and a restore of entities versus copying the bytes, with memory and the writers' latency; needs 20 GB
-                    of disk [--size 2GiB] [--event 4KiB]
           millions  ten million events of a million entities: disk, memory, restart after a kill, catch-up of an empty server;
                     needs 14 GB of disk [--entities N] [--events EACH] [--hocon TEXT]
           partition-failover  failover and rebalancing of 16 partitions after a kill [--rounds N] [--hocon TEXT]
-          move      moves one large slot to another partition: extra memory, and the write latency of other slots
-                    [--size 1GiB] [--servers N] [--hocon TEXT]
 
         The sides of compare, each as KIND, or as KIND@EXECUTABLE for another build of these benchmarks:
         """);

@@ -24,8 +24,20 @@ internal static class Quorum
             throw new ArgumentException("a quorum needs at least one voter", nameof(values));
         }
 
+        // An insertion sort suits a handful of values, and a new leader need not wait for .NET's sort to be compiled.
+        for (var sorted = 1; sorted < values.Length; sorted++)
+        {
+            var value = values[sorted];
+            var position = sorted;
+            for (; position > 0 && values[position - 1].CompareTo(value) > 0; position--)
+            {
+                values[position] = values[position - 1];
+            }
+
+            values[position] = value;
+        }
+
         // In ascending order, the lower median and all values after it form a majority.
-        values.Sort();
         return values[(values.Length - 1) / 2];
     }
 }

@@ -14,15 +14,18 @@ internal static class EarlyCompilation
         | BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
 
     /// <summary>
-    /// The delay before compilation starts. A starting server is already busy, and a short-lived one does not benefit. On two
-    /// cores, an extra second of CPU time at each start would be noticeable.
+    /// The types to compile, each set after its delay. A starting server is busy, and a short-lived one does not benefit
+    /// from a second of CPU time. Only the leader's code is urgent, because a rolling deploy soon hands over to this process.
     /// </summary>
-    private static readonly TimeSpan Delay = TimeSpan.FromSeconds(5);
+    private static readonly (TimeSpan Delay, Func<IEnumerable<Type>> FindTypes)[] Stages =
+        [(TimeSpan.FromSeconds(1), FindLeaderTypes), (TimeSpan.FromSeconds(5), FindOtherTypes)];
 
-    private static readonly string[] Namespaces =
+    private static readonly string[] LeaderNamespaces =
+        ["Raft.Actors.Node.Elections", "Raft.Actors.Node.Leader", "Raft.Actors.Replication"];
+
+    private static readonly string[] OtherNamespaces =
     [
-        "Raft.Messages", "Raft.Actors.Protocol", "Raft.Actors.Storage.Log", "Raft.Actors.Transport", "Raft.Actors.Replication",
-        "Raft.Actors.Node",
+        "Raft.Messages", "Raft.Actors.Protocol", "Raft.Actors.Storage.Log", "Raft.Actors.Transport", "Raft.Actors.Node",
         "Akka.Actor", "Akka.Dispatch", "Akka.Event", "Akka.Remote",
     ];
 
@@ -32,27 +35,28 @@ internal static class EarlyCompilation
 
     private static int _isScheduled;
 
-    /// <summary>
-    /// Schedules the compilation on its own thread, five seconds after the process's first group starts. It takes about a
-    /// second of CPU time. Later calls do nothing.
-    /// </summary>
+    /// <summary>Schedules the compilation when the process's first group starts. Later calls do nothing.</summary>
     public static void Schedule(ActorSystem system)
     {
-        if (Interlocked.Exchange(ref _isScheduled, 1) == 0)
+        if (Interlocked.Exchange(ref _isScheduled, 1) == 1)
         {
-            var log = system.Log;
-            system.Scheduler.Advanced.ScheduleOnce(
-                Delay, () => new Thread(() => Compile(log)) { IsBackground = true, Name = "raft-compilation" }.Start());
+            return;
+        }
+
+        var log = system.Log;
+        foreach (var (delay, findTypes) in Stages)
+        {
+            var thread = new Thread(() => Compile(log, findTypes())) { IsBackground = true, Name = "raft-compilation" };
+            system.Scheduler.Advanced.ScheduleOnce(delay, thread.Start);
         }
     }
 
-    /// <summary>JIT-compiles the selected methods on the calling thread, and returns how many were compiled.</summary>
-    internal static int Compile(ILoggingAdapter log)
+    /// <summary>JIT-compiles all stages on the calling thread, and returns how many methods were compiled.</summary>
+    internal static int Compile(ILoggingAdapter log) => Stages.Sum(stage => Compile(log, stage.FindTypes()));
+
+    private static int Compile(ILoggingAdapter log, IEnumerable<Type> types)
     {
-        Type[] oneOfEachAssembly = [typeof(EarlyCompilation), typeof(Akka.Remote.RemoteActorRef), typeof(IActorRef)];
-        var methods = oneOfEachAssembly
-            .SelectMany(static type => type.Assembly.GetTypes())
-            .Where(ShouldCompile)
+        var methods = types
             .SelectMany(static type => type.GetMembers(DeclaredMembers))
             .OfType<MethodBase>()
             .Where(static method => !method.IsAbstract && !method.ContainsGenericParameters && !Unused.Contains(method.Name));
@@ -61,7 +65,8 @@ internal static class EarlyCompilation
         {
             try
             {
-                RuntimeHelpers.PrepareMethod(method.MethodHandle);
+                var typeArguments = Array.ConvertAll(method.DeclaringType!.GenericTypeArguments, static type => type.TypeHandle);
+                RuntimeHelpers.PrepareMethod(method.MethodHandle, typeArguments);
                 compiled++;
             }
             catch (Exception exception)
@@ -74,10 +79,37 @@ internal static class EarlyCompilation
         return compiled;
     }
 
-    private static bool ShouldCompile(Type type) =>
+    private static IEnumerable<Type> FindLeaderTypes()
+    {
+        var types = TypesIn(LeaderNamespaces, typeof(EarlyCompilation)).ToList();
+        return types.Concat(types.SelectMany(CollectionsOf).Distinct());
+    }
+
+    private static IEnumerable<Type> FindOtherTypes() =>
+        TypesIn(OtherNamespaces, typeof(EarlyCompilation), typeof(Akka.Remote.RemoteActorRef), typeof(IActorRef));
+
+    private static IEnumerable<Type> TypesIn(string[] namespaces, params Type[] oneOfEachAssembly) =>
+        oneOfEachAssembly.SelectMany(static type => type.Assembly.GetTypes()).Where(type => ShouldCompile(type, namespaces));
+
+    /// <summary>
+    /// Returns the collections of structs in a type's fields, with their enumerators. Even a precompiled application has no code
+    /// for them.
+    /// </summary>
+    private static IEnumerable<Type> CollectionsOf(Type owner) => owner.GetFields(DeclaredMembers)
+        .Select(static field => field.FieldType)
+        .Where(static type => type is { IsClass: true, Namespace: "System.Collections.Generic" }
+            && Array.Exists(type.GenericTypeArguments, static argument => argument.IsValueType))
+        .SelectMany(WithNestedTypes);
+
+    private static IEnumerable<Type> WithNestedTypes(Type generic) => generic.GetNestedTypes()
+        .Where(nested => nested.GetGenericArguments().Length == generic.GenericTypeArguments.Length)
+        .SelectMany(nested => WithNestedTypes(nested.MakeGenericType(generic.GenericTypeArguments)))
+        .Prepend(generic);
+
+    private static bool ShouldCompile(Type type, string[] namespaces) =>
         !type.ContainsGenericParameters
         && !type.IsInterface
         && !type.IsSubclassOf(typeof(Delegate))
         && type.Namespace is { } typeNamespace
-        && Array.Exists(Namespaces, used => typeNamespace.StartsWith(used, StringComparison.Ordinal));
+        && Array.Exists(namespaces, used => typeNamespace.StartsWith(used, StringComparison.Ordinal));
 }

@@ -109,9 +109,10 @@ internal sealed class LeaderRole
     /// <param name="pendingReads">The reads that this server accepted as a follower.</param>
     public void Start(IReadOnlyList<PendingRead> pendingReads)
     {
+        // Unboxed numbers would make .NET compile ten methods of Akka's logging while the group waits for this leader.
         _outbox.Logger.Info(
             "{Server} became the leader of term {Term}, starting at index {Index}",
-            _state.Name, _state.Term, _leadership.Commitment.StartIndex);
+            _state.Name, (object)_state.Term, (object)_leadership.Commitment.StartIndex);
 
         // The leader learns the commit index only by committing an entry of its own term (dissertation 6.4), and cannot wait
         // for a client to send one.

@@ -37,6 +37,10 @@ internal sealed class LeadershipTransferTracker(NodeState state, Outbox outbox)
         }
     }
 
+    // A server that shuts down stays until its successor has committed an entry. It is the follower that is sure to be up to
+    // date, and the work of stopping would delay a successor on the same machine.
+    private bool IsNeededBySuccessor => IsShutdownRequested && state.Log.TermAt(state.CommitIndex) != state.Term;
+
     private int RecentPreferences => state.Now < _recentUntil ? _recentPreferences : 0;
 
     /// <summary>Whether this server is the leader and rejects new work because it is transferring leadership.</summary>
@@ -83,7 +87,8 @@ internal sealed class LeadershipTransferTracker(NodeState state, Outbox outbox)
     /// <summary>Completes the transfer as soon as the leader of a later term is known.</summary>
     public void CompleteIfSucceeded()
     {
-        if (_current is { } current && state.Role != RaftRole.Leader && !state.Leader.Id.IsNone && state.Term > current.Term)
+        if (_current is { } current && state.Role != RaftRole.Leader && !state.Leader.Id.IsNone && state.Term > current.Term
+            && !IsNeededBySuccessor)
         {
             Complete(new LeadershipTransferred(state.Leader.Id, state.Term));
         }

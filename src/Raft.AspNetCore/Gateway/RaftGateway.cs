@@ -141,7 +141,8 @@ internal sealed class RaftGateway(
                 return response;
             }
 
-            await Task.Delay(Math.Min(5 * attempt, 100), aborted);
+            // A planned transfer takes some milliseconds, and an election some hundreds.
+            await Task.Delay(Math.Clamp(attempt * attempt / 16, 2, 100), aborted);
         }
     }
 

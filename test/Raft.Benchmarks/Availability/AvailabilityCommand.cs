@@ -15,7 +15,7 @@ internal static class AvailabilityCommand
 
     public static Task<int> RunAsync(string[] arguments) => Experiments.RunAsync("availability", arguments, Names, 10, Create);
 
-    private static IExperiment Create(string name, string build, string directory)
+    private static IExperiment Create(string name, string build, string directory, CommandOptions _)
     {
         return name switch
         {

@@ -11,7 +11,7 @@ internal interface IExperiment : IDisposable
 }
 
 /// <summary>Creates an experiment for the build of the benchmarks in one directory, with its files in another.</summary>
-internal delegate IExperiment ExperimentFactory(string name, string build, string directory);
+internal delegate IExperiment ExperimentFactory(string name, string build, string directory, CommandOptions options);
 
 /// <summary>Runs a command's experiments, each in alternating turns with other builds, and prints the figures.</summary>
 internal static class Experiments
@@ -23,7 +23,7 @@ internal static class Experiments
     public static async Task<int> RunAsync(
         string command, string[] arguments, string[] names, int defaultTurns, ExperimentFactory create)
     {
-        var options = new CommandOptions(command, arguments, "only", "against", "turns", "directory");
+        var options = new CommandOptions(command, arguments, "only", "against", "turns", "directory", "size");
         string[] builds =
             [AppContext.BaseDirectory, .. options.Text("against", "").Split(',', StringSplitOptions.RemoveEmptyEntries)];
         var selected = options.Text("only", string.Join(',', names)).Split(',');
@@ -37,7 +37,8 @@ internal static class Experiments
             var sides = new List<IExperiment>();
             try
             {
-                sides.AddRange(builds.Select((build, side) => create(name, build, $"{options.Directory(command)}-{side}")));
+                sides.AddRange(builds.Select((build, side) =>
+                    create(name, build, $"{options.Directory(command)}-{side}", options)));
                 await CompareAsync(name, sides, options.Number("turns", defaultTurns));
             }
             finally
@@ -56,7 +57,10 @@ internal static class Experiments
         {
             foreach (var (side, figures) in sides.Zip(results))
             {
-                figures.AddRange(await side.RunAsync());
+                var measured = await side.RunAsync();
+                figures.AddRange(measured);
+                var values = string.Join(' ', measured.Select(static one => $"{one.Value:0}"));
+                await Console.Error.WriteLineAsync($"{experiment}, turn {turn + 1}, build {sides.IndexOf(side) + 1}: {values}");
             }
         }
 

@@ -1,20 +1,27 @@
+using Raft.Benchmarks.Entities;
+using Raft.Benchmarks.Partitioned;
+using Raft.Benchmarks.Processes;
+
 namespace Raft.Benchmarks.Lifecycle;
 
 /// <summary>Measures pauses, starts and memory with default settings, in alternating turns with another build.</summary>
 internal static class LifecycleCommand
 {
-    private static readonly string[] Names = ["kill", "stop", "client", "entities", "partitions", "memory", "growth", "bulk"];
+    private static readonly string[] Names =
+        ["kill", "stop", "client", "entities", "partitions", "memory", "growth", "bulk", "move", "entity-backup"];
 
     public static Task<int> RunAsync(string[] arguments) => Experiments.RunAsync("lifecycle", arguments, Names, 20, Create);
 
-    private static IExperiment Create(string name, string build, string directory)
+    private static IExperiment Create(string name, string build, string directory, CommandOptions options)
     {
         var host = Experiments.HostOf(build);
         return name switch
         {
             "kill" or "stop" => new HostFailover(new HttpHosts(directory, host), isGraceful: name == "stop"),
             "memory" or "growth" => new HostMemory(directory, host, isLarge: name == "growth"),
-            "bulk" => new StateTransfers(directory, host),
+            "bulk" => new StateTransfers(directory, host, options.Bytes("size", 512L << 20)),
+            "move" => new SlotMove(directory, Experiments.BenchmarksOf(build), options.Bytes("size", 256L << 20)),
+            "entity-backup" => new EntityBackup(directory, Experiments.BenchmarksOf(build), options.Bytes("size", 2L << 30)),
             _ => new NodeFailover(name, directory, Experiments.BenchmarksOf(build)),
         };
     }

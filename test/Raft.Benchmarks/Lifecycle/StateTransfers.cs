@@ -7,9 +7,8 @@ namespace Raft.Benchmarks.Lifecycle;
 /// <summary>
 /// Fills three new hosts, and times the operations that move their whole state, beside one writer. Requires Linux.
 /// </summary>
-internal sealed class StateTransfers(string directory, string executable) : IExperiment
+internal sealed class StateTransfers(string directory, string executable, long bytes) : IExperiment
 {
-    private const int StateBytes = 512 << 20;
     private const int ValueBytes = 32 << 10;
 
     // The servers are idle when they use less than a tenth of a core.
@@ -61,11 +60,11 @@ internal sealed class StateTransfers(string directory, string executable) : IExp
     {
     }
 
-    private static async Task FillAsync(HttpHosts hosts, int leader)
+    private async Task FillAsync(HttpHosts hosts, int leader)
     {
         await HttpHosts.UntilAsync(() => hosts.TrySendAsync(leader, "quota?size=2GiB", []));
         var value = RandomNumberGenerator.GetBytes(ValueBytes);
-        await Parallel.ForAsync(0, StateBytes / ValueBytes, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (key, _) =>
+        await Parallel.ForAsync(0, bytes / ValueBytes, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (key, _) =>
             await HttpHosts.UntilAsync(() => hosts.TrySendAsync(leader, $"kv/k{key}", value)));
     }
 

@@ -8,7 +8,7 @@ using Raft.Partitions;
 
 namespace Raft.Benchmarks.Partitioned;
 
-/// <summary>A server process of <see cref="MoveCommand"/>. It reads commands from standard input, one per line.</summary>
+/// <summary>A server process of <see cref="SlotMove"/>. It reads commands from standard input, one per line.</summary>
 internal sealed class MoveNode(PartitionClient client)
 {
     // The first slot that a merge of the first partition moves.
