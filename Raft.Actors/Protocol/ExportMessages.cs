@@ -25,7 +25,7 @@ internal sealed record OpenExport(long Export, GroupIdentity Group, LeaderVerifi
 internal sealed record ReadExport(long Export, long Chunk) : IRaftRequest, Akka.Event.IDeadLetterSuppression
 {
     /// <summary>How many requests may be outstanding. Those beyond the last chunk may get no response.</summary>
-    public const int Window = 8;
+    public const int Window = 16;
 }
 
 /// <summary>One chunk of an export, whose content is framed like a snapshot's.</summary>

@@ -2,6 +2,7 @@ using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;
@@ -274,14 +275,14 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         var transfer = Checkpoint.Is(_snapshot.Content)
             ? new SnapshotTransfer(_snapshot.Index, Math.Max(_window.Acknowledged, _stateBytes), 0)
             : new SnapshotTransfer(_snapshot.Index, _window.Acknowledged, _snapshot.Content.Bytes);
+        transfer = transfer with { Elapsed = Now - _startedAt };
         Context.Parent.Tell(new TransferProgress(_link.Follower, _link.Term, transfer));
         if (Now - _loggedAt >= LogInterval)
         {
             _loggedAt = Now;
             _logger.Info(
-                "{Server}: {Follower} has received {Progress} of the snapshot at index {Index} ({Throughput:F1} MiB/s)",
-                _name, _link.Follower, transfer.Bytes > 0 ? $"{transfer.Percent} %" : $"{transfer.BytesSent >> 20} MiB",
-                _snapshot.Index, transfer.BytesSent / 1048576.0 / (Now - _startedAt).TotalSeconds);
+                "{Server}: {Follower} is receiving the snapshot at index {Index}: {Progress}",
+                _name, _link.Follower, _snapshot.Index, ProgressText.Describe(transfer));
         }
     }
 

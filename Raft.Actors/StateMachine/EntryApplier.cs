@@ -363,7 +363,11 @@ internal sealed class EntryApplier(
         var startedAt = ReadClock();
         var fault = _batch.ApplyTo(state.Machine);
         elapsed = ReadClock() - startedAt;
-        state.AddApplyTime(elapsed);
+        if (!_batch.Results.IsEmpty)
+        {
+            state.AddApplyTime(elapsed);
+        }
+
         if (fault is null)
         {
             return true;

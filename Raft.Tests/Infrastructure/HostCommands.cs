@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Raft.Commands;
 using Raft.Commands.Settings;
@@ -18,7 +19,9 @@ internal static class HostCommands
         using var output = new StringWriter { NewLine = "\n" };
         using var error = new StringWriter { NewLine = "\n" };
         var code = await HostProgram.RunAsync(arguments, environment, output, error);
-        return (code, output.ToString(), error.ToString());
+
+        // Whether a command lasts long enough to report its progress depends on the machine.
+        return (code, output.ToString(), Regex.Replace(error.ToString(), @"^.+: \d+ MiB(, .+)?\n", "", RegexOptions.Multiline));
     }
 
     /// <summary>

@@ -68,7 +68,7 @@ public sealed class CanonicalSnapshotTests
             source.Query(PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(1, 0, 1000))));
 
         Compare(
-            "partition/1 json/1/b4dce2ccf89e07e8 70766325e37b5174",
+            "partition/1 json/1/b4dce2ccf89e07e8 4d819c4a1c13423d",
             static () => NewPartition(1, 2, 3, 4, 5),
             (random, index) =>
             {

@@ -6,6 +6,20 @@ namespace Raft.Tests.Node;
 public sealed class ShutdownTests(ITestOutputHelper output) : GroupTest(output)
 {
     [Fact]
+    public async Task Leader_that_shuts_down_helps_its_successor_to_commit()
+    {
+        StartGroup(3);
+        var leader = await Leader();
+        var others = Servers.RemoveAll(server => server.Id == leader.Id);
+        Network.Isolate(others[1].Id);
+        var last = await Apply(leader, "before");
+
+        await Ask<ShutdownComplete>(leader, new Shutdown());
+
+        Assert.Equal(last.Index + 1, (await StatusOf(others[0])).CommitIndex);
+    }
+
+    [Fact]
     public async Task Shutdown_fails_pending_requests_then_responds_and_then_stops_the_supervisor()
     {
         StartGroup(3);

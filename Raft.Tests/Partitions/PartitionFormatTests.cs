@@ -62,8 +62,15 @@ public sealed class PartitionFormatTests
         """{"$type":"epoch"}""",
         """{"$type":"close"}""",
         """{"$type":"freeze","Move":1,"Slots":[2]}""",
-        """{"$type":"take","Chunk":{"Copy":{"Move":1,"Length":2,"Hash":"AB","Version":3},"Offset":1,"Bytes":"AQ=="}}""",
         """{"$type":"conclude","Move":1,"IsCommitted":true}""");
+
+    [Fact]
+    public void Slot_chunk_keeps_its_serialized_format()
+    {
+        byte[] command = [0xF7, .. """{"Copy":{"Move":1,"Length":2,"Hash":"AB","Version":3},"Offset":1}"""u8, 0xF7, 1];
+
+        Assert.Equal(command, PartitionJson.Write(PartitionJson.Read<PartitionCommand>(command)));
+    }
 
     [Fact]
     public void Queries_and_results_keep_their_serialized_format()

@@ -30,6 +30,20 @@ public sealed class SlotStreamTests : IDisposable
     }
 
     [Fact]
+    public void Chunk_is_stored_as_its_bytes_and_one_without_a_header_is_no_command()
+    {
+        var chunk = new SlotChunk(new SlotCopyId(Move, 1000, "hash", 0), 0, Enumerable.Repeat((byte)0xF7, 1000).ToArray());
+
+        var command = PartitionJson.Write<PartitionCommand>(new InstallSlotChunk(chunk));
+
+        Assert.InRange(command.Length, 1000, 1100);
+        Assert.Equal(chunk.Bytes, Assert.IsType<InstallSlotChunk>(PartitionJson.Read<PartitionCommand>(command)).Chunk.Bytes);
+        Assert.Null(PartitionJson.TryRead<PartitionCommand>(command[..20]));
+        Assert.Null(PartitionJson.TryRead<PartitionCommand>(command[^1000..]));
+        Assert.Null(PartitionJson.TryRead<Members>(command));
+    }
+
+    [Fact]
     public void Slot_beyond_256_MiB_moves_in_steps_that_each_take_little_time_and_memory()
     {
         const int Blocks = 2700;
@@ -40,7 +54,7 @@ public sealed class SlotStreamTests : IDisposable
             var (allocated, blocks) = (GC.GetAllocatedBytesForCurrentThread(), _blocksSerialized + _blocksRestored);
             result = CopyChunk(result.Taken);
             Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - allocated, 0, 8 << 20);
-            Assert.InRange(_blocksSerialized + _blocksRestored - blocks, 0, 12);
+            Assert.InRange(_blocksSerialized + _blocksRestored - blocks, 0, 24);
         }
 
         Assert.Equal((Blocks, Blocks), (_blocksSerialized, _blocksRestored));

@@ -12,6 +12,18 @@ public sealed class JournalChecksumTests
     public void Checksum_matches_the_CRC_32C_test_vector() => Assert.Equal(0xE3069283u, Crc32C.Of("123456789"u8));
 
     [Theory]
+    [InlineData(12_287)]
+    [InlineData(12_288)]
+    [InlineData(40_001)]
+    public void Checksum_of_a_long_input_equals_that_of_its_bytes_one_by_one(int length)
+    {
+        var bytes = new byte[length];
+        new Random(length).NextBytes(bytes);
+
+        Assert.Equal(bytes.Aggregate(5u, static (sum, one) => Crc32C.Continue(sum, [one])), Crc32C.Continue(5, bytes));
+    }
+
+    [Theory]
     [MemberData(nameof(Events))]
     public void Every_flipped_bit_in_a_journal_event_is_detected(string name)
     {

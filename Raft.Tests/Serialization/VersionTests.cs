@@ -64,14 +64,14 @@ public sealed class VersionTests
         Assert.Throws<ArgumentException>(() => Serializer.ToBinary(new Heartbeat(Header with { Version = 1 }, 1)));
 
     [Theory]
-    [InlineData("j.h", 7)]
+    [InlineData("j.h", JournalFormat.Version + 1)]
     [InlineData("j.e", 200)]
     public void Journal_event_of_a_later_version_is_rejected_with_both_format_numbers(string manifest, byte version)
     {
         var failure = Assert.Throws<MalformedMessageException>(() => Serializer.Read(new byte[] { version, 1, 1 }, manifest));
         Assert.Contains("written by a later version of RaftAkka", failure.Message, StringComparison.Ordinal);
         Assert.Contains($"format {version}", failure.Message, StringComparison.Ordinal);
-        Assert.Contains("reads format 6", failure.Message, StringComparison.Ordinal);
+        Assert.Contains($"reads format {JournalFormat.Version}", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

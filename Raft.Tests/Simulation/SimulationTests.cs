@@ -45,7 +45,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public void Fixed_storage_seeds_violate_no_invariant_and_are_reproducible()
     {
         var options = new SimulationOptions { Kind = SimulationKind.Storage };
-        var results = SeedThreads.From(1).Take(16).Select(seed => Run.Run(seed, options)).ToList();
+        var results = SeedThreads.From(1).Take(24).Select(seed => Run.Run(seed, options)).ToList();
 
         results.ForEach(result => AssertNoViolation(result));
         HashSet<string> expected =

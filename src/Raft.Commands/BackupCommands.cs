@@ -11,6 +11,7 @@ namespace Raft.Commands;
 internal static class BackupCommands
 {
     private const int MaxBackupAttempts = 4;
+    private const int ReadBufferBytes = 1024 * 1024;
 
     // A load balancer needs some seconds to notice that a server has failed.
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
@@ -57,7 +58,7 @@ internal static class BackupCommands
             var manifest = await VerifyAsync(file, parsed);
             using var servers = options.ServersOf(parsed);
             var url = FailoverHttpClient.Resolve(await servers.FindReachableAsync(), "/restore");
-            await using var archive = File.OpenRead(file);
+            await using var archive = OpenArchive(file);
             var result = await ProgressBar.RunAsync(
                 parsed,
                 isDryRun ? "checking" : "restoring",
@@ -146,10 +147,14 @@ internal static class BackupCommands
         }
     }
 
+    // Each read that misses the buffer goes through the thread pool, and an archive has two reads per block.
+    private static FileStream OpenArchive(string file) =>
+        new(file, FileMode.Open, FileAccess.Read, FileShare.Read, ReadBufferBytes, FileOptions.SequentialScan);
+
     private static Task<BackupManifest> VerifyAsync(string file, ParseResult parsed) =>
         ProgressBar.RunAsync(parsed, "verifying", async report =>
         {
-            await using var archive = File.OpenRead(file);
+            await using var archive = OpenArchive(file);
             return await BackupClient.VerifyAsync(ProgressStream.Of(archive, report));
         });
 
@@ -202,7 +207,7 @@ internal static class BackupCommands
             if (reader.Kind == RecordKind.Progress)
             {
                 var progress = ArchiveFormat.Read<BackupProgress>(reader.Payload);
-                report(new(progress.Fraction, $"{reader.Bytes >> 20} MiB, {progress.Activity}"));
+                report(new(reader.Bytes, progress.Fraction, $"backing up ({progress.Activity})"));
             }
 
             isWriting = true;
@@ -276,7 +281,7 @@ internal static class BackupCommands
             for (var pass = 0; pass < passes; pass++)
             {
                 archive.Position = 0;
-                await counted.CopyToAsync(stream, cancellationToken);
+                await counted.CopyToAsync(stream, ReadBufferBytes, cancellationToken);
             }
         }
 

@@ -46,7 +46,7 @@ internal sealed class ProgressStream(Stream inner, long? totalBytes, Action<Prog
     private int Count(int bytes)
     {
         _transferred += bytes;
-        report(new((double)_transferred / totalBytes));
+        report(new(_transferred, (double)_transferred / totalBytes ?? 0));
         return bytes;
     }
 }

@@ -41,6 +41,9 @@ public sealed record SnapshotTransfer(long Index, long BytesSent, long Bytes)
 {
     /// <summary>The percentage that the follower has acknowledged, from 0 to 100; 0 if the total size is unknown.</summary>
     public int Percent => Bytes == 0 ? 0 : (int)(100 * BytesSent / Bytes);
+
+    /// <summary>The time from the start of the transfer to the last acknowledgement.</summary>
+    public TimeSpan Elapsed { get; init; }
 }
 
 /// <summary>Describes a node's latest complete snapshot.</summary>

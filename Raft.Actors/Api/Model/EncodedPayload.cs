@@ -46,6 +46,6 @@ internal sealed class CapturedObject(EncodedPayload payload, object? copy = null
 
     public EncodedPayload Payload => payload;
 
-    /// <summary>Returns the object that the verification read back, or null. Only one receiver gets it, and may modify it.</summary>
+    /// <summary>Returns the object that the verification read back, or null. Only one caller gets it.</summary>
     public object? TakeCopy() => Interlocked.Exchange(ref _copy, null);
 }

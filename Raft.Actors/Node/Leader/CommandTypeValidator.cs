@@ -26,8 +26,8 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
     /// </summary>
     public string? GetRejection(Proposal proposal)
     {
-        // The leader has decoded the command, so a member with the same types can too.
-        if (!proposal.Data.IsObject || !HasFollowerWithOtherTypes())
+        // If the leader has decoded the command, a member with the same types can too.
+        if (!proposal.Data.IsObject || (proposal.Decoded is not null && !HasFollowerWithOtherTypes()))
         {
             return null;
         }

@@ -1,3 +1,4 @@
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
@@ -64,7 +65,14 @@ internal sealed class FollowerMonitor(
             return "it does not respond to the leader";
         }
 
-        if ((follower.NotServing ?? follower.State?.Lagging) is { } reported)
+        var reported = follower.NotServing ?? follower.State?.Lagging;
+        if (follower.Transfer is { Progress: var progress })
+        {
+            var receiving = $"it is receiving the leader's state ({ProgressText.Describe(progress)})";
+            return reported is null ? receiving : $"{reported}; {receiving}";
+        }
+
+        if (reported is not null)
         {
             return reported;
         }

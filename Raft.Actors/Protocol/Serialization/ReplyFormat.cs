@@ -93,6 +93,7 @@ internal static class ReplyFormat
                 writer.Index(transfer.Index);
                 writer.Index(transfer.BytesSent);
                 writer.Index(transfer.Bytes);
+                writer.Duration(transfer.Elapsed);
             }
 
             writer.OptionalText(follower.Software);
@@ -208,7 +209,9 @@ internal static class ReplyFormat
                 reader.Signed(),
                 reader.Duration())
             {
-                Transfer = reader.Bool() ? new SnapshotTransfer(reader.Index(), reader.Index(), reader.Index()) : null,
+                Transfer = reader.Bool()
+                    ? new(reader.Index(), reader.Index(), reader.Index()) { Elapsed = reader.Duration() ?? default }
+                    : null,
                 Software = reader.OptionalText(),
                 UnsupportedTypeCount = reader.Int(),
                 Problem = reader.OptionalText(),

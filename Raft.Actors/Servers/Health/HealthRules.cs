@@ -62,14 +62,14 @@ internal static class HealthRules
     public static string? FindTimerProblem(string? failure) =>
         failure is null ? null : $"a timed command fails to fire, and delays all later ones: {failure}";
 
-    /// <summary>Reports an overdue snapshot.</summary>
+    /// <summary>Reports an overdue snapshot. The upload of a restore delays snapshots on purpose.</summary>
     /// <param name="status">The server's status.</param>
     /// <param name="age">The age of the newest snapshot; null if there is none.</param>
     /// <param name="threshold">The number of entries after which a snapshot is due.</param>
     /// <param name="limit">The maximum age of the newest snapshot while another is overdue.</param>
     public static string? FindSnapshotProblem(RaftStatus status, TimeSpan? age, long threshold, TimeSpan limit) =>
         status.LastApplied - status.Snapshot.Index is var entriesSinceSnapshot
-        && entriesSinceSnapshot > 2 * threshold && !(age <= limit)
+        && entriesSinceSnapshot > 2 * threshold && !(age <= limit) && status.Restore is null
             ? $"no snapshot has been taken for {entriesSinceSnapshot} entries; check the server's log for the cause"
             : null;
 }

@@ -1,3 +1,4 @@
+using Raft.Actors.Common;
 using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.Storage.Snapshots;
@@ -45,6 +46,7 @@ internal sealed class PreparedState(IStateMachineRestore restore) : IDisposable
             _chunks ??= _content.Blocks().GetEnumerator();
         }
 
+        Invariant.Require(_chunks is not null || BytesRead == upload.Length);
         var end = BytesRead + BytesPerStep;
         while (!IsReady && BytesRead < end)
         {

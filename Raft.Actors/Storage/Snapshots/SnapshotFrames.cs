@@ -118,15 +118,12 @@ internal sealed class FrameReader
                 BeginBlock();
             }
 
-            _blockLength += Consume(ref bytes, _block.AsSpan(_blockLength, _expected - _blockLength));
-            if (_blockLength < _expected)
+            if (!TryReadBody(ref bytes, out block))
             {
-                block = default;
                 return false;
             }
 
             _prefixLength = 0;
-            block = _block.AsMemory(0, _expected);
             if (Section != SnapshotSection.Header)
             {
                 return true;
@@ -142,6 +139,20 @@ internal sealed class FrameReader
         bytes.Span[..count].CopyTo(destination);
         bytes = bytes[count..];
         return count;
+    }
+
+    private bool TryReadBody(ref ReadOnlyMemory<byte> bytes, out ReadOnlyMemory<byte> block)
+    {
+        if (_blockLength == 0 && bytes.Length >= _expected)
+        {
+            block = bytes[.._expected];
+            bytes = bytes[_expected..];
+            return true;
+        }
+
+        _blockLength += Consume(ref bytes, _block.AsSpan(_blockLength, _expected - _blockLength));
+        block = _block.AsMemory(0, _blockLength);
+        return _blockLength == _expected;
     }
 
     private void BeginBlock()

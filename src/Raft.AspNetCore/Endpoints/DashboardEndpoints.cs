@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Servers.Health;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Requests;
@@ -42,7 +43,9 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             LastContactMs = (long?)follower?.LastContact?.TotalMilliseconds,
             Software = isLeader ? leader!.Software : follower?.Software,
             Build = isLeader ? leader!.Build : follower?.Build,
-            Snapshot = follower?.Transfer is { } transfer ? new { transfer.BytesSent, transfer.Bytes, transfer.Percent } : null,
+            Snapshot = follower?.Transfer is { } transfer
+                ? new { transfer.Percent, Summary = ProgressText.Describe(transfer) }
+                : null,
         };
     }
 

@@ -1,3 +1,4 @@
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Servers.Health;
 using Raft.Actors.Transport.Tls;
 using Raft.AspNetCore.Gateway;
@@ -170,7 +171,14 @@ internal sealed class StatusEndpoints(
                 follower.Build,
                 follower.UnsupportedTypeCount,
                 Snapshot = follower.Transfer is { } transfer
-                    ? new { transfer.Index, transfer.BytesSent, transfer.Bytes, transfer.Percent }
+                    ? new
+                    {
+                        transfer.Index,
+                        transfer.BytesSent,
+                        transfer.Bytes,
+                        transfer.Percent,
+                        Summary = ProgressText.Describe(transfer),
+                    }
                     : null,
             }),
             Cluster = process.Cluster(),

@@ -28,6 +28,9 @@ internal sealed class BackupRun(
     /// <summary>The share of the current group that has been written, from 0 to 1.</summary>
     public double Fraction { get; set; }
 
+    /// <summary>Sets <see cref="Fraction"/> from a total that may be too low, or 0 if it is unknown.</summary>
+    public void Estimate(long done, long total) => Fraction = total == 0 ? 0 : Math.Min(0.99, (double)done / total);
+
     /// <summary>Writes one group.</summary>
     public async Task<BackupGroup> WriteAsync(GroupBackup group)
     {

@@ -111,6 +111,20 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
             : new SnapshotNotFound($"no replica of '{group}' can serve a backup ({reasons})"));
     }
 
+    /// <summary>Asks the exporting replica once, for a progress estimate. Returns null unless it responds soon.</summary>
+    public async Task<T?> TryAskAsync<T>(IRaftRequest request, CancellationToken cancellationToken)
+        where T : class
+    {
+        try
+        {
+            return await server.AskRemoteAsync(request, ProbeTimeout, cancellationToken).ConfigureAwait(false) as T;
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Enumerates the state machine's blocks. Each is valid until the next one is requested.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> BlocksAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {

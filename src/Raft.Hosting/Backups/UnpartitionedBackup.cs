@@ -9,10 +9,12 @@ internal sealed class UnpartitionedBackup(ActorSystem system, string name, Func<
     public override Task WriteAsync(BackupRun run) => run.RetryAsync(async attempt =>
     {
         var export = await StateExport.OpenAsync(system, client(), default, attempt, run).ConfigureAwait(false);
+        var status = await export.TryAskAsync<RaftStatus>(new GetStatus(), run.CancellationToken).ConfigureAwait(false);
         await run.BeginPartAsync(export, slot: null).ConfigureAwait(false);
         await foreach (var block in export.BlocksAsync(run.CancellationToken).ConfigureAwait(false))
         {
             await run.WriteBlockAsync(block).ConfigureAwait(false);
+            run.Estimate(run.Current.Bytes, status?.Snapshot.Size ?? 0);
         }
 
         await run.CompleteAsync(export, run.Current).ConfigureAwait(false);

@@ -112,18 +112,30 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
         }
     }
 
+    private static async Task<long> FindLastPositionAsync(StateExport export, BackupRun run)
+    {
+        var request = new Read(EntityCodec.Encode(new ReadStatistics()), ReadConsistency.Stale);
+        var read = await export.TryAskAsync<ReadResult>(request, run.CancellationToken).ConfigureAwait(false);
+        return read is not null && EntityClient.Decode(read.Result) is EntityStatistics statistics ? statistics.LastPosition : 0;
+    }
+
     private async Task WritePartAsync(int? slot, int attempt, BackupRun run)
     {
         using var partition = await ConnectAsync(slot, run).ConfigureAwait(false);
         var export = await StateExport.OpenAsync(system, partition?.Client ?? client, Everything, attempt, run)
             .ConfigureAwait(false);
         await run.BeginPartAsync(export, slot).ConfigureAwait(false);
+        var lastPosition = slot is null ? await FindLastPositionAsync(export, run).ConfigureAwait(false) : 0;
         var events = 0L;
         var lastOffset = 0L;
         await foreach (var items in BackupItems.ReadAsync(WriteBlocksAsync()).ConfigureAwait(false))
         {
             events = events + items.Events.Length;
             lastOffset = items.EndPosition;
+            if (slot is null && items.Events is [.., var last])
+            {
+                run.Estimate(last.Position, lastPosition);
+            }
         }
 
         await run.CompleteAsync(export, run.Current with { Events = events, LastOffset = lastOffset }).ConfigureAwait(false);

@@ -65,6 +65,19 @@ internal sealed class EntityClient
     public static T DecodeResult<T>(object? result)
         where T : EntityResult => Expect<T>(Decode(result));
 
+    /// <summary>Decodes a result, which may be a refusal.</summary>
+    public static EntityResult Decode(object? result)
+    {
+        try
+        {
+            return EntityCodec.DecodeResult(result is byte[] bytes ? bytes : result as ReadOnlyMemory<byte>? ?? default);
+        }
+        catch (MalformedMessageException error)
+        {
+            throw Unreadable(error);
+        }
+    }
+
     /// <summary>Whether a read failed only because the group is temporarily unavailable.</summary>
     public static bool IsTransient(RaftPersistenceException failure) =>
         failure.InnerException is RaftRequestException { IsPermanent: false };
@@ -119,18 +132,6 @@ internal sealed class EntityClient
         var versioned = DecodeResult<VersionedResult>(read.Result);
         var version = versioned.Version with { Group = read.Source.Group };
         return (Expect<T>(versioned.Result), new ReadPoint(read.Revision, version));
-    }
-
-    private static EntityResult Decode(object? result)
-    {
-        try
-        {
-            return EntityCodec.DecodeResult(result is byte[] bytes ? bytes : result as ReadOnlyMemory<byte>? ?? default);
-        }
-        catch (MalformedMessageException error)
-        {
-            throw Unreadable(error);
-        }
     }
 
     private static T Expect<T>(EntityResult result)

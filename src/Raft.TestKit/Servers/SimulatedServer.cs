@@ -8,6 +8,9 @@ namespace Raft.TestKit.Servers;
 /// <summary>A simulated server. Its clock, and its disk unless replaced, persist across incarnations.</summary>
 internal sealed class SimulatedServer(ServerId id, double clockRate)
 {
+    // Commands take no virtual time, so each batch counts as this long toward raft.snapshots.threshold-apply-time.
+    private static readonly TimeSpan SimulatedApplyTime = TimeSpan.FromMilliseconds(1);
+
     private readonly List<SimulatedDisk> _disks = [];
 
     public ServerId Id => id;
@@ -76,12 +79,14 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
         JournalDisks.Of(world.System).Attach(incarnation, Disk);
         world.RecordEvent(incarnation, "starts");
         var identities = SeededRandom.Stream(world.Seed, $"{incarnation.Name} identities");
+        var applyTime = TimeSpan.Zero;
         var supervisor = world.System.ActorOf(
             RaftSupervisor.Props(environment with
             {
                 Observer = node => incarnation.Node = node,
                 Software = "simulated",
                 FixedBuild = environment.FixedBuild ?? "simulated",
+                ApplyClock = () => applyTime += SimulatedApplyTime,
                 NewIdentity = () => new UInt128(identities.NextBits(), identities.NextBits()),
             }),
             incarnation.Name);

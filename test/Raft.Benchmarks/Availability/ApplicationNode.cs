@@ -29,7 +29,12 @@ internal static class ApplicationNode
 
     public static async Task<int> RunAsync(string way, string file)
     {
-        var config = ConfigurationFactory.ParseString($"{await File.ReadAllTextAsync(file)}\nraft.apply-on-follower = forward");
+        var config = ConfigurationFactory.ParseString($"""
+            {await File.ReadAllTextAsync(file)}
+            raft.apply-on-follower = forward
+            # One experiment needs a long replay.
+            raft.snapshots.threshold-apply-time = 0s
+            """);
         using var gate = new ManualResetEventSlim(initialState: true);
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.SetMinimumLevel(LogLevel.Warning);

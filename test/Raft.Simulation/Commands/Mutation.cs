@@ -457,7 +457,8 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         ForProduct("integrity: an isolated leader sends its snapshot", "Node/Leader/SnapshotTransfers.cs",
             "isTooOld || !maySend ||", "retained.Newest is null ||") with { Needs = "ledger,divergence" },
         ForProduct("integrity: an isolated leader keeps leading", "Node/Leader/LeadershipTransferInitiator.cs",
-            "!machine.Integrity.IsTrusted &&", "false &&") with { Needs = "ledger,divergence" },
+            "if (!machine.Integrity.IsTrusted &&", "if (!machine.Integrity.IsTrusted) return;\nif (false &&")
+            with { Needs = "ledger,divergence" },
         ForProduct("integrity: a damaged state is not moved aside", "StateMachine/StateMachineActor.cs",
             "mustQuarantine: _state.Machine is IDurableStateMachine", "false")
             with { Needs = "durable,damage" },

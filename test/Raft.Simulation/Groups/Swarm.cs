@@ -272,6 +272,7 @@ internal sealed record Swarm
         Interval = Milliseconds(random.Pick(20, 200, 2000)),
         ThresholdEntries = random.Pick(1, 5, 20, 50),
         ThresholdBytes = random.Pick(1000, 64 * 1024 * 1024),
+        ThresholdApplyTime = Milliseconds(random.Pick(0, 20, 2000)),
         MaxAge = Milliseconds(random.Pick(0, 0, 500)),
         TrailingEntries = random.Pick(0, 1, 3, 20),
         TrailingBytes = random.Pick(0, 500, 64 * 1024 * 1024),

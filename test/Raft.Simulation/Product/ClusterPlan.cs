@@ -80,6 +80,7 @@ internal sealed record ClusterPlan(
                 Plugin = GroupPlan.SnapshotPlugin,
                 Interval = TimeSpan.FromSeconds(1),
                 ThresholdEntries = random.Pick(5, 10, 40, 8192),
+                ThresholdApplyTime = TimeSpan.FromMilliseconds(random.Pick(0, 50, 2000)),
                 TrailingEntries = random.Pick(0, 0, 20),
             },
         };

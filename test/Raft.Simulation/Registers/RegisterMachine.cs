@@ -97,6 +97,7 @@ internal sealed class RegisterMachine(
 
     private SortedDictionary<int, long> _registers = [];
     private long _lastIndex;
+    private Restore? _restore;
     private long _restored;
 
     /// <summary>Builds the content of a snapshot for a manual restore.</summary>
@@ -200,7 +201,17 @@ internal sealed class RegisterMachine(
             snapshot, DigestOf(new(_registers.Where(static register => register.Key != PoisonKey).ToDictionary()), Locks))
         : snapshot;
 
-    public IStateMachineRestore BeginRestore() => new Restore(Locks?.BeginRestore(), (lastIndex, origin, registers, keys) =>
+    public IStateMachineRestore BeginRestore()
+    {
+        if (_restore is { IsDisposed: false })
+        {
+            throw new InvalidOperationException("a restore began while another was in progress");
+        }
+
+        return _restore = new Restore(Locks?.BeginRestore(), Install);
+    }
+
+    private void Install(long lastIndex, long origin, SortedDictionary<int, long> registers, List<ReadOnlyMemory<byte>> keys)
     {
         Keys?.Restore(keys);
         _registers = registers;
@@ -216,7 +227,7 @@ internal sealed class RegisterMachine(
 
             restored(lastIndex, origin, DigestOf(seen, Locks));
         }
-    });
+    }
 
     public void OnEpochStarted(Epoch epoch)
     {
@@ -346,6 +357,12 @@ internal sealed class RegisterMachine(
             complete(_lastIndex!.Value, _origin, _registers, _keys);
         }
 
-        public void Dispose() => locks?.Dispose();
+        public bool IsDisposed { get; private set; }
+
+        public void Dispose()
+        {
+            IsDisposed = true;
+            locks?.Dispose();
+        }
     }
 }

@@ -84,7 +84,7 @@ function memberRow(member, data) {
   const lag = data.commitIndex - member.matchIndex;
   if (lag > 0) match.append(element('small', `${lag} behind`));
   if (member.snapshot) {
-    match.append(element('small', `receiving snapshot: ${bytes(member.snapshot.bytesSent)} of ${bytes(member.snapshot.bytes)}`));
+    match.append(element('small', `receiving snapshot: ${member.snapshot.summary}`));
     match.append(element('progress', '', { max: 100, value: member.snapshot.percent }));
   }
   const contact = isLeader ? '' : member.lastContactMs == null ? 'none yet' : milliseconds(member.lastContactMs);
