@@ -50,10 +50,10 @@ internal static class MessageTable
         Peer<BootstrapVoteResponse>("p.rpr", BootstrapFormat.Write, BootstrapFormat.ReadBootstrapVoteResponse),
         Peer<BootstrapEntryWritten>("p.bg", BootstrapFormat.Write, BootstrapFormat.ReadBootstrapEntryWritten),
         PeerWithOptionalFields<Heartbeat>(
-            "p.hb", PeerFormat.Write, PeerFormat.ReadHeartbeat, CapabilitiesFormat.Write, CapabilitiesFormat.ReadHeartbeatFields),
+            "p.hb", PeerFormat.Write, PeerFormat.ReadHeartbeat, HeartbeatFormat.Write, HeartbeatFormat.ReadHeartbeatFields),
         PeerWithOptionalFields<HeartbeatResponse>(
-            "p.hbr", PeerFormat.Write, PeerFormat.ReadHeartbeatResponse, CapabilitiesFormat.Write,
-            CapabilitiesFormat.ReadResponseFields),
+            "p.hbr", PeerFormat.Write, PeerFormat.ReadHeartbeatResponse, HeartbeatFormat.Write,
+            HeartbeatFormat.ReadResponseFields),
         Peer<Quiesce>("p.r", PeerFormat.Write, PeerFormat.ReadQuiesce),
         Peer<CoalescedHeartbeat>("p.p", PeerFormat.Write, PeerFormat.ReadCoalescedHeartbeat),
         Peer<TimeoutNow>("p.tn", static (ref _, _) => { }, static (ref _, header) => new TimeoutNow(header)),

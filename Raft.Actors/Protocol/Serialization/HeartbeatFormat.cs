@@ -1,7 +1,7 @@
 namespace Raft.Actors.Protocol.Serialization;
 
 /// <summary>Serializes the capability and status fields of heartbeats and their responses: all of them, or none.</summary>
-internal static class CapabilitiesFormat
+internal static class HeartbeatFormat
 {
     public static void Write(ref WireWriter writer, Heartbeat message)
     {
