@@ -116,7 +116,7 @@ internal sealed class GroupRestore(
                 return await client.RequestAsync<RestoreBegun>(begin, timeout, cancellationToken).ConfigureAwait(false);
             }
             catch (RaftRequestException refused) when (client.Time.GetElapsedTime(startedAt) < timeout
-                && refused.Failure is RestoreRefused { Reason: not StateReplacement.DurableStateUnsupported })
+                && refused.Failure is RestoreRefused { IsBusy: true })
             {
                 // The upload of a client that crashed blocks the group for a minute.
                 await Task.Delay(RetryDelay, client.Time, cancellationToken).ConfigureAwait(false);

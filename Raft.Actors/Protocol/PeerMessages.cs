@@ -156,10 +156,8 @@ internal sealed record AppendEntriesResponse(
 /// <param name="Sequence">The sequence number, per follower and term, echoed in the response.</param>
 internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessage
 {
-    /// <summary>
-    /// The digest of the leader's copy of this follower's capabilities; 0 if it has none, null if it does not request them.
-    /// </summary>
-    public ulong? KnownCapabilities { get; init; }
+    /// <summary>The digest of the leader's copy of this follower's capabilities; 0 if it has none.</summary>
+    public ulong KnownCapabilities { get; init; }
 
     /// <summary>
     /// The revision of the leader's copy of this follower's integrity report; 0 if it has none, null if it does not request
@@ -189,8 +187,8 @@ internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessag
 /// <param name="Sequence">The sequence number of the heartbeat.</param>
 internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPeerResponse
 {
-    /// <summary>The digest of the follower's capabilities; null if the leader did not request it.</summary>
-    public ulong? CapabilitiesDigest { get; init; }
+    /// <summary>The digest of the follower's capabilities.</summary>
+    public ulong CapabilitiesDigest { get; init; }
 
     /// <summary>The follower's capabilities, if the leader does not have them yet; otherwise null.</summary>
     public Capabilities? Capabilities { get; init; }

@@ -28,6 +28,9 @@ public sealed class TestNetwork(ActorSystem system)
     /// </summary>
     internal Func<IPeerMessage, IPeerMessage> Rewrites { get; set; } = static message => message;
 
+    /// <summary>Replaces the serializer on the way from one server to another, to simulate another wire format.</summary>
+    internal Func<ServerId, ServerId, object, object>? Transcodes { get; set; }
+
     /// <summary>Creates the peer resolver for a server's node.</summary>
     internal IPeerResolver ResolverOf(ServerId self) => new Resolver(this, self);
 
@@ -105,7 +108,8 @@ public sealed class TestNetwork(ActorSystem system)
         }
 
         var receiver = target ?? _nodes.GetValueOrDefault(to, ActorRefs.Nobody);
-        var received = ThroughSerializer(message is IPeerMessage sent ? Rewrites(sent) : message);
+        var rewritten = message is IPeerMessage sent ? Rewrites(sent) : message;
+        var received = Transcodes?.Invoke(from, to, rewritten) ?? ThroughSerializer(rewritten);
         if (received is IPeerMessage delivered && Records(delivered))
         {
             lock (_lock)

@@ -77,7 +77,7 @@ public sealed class HostileBytesTests
             inputs: 50_000);
 
     [Fact]
-    public void Truncated_message_is_rejected_unless_only_optional_fields_are_missing()
+    public void Truncated_message_is_rejected()
     {
         foreach (var (name, message) in Samples.All)
         {
@@ -85,18 +85,8 @@ public sealed class HostileBytesTests
             var manifest = Serializer.Manifest(message);
             var read = Enumerable.Range(0, bytes.Length).Where(length => TryDeserialize(bytes[..length], manifest)).ToArray();
 
-            // A message may validly end before its optional trailing fields.
-            var validTruncations = message switch
-            {
-                ConfigurationInfo { Members.IsEmpty: false } => 1,
-                Apply { TraceParent: not null } => 1,
-                AppendEntries { TraceParent: not null } => 1,
-                Heartbeat { KnownCapabilities: not null } or HeartbeatResponse { CapabilitiesDigest: not null } => 1,
-                MembershipRequest { Force: true } or ForwardedRequest { Position: not null } => 1,
-                _ => 0,
-            };
             Assert.True(
-                read.Length == validTruncations,
+                read.Length == 0,
                 $"{name} ({bytes.Length} bytes) was deserialized when truncated to {string.Join(", ", read)}");
         }
     }

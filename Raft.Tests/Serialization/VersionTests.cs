@@ -31,35 +31,6 @@ public sealed class VersionTests
     }
 
     [Fact]
-    public void Peer_message_tolerates_unknown_trailing_fields()
-    {
-        var identified = new VoteResponse(
-            Header with { Identity = new PeerIdentity(new GroupIdentity(7), new JournalIdentity(8), default) }, Granted: true);
-        byte[] bytes = [.. Serializer.ToBinary(identified), 1, 2, 3];
-        Assert.Equal(identified, Serializer.Read(bytes, "p.vr"));
-    }
-
-    /// <summary>A later version appends its fields after all current fields, including the optional ones.</summary>
-    [Fact]
-    public void Every_request_and_response_tolerates_unknown_trailing_fields()
-    {
-        var kinds = Samples.All.Select(static sample => sample.Message).GroupBy(Serializer.Manifest)
-            .Where(static kind => kind.Key[0] is 'q' or 'r' or 'f');
-
-        Assert.All(kinds, static kind => Assert.Contains(kind, message =>
-        {
-            var whole = message switch
-            {
-                MembershipRequest change => change with { Force = true },
-                RaftStatus status => status with { Integrity = new IntegrityStatus() },
-                _ => message,
-            };
-            byte[] longer = [.. Serializer.ToBinary(whole), 0, 2, 3];
-            return Dump.Of(Serializer.Read(longer, kind.Key)) == Dump.Of(whole);
-        }));
-    }
-
-    [Fact]
     public void Peer_message_is_serialized_only_in_the_current_version() =>
         Assert.Throws<ArgumentException>(() => Serializer.ToBinary(new Heartbeat(Header with { Version = 1 }, 1)));
 

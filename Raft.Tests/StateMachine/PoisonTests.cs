@@ -238,10 +238,10 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
     {
         // Rewrite the heartbeat responses from the start, so that no leader ever learns the servers' real capabilities.
         var older = highestEntryKind == 0 ? null : new Capabilities("0.9.9", highestEntryKind, []);
-        Network.Rewrites = message => message is HeartbeatResponse { CapabilitiesDigest: not null } response
+        Network.Rewrites = message => message is HeartbeatResponse response
             ? response with
             {
-                CapabilitiesDigest = older?.Digest,
+                CapabilitiesDigest = older?.Digest ?? 0,
                 Capabilities = older,
                 State = older is null ? null : response.State,
             }

@@ -13,8 +13,7 @@ internal sealed record ListedGroup(string Name, bool IsPartitioned);
 /// </summary>
 /// <param name="Method">The HTTP method.</param>
 /// <param name="Path">The path, relative to a group.</param>
-/// <param name="AlreadyDone">The text of the error that means that the group needs no change, if there is one.</param>
-internal sealed record GroupRequest(HttpMethod Method, string Path, string? AlreadyDone = null)
+internal sealed record GroupRequest(HttpMethod Method, string Path)
 {
     private const string Unchanged = "unchanged";
 
@@ -73,8 +72,7 @@ internal sealed record GroupRequest(HttpMethod Method, string Path, string? Alre
         try
         {
             var body = await servers.SendJsonAsync(Method, $"/groups/{group}/{Path}", cancellationToken);
-            var isUnchanged = AlreadyDone is not null && $"{body["error"]}".Contains(AlreadyDone, StringComparison.Ordinal);
-            return isUnchanged ? new JsonObject { ["outcome"] = Unchanged } : body;
+            return (bool?)body["redundant"] == true ? new JsonObject { ["outcome"] = Unchanged } : body;
         }
         catch (HttpRequestException failure)
         {

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
-using Raft.Actors.Node.Membership;
 
 namespace Raft.Commands;
 
@@ -130,7 +129,7 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
     private async Task RemoveAsync(string id, ListedGroup group)
     {
         var drain = new GroupRequest(HttpMethod.Put, $"partitions/servers/{id}?use=none");
-        var remove = new GroupRequest(HttpMethod.Delete, $"members/{id}", ConfigurationRules.NotAMemberMessage(id));
+        var remove = new GroupRequest(HttpMethod.Delete, $"members/{id}");
         var isDraining = !group.IsPartitioned;
 
         // The response to a successful removal may be lost, and the server then has no leader to ask again.

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Raft.Actors.Node.Membership;
 
 namespace Raft.Commands;
 
@@ -26,9 +25,7 @@ internal static class MemberCommands
                 $"members/{parsed.Escaped(id)}?address={parsed.Escaped(address)}"
                     + (parsed.GetValue(isNonvoter) ? "&suffrage=nonvoter" : string.Empty) + Conditions(parsed))),
             options.WithRequestPerGroup(new("remove", "Remove a server") { id, previous, force }, parsed =>
-                new(
-                    HttpMethod.Delete, $"members/{parsed.Escaped(id)}?{Conditions(parsed)}",
-                    ConfigurationRules.NotAMemberMessage(parsed.GetRequiredValue(id)))),
+                new(HttpMethod.Delete, $"members/{parsed.Escaped(id)}?{Conditions(parsed)}")),
             options.WithRequestPerGroup(new("promote", "Promote a nonvoter to a voter") { id, previous }, parsed =>
                 new(HttpMethod.Post, $"members/{parsed.Escaped(id)}/promote?{Conditions(parsed)}")),
             options.WithRequestPerGroup(new("demote", "Demote a voter to a nonvoter") { id, previous, force }, parsed =>
@@ -55,6 +52,6 @@ internal static class MemberCommands
         return options.WithRequestPerGroup(new("transfer", "Transfer leadership to another server") { successor }, parsed =>
             new(HttpMethod.Post, parsed.GetValue(successor) is { } to
                 ? $"leader?to={Uri.EscapeDataString(to)}"
-                : "leader", "is already the leader"));
+                : "leader"));
     }
 }

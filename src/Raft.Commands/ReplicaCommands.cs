@@ -16,7 +16,7 @@ internal static class ReplicaCommands
             VerifyCommand.Create(options),
             options.WithRequestPerGroup(
                 new("snapshot", "Take a snapshot of each group on the server"),
-                static _ => new(HttpMethod.Post, "snapshots", SnapshotNotTaken.UpToDate),
+                static _ => new(HttpMethod.Post, "snapshots"),
                 SnapshotEndpoints.SnapshotTimeout),
             options.WithRequest(
                 new("skip", "Skip a command that the state machines cannot apply, on all replicas") { index, term },

@@ -29,4 +29,7 @@ public abstract record RaftFailure(Outcome Outcome) : IRaftReply
     /// for example after an election or when the load drops. See <see cref="Outcome"/> for whether the command was applied.
     /// </summary>
     public virtual bool IsPermanent => false;
+
+    /// <summary>Whether the request was refused only because what it asks for is already so.</summary>
+    internal bool IsRedundant { get; init; }
 }

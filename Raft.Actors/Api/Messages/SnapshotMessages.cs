@@ -19,16 +19,6 @@ public sealed record SnapshotTaken(long Index, long Term, long Size) : IRaftRepl
 /// <param name="Reason">The reason why no snapshot was taken.</param>
 public sealed record SnapshotNotTaken(string Reason) : RaftFailure(Outcome.NotDone)
 {
-    internal const string Receiving = "one is being received from the leader";
-    internal const string InProgress = "one is under way";
-    internal const string UpToDate = "nothing is new since the last one";
-
-    /// <summary>
-    /// Whether the request was unnecessary because another snapshot is in progress or up to date. False if the attempt
-    /// failed.
-    /// </summary>
-    internal bool IsRedundant => Reason is Receiving or InProgress or UpToDate;
-
     /// <inheritdoc />
     public override string Message => $"no snapshot was taken: {Reason}";
 }
@@ -83,6 +73,9 @@ public sealed record SnapshotRestored(long Index, long Term, long Size) : IRaftR
 /// </param>
 public sealed record RestoreRefused(string Reason, Outcome Outcome) : RaftFailure(Outcome)
 {
+    /// <summary>Whether another upload is in progress, so that a later attempt may succeed.</summary>
+    internal bool IsBusy { get; init; }
+
     /// <inheritdoc />
     public override string Message => $"the snapshot was not restored: {Reason}";
 }

@@ -217,32 +217,26 @@ internal sealed class AppendEntriesHandler(
         _heldHeartbeat = null;
     }
 
-    /// <summary>
-    /// Sends a heartbeat response. If the leader asks for them, it includes the digest of this server's capabilities, the
-    /// full capabilities if the leader's digest is outdated, and the reason why the server is not serving clients, if any.
-    /// </summary>
+    /// <summary>Sends this server's status. Its capabilities and its report are included only if the leader lacks them.</summary>
     private void RespondToHeartbeat(IActorRef leader, Heartbeat heartbeat)
     {
-        var response = new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence);
         var capabilities = machine.Version.Capabilities;
         var report = heartbeat.KnownReport is null ? null : machine.Integrity.Report;
-        outbox.Tell(leader, heartbeat.KnownCapabilities is not { } knownDigest
-            ? response
-            : response with
+        outbox.Tell(leader, new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence)
+        {
+            CapabilitiesDigest = capabilities.Digest,
+            Capabilities = heartbeat.KnownCapabilities == capabilities.Digest ? null : capabilities,
+            NotServing = serving.NotServingReason,
+            State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0)
             {
-                CapabilitiesDigest = capabilities.Digest,
-                Capabilities = knownDigest == capabilities.Digest ? null : capabilities,
-                NotServing = serving.NotServingReason,
-                State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0)
-                {
-                    Lagging = serving.LagReason ?? machine.StallReason,
-                    LeaderPriority = state.Settings.LeaderPriority,
-                    UnreachablePeers = countUnreachablePeers(),
-                },
-                CanQuiesce = quiescence.CanQuiesce,
-                ReportRevision = report?.Revision,
-                Report = report?.Revision == heartbeat.KnownReport ? null : report,
-                LowDisk = state.Disk.Shortage,
-            });
+                Lagging = serving.LagReason ?? machine.StallReason,
+                LeaderPriority = state.Settings.LeaderPriority,
+                UnreachablePeers = countUnreachablePeers(),
+            },
+            CanQuiesce = quiescence.CanQuiesce,
+            ReportRevision = report?.Revision,
+            Report = report?.Revision == heartbeat.KnownReport ? null : report,
+            LowDisk = state.Disk.Shortage,
+        });
     }
 }

@@ -261,7 +261,7 @@ internal sealed class ConfigurationChanges(
         var risk = step.Next is { } result ? CheckQuorumHealth(request, result) ?? CheckLastState(request, result) : null;
         if ((step.Refusal ?? risk) is { } refusal)
         {
-            outbox.Tell(client, new ConfigurationRefused(refusal));
+            outbox.Tell(client, new ConfigurationRefused(refusal) { IsRedundant = step.IsRedundant });
             return;
         }
 

@@ -39,7 +39,7 @@ internal sealed class LeadershipTransferInitiator(
         var reason = FindUnfitness(to, configuration);
         if (reason is not null)
         {
-            outbox.Reply(new LeadershipTransferFailed(reason, Outcome.NotDone));
+            outbox.Reply(new LeadershipTransferFailed(reason, Outcome.NotDone) { IsRedundant = to == state.Self });
             return;
         }
 

@@ -56,11 +56,6 @@ internal static class ConfigurationRules
             ? current.With(server with { Suffrage = Suffrage.Nonvoter, Journal = default, AwaitsPromotion = true })
             : null;
 
-    /// <summary>
-    /// Returns the prefix of the error message for an attempt to demote or remove a non-member. Tools match on this text.
-    /// </summary>
-    public static string NotAMemberMessage(string id) => $"server {id} is not a member";
-
     private static ConfigurationStep AddOrUpdate(Configuration current, ServerId id, string address, bool asVoter)
     {
         if (!Address.TryParse(address, out var parsed) || parsed.Host is null || parsed.Port is null)
@@ -86,7 +81,7 @@ internal static class ConfigurationRules
 
     private static ConfigurationStep Demote(Configuration current, ServerId id) => current.Find(id) switch
     {
-        null => ConfigurationStep.Refuse($"{NotAMemberMessage(id.Value)} ({current})"),
+        null => ConfigurationStep.Refuse($"server {id} is not a member ({current})"),
         { AwaitsPromotion: true } server =>
             new ConfigurationStep(current.With(server with { AwaitsPromotion = false }), false, null),
         { Suffrage: Suffrage.Nonvoter } => new ConfigurationStep(null, false, null),
@@ -99,7 +94,7 @@ internal static class ConfigurationRules
     {
         if (!current.Contains(id))
         {
-            return ConfigurationStep.Refuse($"{NotAMemberMessage(id.Value)} ({current})");
+            return ConfigurationStep.Refuse($"server {id} is not a member ({current})") with { IsRedundant = true };
         }
 
         if (current.IsVoter(id) && current.Voters.Length == 1)
@@ -117,5 +112,8 @@ internal static class ConfigurationRules
 /// <param name="Refusal">The reason for the refusal; null if the request is accepted.</param>
 internal readonly record struct ConfigurationStep(Configuration? Next, bool Promotes, string? Refusal)
 {
+    /// <inheritdoc cref="RaftFailure.IsRedundant"/>
+    public bool IsRedundant { get; init; }
+
     internal static ConfigurationStep Refuse(string reason) => new(null, false, reason);
 }

@@ -17,6 +17,7 @@ internal sealed class SnapshotCoordinator(
     EarlySnapshotLimiter? limiter = null)
 {
     // While the disk is low, snapshots are at least this far apart, and take at most about a tenth of the time.
+    private const string UpToDate = "nothing is new since the last one";
     private const int EarlySnapshotPauseFactor = 10;
     private static readonly TimeSpan MinEarlySnapshotPause = TimeSpan.FromSeconds(2);
 
@@ -113,7 +114,7 @@ internal sealed class SnapshotCoordinator(
     {
         if (GetRejection() is { } reason)
         {
-            outbox.Reply(new SnapshotNotTaken(reason));
+            outbox.Reply(new SnapshotNotTaken(reason) { IsRedundant = reason == UpToDate });
             return;
         }
 
@@ -234,7 +235,7 @@ internal sealed class SnapshotCoordinator(
     /// </summary>
     public void TakeEvenIfUpToDate()
     {
-        if (GetRejection() is null or SnapshotNotTaken.UpToDate && machine.LastApplied >= Math.Max(1, retained.NewestIndex)
+        if (GetRejection() is null or UpToDate && machine.LastApplied >= Math.Max(1, retained.NewestIndex)
             && !IsBackingOff)
         {
             BeginTaking();
@@ -259,12 +260,12 @@ internal sealed class SnapshotCoordinator(
 
         if (Pending is { IsReceived: true })
         {
-            return SnapshotNotTaken.Receiving;
+            return "one is being received from the leader";
         }
 
         if (Pending is not null)
         {
-            return SnapshotNotTaken.InProgress;
+            return "one is under way";
         }
 
         if (!machine.HasState)
@@ -284,7 +285,7 @@ internal sealed class SnapshotCoordinator(
 
         if (machine.LastApplied <= retained.NewestIndex)
         {
-            return SnapshotNotTaken.UpToDate;
+            return UpToDate;
         }
 
         return null;

@@ -30,6 +30,9 @@ internal ref struct Fields
 
     private delegate T ReadField<out T>(ref WireReader reader);
 
+    /// <summary>False if the sender's release ends the message here. It guards each field that a later release appends.</summary>
+    public readonly bool HasMore => !_isReading || _reader.Remaining > 0;
+
     public static WriteMessage<T> WriterOf<T>(Layout<T> layout)
         where T : class => (ref writer, message) =>
         {
@@ -60,12 +63,6 @@ internal ref struct Fields
     public long? OptionalSigned(long? value) => Bool(value.HasValue) ? Signed(value) : null;
 
     public bool Bool(bool? value) => Field(value ?? false, (ref w, v) => w.Bool(v), (ref r) => r.Bool());
-
-    /// <summary>
-    /// Reads or writes a trailing flag, which is omitted when false. Change it to <see cref="Bool"/> before appending further
-    /// fields.
-    /// </summary>
-    public bool LastFlag(bool? value) => (_isReading ? _reader.Remaining > 0 : value is true) && Bool(value);
 
     public TimeSpan Time(TimeSpan? value) => TimeSpan.FromTicks(Signed(value?.Ticks));
 

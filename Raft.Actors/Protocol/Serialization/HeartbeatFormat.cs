@@ -1,23 +1,19 @@
 namespace Raft.Actors.Protocol.Serialization;
 
-/// <summary>Serializes the capability and status fields of heartbeats and their responses: all of them, or none.</summary>
+/// <summary>Serializes heartbeats and their responses.</summary>
 internal static class HeartbeatFormat
 {
     public static void Write(ref WireWriter writer, Heartbeat message)
     {
-        if (message.KnownCapabilities is not { } knownDigest)
-        {
-            return;
-        }
-
-        writer.Hash(knownDigest);
+        writer.Index(message.Sequence);
+        writer.Hash(message.KnownCapabilities);
         WriteRevision(ref writer, message.KnownReport);
         writer.Bool(message.IsLeaderUntrusted);
         writer.Bool(message.ClaimsLease);
         writer.Index(message.LeaderApplied);
     }
 
-    public static IPeerMessage ReadHeartbeatFields(ref WireReader reader, IPeerMessage message) => (Heartbeat)message with
+    public static Heartbeat ReadHeartbeat(ref WireReader reader, PeerHeader header) => new(header, reader.Index())
     {
         KnownCapabilities = reader.Hash(),
         KnownReport = ReadRevision(ref reader),
@@ -28,12 +24,8 @@ internal static class HeartbeatFormat
 
     public static void Write(ref WireWriter writer, HeartbeatResponse message)
     {
-        if (message.CapabilitiesDigest is not { } digest)
-        {
-            return;
-        }
-
-        writer.Hash(digest);
+        writer.Index(message.Sequence);
+        writer.Hash(message.CapabilitiesDigest);
         writer.Bool(message.Capabilities is not null);
         if (message.Capabilities is { } capabilities)
         {
@@ -70,7 +62,7 @@ internal static class HeartbeatFormat
         }
     }
 
-    public static IPeerMessage ReadResponseFields(ref WireReader reader, IPeerMessage message) => (HeartbeatResponse)message with
+    public static HeartbeatResponse ReadResponse(ref WireReader reader, PeerHeader header) => new(header, reader.Index())
     {
         CapabilitiesDigest = reader.Hash(),
         Capabilities = reader.Bool() ? ReadCapabilities(ref reader) : null,

@@ -19,7 +19,7 @@ internal static class MembershipFormat
         {
             PreviousIndex = previous,
             CatchUpTimeout = f.OptionalTime(m?.CatchUpTimeout),
-            Force = f.LastFlag(m?.Force),
+            Force = f.Bool(m?.Force),
         };
     }
 
@@ -27,7 +27,7 @@ internal static class MembershipFormat
     {
         var server = f.Server(m?.Server);
         var previous = f.Index(m?.PreviousIndex);
-        return new(server, f.Text(m?.Address)) { PreviousIndex = previous, Force = f.LastFlag(m?.Force) };
+        return new(server, f.Text(m?.Address)) { PreviousIndex = previous, Force = f.Bool(m?.Force) };
     }
 
     public static ServerDescription Description(ref Fields f, ServerDescription? m) => new(
@@ -48,11 +48,6 @@ internal static class MembershipFormat
         writer.Index(message.Index);
         ConfigurationCodec.Write(ref writer, message.Configuration);
         writer.Bool(message.IsCommitted);
-        if (message.Members.IsDefaultOrEmpty)
-        {
-            return;
-        }
-
         writer.Index(message.Members.Length);
         foreach (var member in message.Members)
         {
@@ -75,11 +70,6 @@ internal static class MembershipFormat
     public static ConfigurationInfo ReadConfigurationInfo(ref WireReader reader)
     {
         var info = new ConfigurationInfo(reader.Index(), ConfigurationCodec.Read(ref reader), reader.Bool());
-        if (reader.Remaining == 0)
-        {
-            return info;
-        }
-
         var members = new MemberStatus[reader.Count(MinimumMemberSize)];
         for (var i = 0; i < members.Length; i++)
         {

@@ -10,6 +10,8 @@ internal delegate object ReadMessageWithPayload(ref WireReader reader, PayloadCo
 
 internal delegate IPeerMessage ReadPeerMessage(ref WireReader reader, PeerHeader header);
 
+internal delegate IPeerMessage ReadPeerMessageWithPayload(ref WireReader reader, PeerHeader header, PayloadCodec codec);
+
 /// <summary>The manifest, writer and reader of one message type.</summary>
 internal sealed class MessageFormat
 {
@@ -50,32 +52,8 @@ internal sealed class MessageFormat
             (ref reader, header, _) => read(ref reader, header),
             sizeHint);
 
-    /// <summary>
-    /// Creates the format of a peer message with optional fields at its end. Unset fields take no space.
-    /// </summary>
-    public static MessageFormat PeerWithOptionalFields<T>(
-        string manifest,
-        WriteMessage<T> write,
-        ReadPeerMessage read,
-        WriteMessage<T> writeOptional,
-        ReadOptionalFields readOptional,
-        Func<T, int>? sizeHint = null)
-        where T : IPeerMessage =>
-        PeerWithPayload<T>(
-            manifest,
-            (ref writer, message, _) => write(ref writer, message),
-            (ref reader, header, _) => read(ref reader, header),
-            sizeHint,
-            writeOptional,
-            readOptional);
-
     public static MessageFormat PeerWithPayload<T>(
-        string manifest,
-        WriteMessageWithPayload<T> write,
-        ReadPeerMessageWithPayload read,
-        Func<T, int>? sizeHint = null,
-        WriteMessage<T>? writeOptional = null,
-        ReadOptionalFields? readOptional = null)
+        string manifest, WriteMessageWithPayload<T> write, ReadPeerMessageWithPayload read, Func<T, int>? sizeHint = null)
         where T : IPeerMessage =>
         new(
             manifest,
@@ -93,18 +71,13 @@ internal sealed class MessageFormat
 
                 PeerFormat.Write(ref writer, peerMessage.Header);
                 write(ref writer, peerMessage, codec);
-                writeOptional?.Invoke(ref writer, peerMessage);
             },
             (ref reader, codec) =>
             {
                 var header = PeerFormat.ReadHeader(ref reader);
-                if (!ProtocolVersion.IsSupported(header.Version))
-                {
-                    return new UnknownVersionMessage(header, manifest);
-                }
-
-                var message = read(ref reader, header, codec);
-                return readOptional is not null && reader.Remaining > 0 ? readOptional(ref reader, message) : message;
+                return ProtocolVersion.IsSupported(header.Version)
+                    ? read(ref reader, header, codec)
+                    : new UnknownVersionMessage(header, manifest);
             },
             sizeHint is null ? null : message => sizeHint((T)message));
 
@@ -182,10 +155,3 @@ internal sealed class MessageFormat
                         $"{typeof(T).Name} was received in format {found}, but this version of RaftAkka reads format {version}");
             });
 }
-
-/// <summary>
-/// Reads the optional fields at the end of a peer message, and returns the message with those fields set.
-/// </summary>
-internal delegate IPeerMessage ReadOptionalFields(ref WireReader reader, IPeerMessage message);
-
-internal delegate IPeerMessage ReadPeerMessageWithPayload(ref WireReader reader, PeerHeader header, PayloadCodec codec);

@@ -13,7 +13,8 @@ namespace Raft.Actors.Protocol.Serialization;
 /// </summary>
 /// <remarks>
 /// Simple requests and replies declare their fields inline (<see cref="Layout{T}"/>). Peer messages, messages with payloads
-/// or lists, and all persisted types have hand-written formats.
+/// or lists, and all persisted types have hand-written formats. Every field is always written, and readers of network messages
+/// ignore trailing bytes, so a later release can append one (CONTRIBUTING.md, How to add a field).
 /// </remarks>
 internal static class MessageTable
 {
@@ -39,21 +40,16 @@ internal static class MessageTable
         Peer<PreVoteResponse>("p.pvr", PeerFormat.Write, PeerFormat.ReadPreVoteResponse),
         Peer<RequestVote>("p.v", PeerFormat.Write, PeerFormat.ReadRequestVote),
         Peer<VoteResponse>("p.vr", PeerFormat.Write, PeerFormat.ReadVoteResponse),
-        PeerWithOptionalFields<AppendEntries>(
+        Peer<AppendEntries>(
             "p.ae", PeerFormat.Write, PeerFormat.ReadAppendEntries,
-            static (ref writer, message) => writer.TraceParent(message.TraceParent),
-            static (ref reader, message) => (AppendEntries)message with { TraceParent = reader.TraceParent() },
             static message => EntryFormat.SizeHint(message.Entries) + 256),
         Peer<AppendEntriesResponse>("p.aer", PeerFormat.Write, PeerFormat.ReadAppendEntriesResponse),
         Peer<RequestBootstrap>("p.rf", BootstrapFormat.Write, BootstrapFormat.ReadRequestBootstrap),
         Peer<RequestBootstrapVote>("p.rp", BootstrapFormat.Write, BootstrapFormat.ReadRequestBootstrapVote),
         Peer<BootstrapVoteResponse>("p.rpr", BootstrapFormat.Write, BootstrapFormat.ReadBootstrapVoteResponse),
         Peer<BootstrapEntryWritten>("p.bg", BootstrapFormat.Write, BootstrapFormat.ReadBootstrapEntryWritten),
-        PeerWithOptionalFields<Heartbeat>(
-            "p.hb", PeerFormat.Write, PeerFormat.ReadHeartbeat, HeartbeatFormat.Write, HeartbeatFormat.ReadHeartbeatFields),
-        PeerWithOptionalFields<HeartbeatResponse>(
-            "p.hbr", PeerFormat.Write, PeerFormat.ReadHeartbeatResponse, HeartbeatFormat.Write,
-            HeartbeatFormat.ReadResponseFields),
+        Peer<Heartbeat>("p.hb", HeartbeatFormat.Write, HeartbeatFormat.ReadHeartbeat),
+        Peer<HeartbeatResponse>("p.hbr", HeartbeatFormat.Write, HeartbeatFormat.ReadResponse),
         Peer<Quiesce>("p.r", PeerFormat.Write, PeerFormat.ReadQuiesce),
         Peer<CoalescedHeartbeat>("p.p", PeerFormat.Write, PeerFormat.ReadCoalescedHeartbeat),
         Peer<TimeoutNow>("p.tn", static (ref _, _) => { }, static (ref _, header) => new TimeoutNow(header)),
@@ -84,9 +80,9 @@ internal static class MessageTable
         Request<AddVoter>("q.av", MembershipFormat.AddVoter),
         Request<AddNonvoter>("q.an", MembershipFormat.AddNonvoter),
         Request<DemoteVoter>("q.dv", (ref f, m) =>
-            new(f.Server(m?.Server)) { PreviousIndex = f.Index(m?.PreviousIndex), Force = f.LastFlag(m?.Force) }),
+            new(f.Server(m?.Server)) { PreviousIndex = f.Index(m?.PreviousIndex), Force = f.Bool(m?.Force) }),
         Request<RemoveServer>("q.rm", (ref f, m) =>
-            new(f.Server(m?.Server)) { PreviousIndex = f.Index(m?.PreviousIndex), Force = f.LastFlag(m?.Force) }),
+            new(f.Server(m?.Server)) { PreviousIndex = f.Index(m?.PreviousIndex), Force = f.Bool(m?.Force) }),
         Request<TakeSnapshot>("q.ts"),
         Request<DescribeServer>("q.ds"),
         Request<DiscoveryVoteRequest>("q.pb", (ref f, m) => new(f.Server(m?.Coordinator), f.Configuration(m?.Configuration))),
@@ -163,10 +159,12 @@ internal static class MessageTable
         Reply<SessionLimitReached>("f.sl", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<DeadlineExceeded>("f.dp", (ref f, m) => new(f.Outcome(m?.Outcome), f.Int(m?.Attempts), f.Text(m?.Reason))),
         Reply<ResultNotRetained>("f.an", (ref f, m) => new(f.Index(m?.SessionId), f.Index(m?.Sequence), f.Outcome(m?.Outcome))),
-        Reply<LeadershipTransferFailed>("f.tf", (ref f, m) => new(f.Text(m?.Reason), f.Outcome(m?.Outcome))),
-        Reply<ConfigurationRefused>("f.cr", (ref f, m) => new(f.Text(m?.Reason))),
-        Reply<SnapshotNotTaken>("f.ns", (ref f, m) => new(f.Text(m?.Reason))),
-        Reply<RestoreRefused>("f.rr", (ref f, m) => new(f.Text(m?.Reason), f.Outcome(m?.Outcome))),
+        Reply<LeadershipTransferFailed>("f.tf", (ref f, m) =>
+            new(f.Text(m?.Reason), f.Outcome(m?.Outcome)) { IsRedundant = f.Bool(m?.IsRedundant) }),
+        Reply<ConfigurationRefused>("f.cr", (ref f, m) => new(f.Text(m?.Reason)) { IsRedundant = f.Bool(m?.IsRedundant) }),
+        Reply<SnapshotNotTaken>("f.ns", (ref f, m) => new(f.Text(m?.Reason)) { IsRedundant = f.Bool(m?.IsRedundant) }),
+        Reply<RestoreRefused>("f.rr", (ref f, m) =>
+            new(f.Text(m?.Reason), f.Outcome(m?.Outcome)) { IsBusy = f.Bool(m?.IsBusy) }),
         Reply<ReadTimedOut>("f.rt", (ref f, m) => new(f.Time(m?.Waited))),
         Reply<TooStale>("f.ts", (ref f, m) => new(f.OptionalTime(m?.Staleness), f.Time(m?.MaxStaleness))),
         Reply<SnapshotNotFound>("f.nf", (ref f, m) => new(f.Text(m?.Reason))),
@@ -244,6 +242,7 @@ internal static class MessageTable
         var start = writer.BeginBlock();
         format.Write(ref writer, message.Request, codec);
         writer.EndBlock(start);
+        writer.Bool(message.Position is not null);
         if (message.Position is { } position)
         {
             writer.Index(position.Incarnation);
@@ -254,6 +253,6 @@ internal static class MessageTable
     private static ForwardedRequest ReadForwarded(ref WireReader reader, PeerHeader header, PayloadCodec codec) =>
         new(header, ReadRequest(reader.Text(), reader.Block(), codec))
         {
-            Position = reader.Remaining > 0 ? new ForwardPosition(reader.Index(), reader.Index()) : null,
+            Position = reader.Bool() ? new ForwardPosition(reader.Index(), reader.Index()) : null,
         };
 }

@@ -3,8 +3,7 @@ namespace Raft.Actors.Protocol.Serialization;
 /// <summary>
 /// Serializes peer messages. Each starts with a header whose layout never changes: version (a byte), group, sender and
 /// receiver (strings), and term (a varint). The version-specific <see cref="PeerIdentity"/> completes the header, and
-/// the message's fields follow. Readers ignore trailing bytes, so a field may be appended within a version if older readers
-/// can safely ignore it.
+/// the message's fields follow.
 /// </summary>
 internal static class PeerFormat
 {
@@ -78,6 +77,7 @@ internal static class PeerFormat
         writer.Index(message.PrevLogTerm);
         writer.Index(message.LeaderCommit);
         EntryFormat.Write(ref writer, message.Entries);
+        writer.OptionalText(message.TraceParent);
     }
 
     public static AppendEntries ReadAppendEntries(ref WireReader reader, PeerHeader header)
@@ -86,7 +86,10 @@ internal static class PeerFormat
         var prevLogIndex = reader.Index();
         var prevLogTerm = reader.Index();
         var leaderCommit = reader.Index();
-        return new AppendEntries(header, sequence, prevLogIndex, prevLogTerm, EntryFormat.Read(ref reader), leaderCommit);
+        return new AppendEntries(header, sequence, prevLogIndex, prevLogTerm, EntryFormat.Read(ref reader), leaderCommit)
+        {
+            TraceParent = reader.TraceParent(),
+        };
     }
 
     public static void Write(ref WireWriter writer, AppendEntriesResponse message)
@@ -101,15 +104,6 @@ internal static class PeerFormat
 
     public static AppendEntriesResponse ReadAppendEntriesResponse(ref WireReader reader, PeerHeader header) =>
         new(header, reader.Index(), reader.Bool(), reader.Index(), reader.Index(), reader.Index(), reader.Bool());
-
-    public static void Write(ref WireWriter writer, Heartbeat message) => writer.Index(message.Sequence);
-
-    public static Heartbeat ReadHeartbeat(ref WireReader reader, PeerHeader header) => new(header, reader.Index());
-
-    public static void Write(ref WireWriter writer, HeartbeatResponse message) => writer.Index(message.Sequence);
-
-    public static HeartbeatResponse ReadHeartbeatResponse(ref WireReader reader, PeerHeader header) =>
-        new(header, reader.Index());
 
     public static void Write(ref WireWriter writer, Quiesce message) => writer.Hash(message.Token);
 

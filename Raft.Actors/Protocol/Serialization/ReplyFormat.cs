@@ -2,10 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Raft.Actors.Protocol.Serialization;
 
-/// <summary>
-/// Serializes replies to clients: a format version, then the fields. Fields may be appended within a version, as in
-/// <see cref="RequestFormat"/>.
-/// </summary>
+/// <summary>Serializes replies to clients: a format version, then the fields.</summary>
 /// <remarks>
 /// A result that the server cannot encode, or that the client cannot decode because its type is not listed there, becomes a
 /// <see cref="StateMachineFailed"/> with the reason: the client must still learn that its command was applied.

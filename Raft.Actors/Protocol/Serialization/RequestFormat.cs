@@ -2,10 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Raft.Actors.Protocol.Serialization;
 
-/// <summary>
-/// Serializes client requests: a format version, then the fields. Readers ignore trailing bytes, so a field may be appended
-/// within a version if older readers can safely ignore it.
-/// </summary>
+/// <summary>Serializes client requests: a format version, then the fields.</summary>
 /// <remarks>
 /// If a command or query cannot be encoded because the sender does not list its type, the error is sent in its place. The
 /// receiver reads it as an <see cref="UnreadableRequest"/>, so the sender gets a response instead of a timeout.
@@ -39,7 +36,7 @@ internal static class RequestFormat
             writer.Bytes(message.Extensions.Span);
             writer.Duration(message.EnqueueTimeout);
             SessionFormat.WriteOptional(ref writer, message.Session);
-            writer.TraceParent(message.TraceParent);
+            writer.OptionalText(message.TraceParent);
         }
     }
 

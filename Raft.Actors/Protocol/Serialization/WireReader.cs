@@ -157,11 +157,11 @@ internal ref struct WireReader
     public string? OptionalText() => Bool() ? Text() : null;
 
     /// <summary>
-    /// Reads an optional trailing W3C <c>traceparent</c>. A string of the wrong length is discarded, because no size limit
+    /// Reads an optional W3C <c>traceparent</c>. A string of the wrong length is discarded, because no size limit
     /// would otherwise bound the memory that it retains.
     /// </summary>
     public string? TraceParent() =>
-        Remaining > 0 && OptionalText() is { Length: Traces.TraceParentLength } traceParent ? traceParent : null;
+        OptionalText() is { Length: Traces.TraceParentLength } traceParent ? traceParent : null;
 
     /// <summary>Reads a server ID; the empty string yields the default value, which means no server.</summary>
     public ServerId Server()

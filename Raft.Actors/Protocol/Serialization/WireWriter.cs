@@ -106,15 +106,6 @@ internal ref struct WireWriter
         _length += Encoding.UTF8.GetBytes(value, _buffer.AsSpan(_length));
     }
 
-    /// <summary>Writes a W3C <c>traceparent</c>, which must be the last field. Writes nothing for null.</summary>
-    public void TraceParent(string? value)
-    {
-        if (value is not null)
-        {
-            OptionalText(value);
-        }
-    }
-
     /// <summary>Writes a presence flag, followed by the string if it is not null.</summary>
     public void OptionalText(string? value)
     {

@@ -238,7 +238,10 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
             return new RestoreRefused(
                 $"restore {_id} is already in progress; "
                     + $"it gives way after {IdleTimeoutMilliseconds / 1000} s without progress",
-                Outcome.NotDone);
+                Outcome.NotDone)
+            {
+                IsBusy = true,
+            };
         }
 
         Reset();

@@ -107,6 +107,7 @@ internal static class FailureResponse
         {
             Leader = leader,
             Permanent = failure.IsPermanent,
+            Redundant = failure.IsRedundant ? true : null,
         };
         return JsonResponse.WriteAsync(context, Status(failure), body);
     }

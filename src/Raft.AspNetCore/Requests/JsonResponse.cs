@@ -53,6 +53,9 @@ internal sealed record ErrorBody(string Error, string Outcome)
     /// <summary>Whether retrying the same request can never succeed; omitted if unknown.</summary>
     public bool? Permanent { get; init; }
 
+    /// <summary>True if what the request asks for is already so; otherwise omitted.</summary>
+    public bool? Redundant { get; init; }
+
     /// <summary>With status 412, the key's current version, or 0 if the key does not exist.</summary>
     public long? Version { get; init; }
 }

@@ -66,11 +66,11 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
         {
             held = await client.AcquireAsync(resource, timeout, permits, cancellationToken).ConfigureAwait(false);
         }
-        catch (CoordinationException refusal) when (refusal.MaxPermits is { } shardSize)
+        catch (CoordinationException failure) when (failure.Refusal?.MaxPermits is { } shardSize)
         {
             held = await AcquireShardedAsync(shardSize, Remaining, cancellationToken).ConfigureAwait(false);
         }
-        catch (CoordinationException refusal) when (refusal.IsNameRefused)
+        catch (CoordinationException failure) when (failure.Refusal?.MaxNameLength is not null)
         {
             held = await client.AcquireAsync(HashedName(), Remaining(), permits, cancellationToken).ConfigureAwait(false);
         }

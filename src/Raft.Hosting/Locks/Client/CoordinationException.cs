@@ -1,4 +1,3 @@
-using System.Globalization;
 using Raft.Locks.Messages;
 
 namespace Raft.Locks;
@@ -13,18 +12,13 @@ public sealed class CoordinationException : Exception
     {
     }
 
-    // A rejection carries only a string, so IsNameRefused and MaxPermits parse the message. Every release must use the same
-    // wording, which RaftLockProviderTests checks.
-    internal bool IsNameRefused => Message.StartsWith("a name has ", StringComparison.Ordinal);
+    /// <summary>The coordinator's rejection; null if the cause is another.</summary>
+    internal Refused? Refusal { get; private init; }
 
-    /// <summary>The group's limit of permits per resource, if more were requested; otherwise null.</summary>
-    internal int? MaxPermits => Message.Split(' ') is ["permits", "=", _, "use", "1", "to", var text]
-        && int.TryParse(text, CultureInfo.InvariantCulture, out var limit) && limit > 0 ? limit : null;
-
-    internal static CoordinationException From(CoordinationResult result) => new(result switch
+    internal static CoordinationException From(CoordinationResult result) => result switch
     {
-        Refused refused => refused.Reason,
-        Expired => "The owner has expired in the group",
-        _ => $"The coordinator returned the unexpected result {result}; check that all servers run the same version",
-    });
+        Refused refused => new(refused.Reason) { Refusal = refused },
+        Expired => new("The owner has expired in the group"),
+        _ => new($"The coordinator returned the unexpected result {result}; check that all servers run the same version"),
+    };
 }

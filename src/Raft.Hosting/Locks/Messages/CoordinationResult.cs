@@ -56,7 +56,14 @@ internal sealed record Counted(long Value) : CoordinationResult;
 
 /// <summary>The command was rejected and changed nothing. Retrying it would not help.</summary>
 /// <param name="Reason">The problem and its remedy.</param>
-internal sealed record Refused(string Reason) : CoordinationResult;
+internal sealed record Refused(string Reason) : CoordinationResult
+{
+    /// <summary>The limit of a name's length, if a name was refused for its length; otherwise null.</summary>
+    public int? MaxNameLength { get; init; }
+
+    /// <summary>The limit of permits per resource, if the number of permits was refused; otherwise null.</summary>
+    public int? MaxPermits { get; init; }
+}
 
 /// <summary>
 /// The owner or the grant has expired, or never existed. An expired owner has lost all its permits and must register again

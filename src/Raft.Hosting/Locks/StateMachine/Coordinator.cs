@@ -213,7 +213,10 @@ public sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObs
         _owners.Set(acquire.Owner, owner);
         if (acquire.Permits <= 0 || acquire.Permits > _limits.PermitsPerResource)
         {
-            return new Refused($"permits = {acquire.Permits}: use 1 to {_limits.PermitsPerResource}");
+            return new Refused($"permits = {acquire.Permits}: use 1 to {_limits.PermitsPerResource}")
+            {
+                MaxPermits = _limits.PermitsPerResource,
+            };
         }
 
         var maxTimeToLive = (long)_limits.TimeToLive.TotalMilliseconds;
@@ -461,5 +464,8 @@ public sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObs
     private Refused? ValidateName(string name) =>
         name.Length is 0 || name.Length > _limits.NameLength
             ? new Refused($"a name has {name.Length} characters: use 1 to {_limits.NameLength}")
+            {
+                MaxNameLength = _limits.NameLength,
+            }
             : null;
 }
