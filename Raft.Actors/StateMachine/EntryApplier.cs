@@ -98,100 +98,117 @@ internal sealed class EntryApplier(
     /// <returns>The index of the last entry in the batch.</returns>
     private long CollectBatch(ApplyCommitted committed, int nextReply)
     {
-        long lastIndex;
-        var end = Math.Min(committed.CommitIndex, state.LastApplied + _responses.Length);
-        if (replica.Failed is not null && state.LastApplied < replica.Failed.Last)
+        var limit = FindBatchLimit(committed);
+        var count = 0;
+        while (state.LastApplied + count < limit)
         {
-            end = Math.Min(end, Math.Max(state.LastApplied + 1, replica.Failed.First - 1));
-        }
-
-        for (lastIndex = state.LastApplied; lastIndex < end; lastIndex++)
-        {
-            var entry = lastIndex == state.LastApplied ? _entries[0] : reader.Find(committed.Log, lastIndex + 1);
-            if (entry is null)
+            var entry = count == 0 ? _entries[0] : reader.Find(committed.Log, state.LastApplied + count + 1);
+            if (entry is null || (count > 0 && MustStartBatch(entry, committed)))
             {
                 break;
             }
 
-            _entries[lastIndex - state.LastApplied] = entry;
+            _entries[count] = entry;
             var hasClient = nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == entry.Index;
-            var decoded = hasClient ? committed.Replies[nextReply++].Decoded : null;
-            if (committed.IsSkipped(entry))
-            {
-                // A skip may drop a timer, so the earlier commands must have been applied.
-                if (lastIndex > state.LastApplied || !TrySkip(entry, out _responses[0]))
-                {
-                    break;
-                }
-
-                continue;
-            }
-
-            // An epoch starts between two batches, so that all earlier commands have been applied.
-            var previousTerm = lastIndex > state.LastApplied ? committed.Log.SlotAt(lastIndex).Term : state.LastAppliedTerm;
-            if (FindEpochCause(entry, previousTerm) is { } cause
-                && (lastIndex > state.LastApplied || !TryStartEpoch(entry, cause)))
+            PendingReply? client = hasClient ? committed.Replies[nextReply++] : null;
+            var isCollected = count == 0
+                ? TryCollectFirst(entry, committed, client, out _responses[0])
+                : TryCollect(entry, committed, client, out _responses[count]);
+            if (!isCollected)
             {
                 break;
             }
 
-            if (entry.Kind == EntryKind.Configuration && state.Machine is IConfigurationObserver observer)
-            {
-                if (lastIndex > state.LastApplied)
-                {
-                    // End the batch here, so that earlier entries are applied before the observer sees the configuration.
-                    break;
-                }
-
-                if (!TryNotifyConfiguration(observer, entry))
-                {
-                    break;
-                }
-            }
-
-            if (entry.Kind is EntryKind.CompleteRestore or EntryKind.Witness && lastIndex > state.LastApplied)
-            {
-                // End the batch here, so that earlier entries are applied before the state is replaced or viewed.
-                break;
-            }
-
-            if (IntegrityFormat.IsCheckEntry(entry) && (lastIndex > state.LastApplied || !checks.TryCheck(entry, committed)))
-            {
-                break;
-            }
-
-            if (entry.Kind == EntryKind.Configuration)
-            {
-                state.SetVersion(ConfigurationCodec.Decode(entry.Data).StateMachineVersion);
-                checks.EndDisputeIfRecovered(entry);
-            }
-
-            // Take the views before the entry advances the log time, because that commits an on-disk state.
-            var witnessed = entry.Kind == EntryKind.Witness ? witnesses.Witness(entry, committed.Journal) : null;
-
-            state.Sessions.Advance(entry);
-            state.Replacement.Advance(state.Sessions.Time);
-            if (entry.Kind == EntryKind.CompleteRestore)
-            {
-                if (!TryReplace(entry, out _responses[0]))
-                {
-                    break;
-                }
-
-                continue;
-            }
-
-            var verdict = Decide(entry);
-            if (verdict.Kind == SessionVerdictKind.Wait
-                || (verdict.Kind == SessionVerdictKind.Apply && !TryDecode(entry, decoded, hasClient)))
-            {
-                break;
-            }
-
-            _responses[lastIndex - state.LastApplied] = witnessed ?? verdict.Response;
+            count++;
         }
 
-        return lastIndex;
+        return state.LastApplied + count;
+    }
+
+    /// <summary>Returns the highest index of the next batch. A batch that has failed before is applied entry by entry.</summary>
+    private long FindBatchLimit(ApplyCommitted committed)
+    {
+        var limit = Math.Min(committed.CommitIndex, state.LastApplied + _responses.Length);
+        if (replica.Failed is { } failed && state.LastApplied < failed.Last)
+        {
+            return Math.Min(limit, Math.Max(state.LastApplied + 1, failed.First - 1));
+        }
+
+        return limit;
+    }
+
+    /// <summary>
+    /// Returns whether an entry reads or changes the state while it is collected, so that all earlier commands must have been
+    /// applied. A skip does, because it may drop a timer.
+    /// </summary>
+    private bool MustStartBatch(LogEntry entry, ApplyCommitted committed) =>
+        committed.IsSkipped(entry)
+        || FindEpochCause(entry, committed.Log.SlotAt(entry.Index - 1).Term) is not null
+        || (entry.Kind == EntryKind.Configuration && state.Machine is IConfigurationObserver)
+        || entry.Kind is EntryKind.CompleteRestore or EntryKind.Witness
+        || IntegrityFormat.IsCheckEntry(entry);
+
+    /// <summary>Collects a batch's first entry, after the steps that need all earlier commands to be applied.</summary>
+    private bool TryCollectFirst(LogEntry entry, ApplyCommitted committed, PendingReply? client, out IRaftReply? response)
+    {
+        if (committed.IsSkipped(entry))
+        {
+            return TrySkip(entry, out response);
+        }
+
+        response = null;
+        if (FindEpochCause(entry, state.LastAppliedTerm) is { } cause && !TryStartEpoch(entry, cause))
+        {
+            return false;
+        }
+
+        if (entry.Kind == EntryKind.Configuration && !TryNotifyConfiguration(entry))
+        {
+            return false;
+        }
+
+        if (IntegrityFormat.IsCheckEntry(entry) && !checks.TryCheck(entry, committed))
+        {
+            return false;
+        }
+
+        return TryCollect(entry, committed, client, out response);
+    }
+
+    /// <summary>
+    /// Adds a command to the batch, or executes one of the library's entries and returns its response. Returns false if the entry
+    /// has failed, or must wait for the next batch.
+    /// </summary>
+    private bool TryCollect(LogEntry entry, ApplyCommitted committed, PendingReply? client, out IRaftReply? response)
+    {
+        if (entry.Kind == EntryKind.Configuration)
+        {
+            state.SetVersion(ConfigurationCodec.Decode(entry.Data).StateMachineVersion);
+            checks.EndDisputeIfRecovered(entry);
+        }
+
+        // Take the views before the entry advances the log time, because that commits an on-disk state.
+        response = entry.Kind == EntryKind.Witness ? witnesses.Witness(entry, committed.Journal) : null;
+        AdvanceLogTime(entry);
+        if (entry.Kind == EntryKind.CompleteRestore)
+        {
+            return TryReplace(entry, out response);
+        }
+
+        var verdict = Decide(entry);
+        if (verdict.Kind == SessionVerdictKind.Apply)
+        {
+            return TryDecode(entry, client?.Decoded, hasClient: client is not null);
+        }
+
+        response ??= verdict.Response;
+        return verdict.Kind != SessionVerdictKind.Wait;
+    }
+
+    private void AdvanceLogTime(LogEntry entry)
+    {
+        state.Sessions.Advance(entry);
+        state.Replacement.Advance(state.Sessions.Time);
     }
 
     /// <summary>
@@ -200,8 +217,7 @@ internal sealed class EntryApplier(
     /// </summary>
     private bool TrySkip(LogEntry entry, out IRaftReply? response)
     {
-        state.Sessions.Advance(entry);
-        state.Replacement.Advance(state.Sessions.Time);
+        AdvanceLogTime(entry);
         response = new CommandSkipped(entry.Index);
         if (entry.Kind == EntryKind.CompleteRestore)
         {
@@ -293,11 +309,11 @@ internal sealed class EntryApplier(
         }
     }
 
-    private bool TryNotifyConfiguration(IConfigurationObserver observer, LogEntry entry)
+    private bool TryNotifyConfiguration(LogEntry entry)
     {
         try
         {
-            observer.OnConfiguration(entry.Index, ConfigurationCodec.Decode(entry.Data));
+            (state.Machine as IConfigurationObserver)?.OnConfiguration(entry.Index, ConfigurationCodec.Decode(entry.Data));
             return true;
         }
         catch (Exception exception)

@@ -42,7 +42,6 @@ internal static class CheckRules
         ConsistencyCheck? dispute = null,
         ulong confirmedBuild = 0)
     {
-        var quorum = Quorum.SizeOf(voters);
         var states = StatesOf(members);
         var build = CommonBuild(members) ?? confirmedBuild;
 
@@ -50,80 +49,22 @@ internal static class CheckRules
         // only complete state, even after their own upgrade. A majority therefore repairs nothing until all have agreed again.
         var isAfterDeploy = build == ConsistencyCheck.NoBuild || (confirmedBuild != 0 && confirmedBuild != build);
         var needsOperator = isAfterDeploy && HasDissenter(members, dispute);
+
+        // 1. A majority confirms a state. 2. Otherwise the operator's choice settles a disagreement. 3. Otherwise it stays open.
         var majority = needsOperator ? null : FindConfirmed(members, voters, isDisputed: dispute is not null);
-        var chosen = majority is null && (states.Count > 1 || dispute is not null) ? FindChosen(members, voters, source) : null;
+        var hasDisagreement = states.Count > 1 || dispute is not null;
+        var chosen = majority is null && hasDisagreement ? FindChosen(members, voters, source) : null;
         var confirmed = majority ?? chosen;
         var unresolved = confirmed is null ? dispute : null;
-        ImmutableArray<ReplicaCheck> replicas = [.. members.Select(Judge)];
+
+        var tally = new Tally(index, states, members.Count, Quorum.SizeOf(voters), confirmed, chosen, unresolved);
+        ImmutableArray<ReplicaCheck> replicas = [.. members.Select(tally.Judge)];
         var areAllSettled = chosen is not null || states.Exists(state => state.Key == majority && CountVoters(state) == voters);
-        return new ConsistencyCheck(index, Summarize(), replicas)
+        return new ConsistencyCheck(index, tally.Summarize(replicas), replicas)
         {
             Source = chosen is null ? default : source,
             ConfirmedBuild = isAfterDeploy && !areAllSettled ? ConsistencyCheck.NoBuild : build,
         };
-
-        ReplicaCheck Judge(CheckedMember member)
-        {
-            var check = member.Check;
-            if (check.Hash is not { } hash)
-            {
-                // A replica does not lose its side of a dispute by being down.
-                if (unresolved?.Find(check.ServerId, check.Journal) is { Outcome: ReplicaOutcome.Differs })
-                {
-                    return check with { Outcome = ReplicaOutcome.Differs };
-                }
-
-                return member.IsDamaged ? check with { Outcome = ReplicaOutcome.Damaged } : check;
-            }
-
-            if (hash != confirmed && hash.Format == confirmed?.Format)
-            {
-                return check with { Outcome = ReplicaOutcome.Outvoted, IsCopy = true };
-            }
-
-            if (hash != confirmed && (unresolved is not null || states.Count(state => state.Key.Format == hash.Format) > 1))
-            {
-                return check with { Outcome = ReplicaOutcome.Differs };
-            }
-
-            if (hash != chosen && IsIncomparable(states.Single(state => state.Key == hash)))
-            {
-                return check with { Outcome = ReplicaOutcome.NotCompared };
-            }
-
-            return check with
-            {
-                Outcome = ReplicaOutcome.Agrees,
-                LastAgreedIndex = index,
-                IsCopy = check.IsCopy && hash != confirmed,
-            };
-        }
-
-        bool IsIncomparable(IGrouping<StateHash, CheckedMember> state) =>
-            states.Count > 1 ? CountVoters(state) < quorum : state.Count() == 1 && members.Count > 1;
-
-        CheckOutcome Summarize()
-        {
-            if (Has(ReplicaOutcome.Outvoted))
-            {
-                return CheckOutcome.Outvoted;
-            }
-
-            if (Has(ReplicaOutcome.Differs) || unresolved is not null)
-            {
-                return CheckOutcome.NoMajority;
-            }
-
-            if (Has(ReplicaOutcome.Damaged))
-            {
-                return CheckOutcome.Damaged;
-            }
-
-            var hasQuorum = Has(ReplicaOutcome.Agrees) && states.Exists(state => CountVoters(state) >= quorum);
-            return hasQuorum ? CheckOutcome.Consistent : CheckOutcome.Inconclusive;
-        }
-
-        bool Has(ReplicaOutcome outcome) => replicas.Any(replica => replica.Outcome == outcome);
     }
 
     /// <summary>
@@ -196,4 +137,81 @@ internal static class CheckRules
     /// </summary>
     private static int CountWitnesses(IEnumerable<CheckedMember> state) =>
         state.Count(static member => member.IsVoter && !member.Check.IsCopy);
+
+    /// <summary>The decision of a check, from which each replica's outcome follows.</summary>
+    /// <param name="Index">The log index of the check.</param>
+    /// <param name="States">The members that have a hash, grouped by it.</param>
+    /// <param name="Members">The number of members.</param>
+    /// <param name="QuorumSize">The number of voters in a majority.</param>
+    /// <param name="Confirmed">The correct state; null if none is known.</param>
+    /// <param name="Chosen">The correct state if the operator chose it; otherwise null.</param>
+    /// <param name="Unresolved">The earlier dispute, if it stays open.</param>
+    private sealed record Tally(
+        long Index, List<IGrouping<StateHash, CheckedMember>> States, int Members, int QuorumSize, StateHash? Confirmed,
+        StateHash? Chosen, ConsistencyCheck? Unresolved)
+    {
+        public ReplicaCheck Judge(CheckedMember member) =>
+            member.Check.Hash is { } hash ? JudgeHash(member.Check, hash) : JudgeAbsent(member);
+
+        public CheckOutcome Summarize(ImmutableArray<ReplicaCheck> replicas)
+        {
+            var outcomes = replicas.Select(static replica => replica.Outcome).ToHashSet();
+            if (outcomes.Contains(ReplicaOutcome.Outvoted))
+            {
+                return CheckOutcome.Outvoted;
+            }
+
+            if (outcomes.Contains(ReplicaOutcome.Differs) || Unresolved is not null)
+            {
+                return CheckOutcome.NoMajority;
+            }
+
+            if (outcomes.Contains(ReplicaOutcome.Damaged))
+            {
+                return CheckOutcome.Damaged;
+            }
+
+            var hasQuorum = outcomes.Contains(ReplicaOutcome.Agrees) && States.Exists(state => CountVoters(state) >= QuorumSize);
+            return hasQuorum ? CheckOutcome.Consistent : CheckOutcome.Inconclusive;
+        }
+
+        private ReplicaCheck JudgeHash(ReplicaCheck check, StateHash hash)
+        {
+            var isConfirmed = hash == Confirmed;
+
+            // This is the only outcome that overwrites a replica's data.
+            if (!isConfirmed && hash.Format == Confirmed?.Format)
+            {
+                return check with { Outcome = ReplicaOutcome.Outvoted, IsCopy = true };
+            }
+
+            var hasRival = States.Count(state => state.Key.Format == hash.Format) > 1;
+            if (!isConfirmed && (hasRival || Unresolved is not null))
+            {
+                return check with { Outcome = ReplicaOutcome.Differs };
+            }
+
+            if (hash != Chosen && IsIncomparable(States.Single(state => state.Key == hash)))
+            {
+                return check with { Outcome = ReplicaOutcome.NotCompared };
+            }
+
+            return check with { Outcome = ReplicaOutcome.Agrees, LastAgreedIndex = Index, IsCopy = check.IsCopy && !isConfirmed };
+        }
+
+        private ReplicaCheck JudgeAbsent(CheckedMember member)
+        {
+            // A replica does not lose its side of a dispute by being down.
+            var check = member.Check;
+            if (Unresolved?.Find(check.ServerId, check.Journal) is { Outcome: ReplicaOutcome.Differs })
+            {
+                return check with { Outcome = ReplicaOutcome.Differs };
+            }
+
+            return member.IsDamaged ? check with { Outcome = ReplicaOutcome.Damaged } : check;
+        }
+
+        private bool IsIncomparable(IGrouping<StateHash, CheckedMember> state) =>
+            States.Count > 1 ? CountVoters(state) < QuorumSize : state.Count() == 1 && Members > 1;
+    }
 }

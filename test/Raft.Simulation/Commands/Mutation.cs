@@ -121,7 +121,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "new RetainedResult(entry.Index, entry.Term, EncodeForRetention(result))",
             "new RetainedResult(entry.Index, entry.Term, null)"),
         new("sessions expire by a local clock", "StateMachine/EntryApplier.cs",
-            "            state.Sessions.Advance(entry);",
+            "state.Sessions.Advance(entry);",
             "state.Sessions.Advance(entry with { Timestamp = replica.Clock.Now.ToUnixTimeMilliseconds() });"),
         new("entries timestamped by the wall clock", "Node/Leader/LeaderState.cs",
             "_clock.Stamp(_state.Now)",
@@ -208,7 +208,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         new("staleness not checked against the bound after confirmation", "Node/Applying/StateMachineProxy.cs",
             "staleness is not { } knownStaleness || knownStaleness > read.MaxStaleness", "staleness is not { } knownStaleness"),
         new("manual restore applied before the preceding entries", "StateMachine/EntryApplier.cs",
-            "is EntryKind.CompleteRestore or EntryKind.Witness &&", "== EntryKind.Witness &&"),
+            "is EntryKind.CompleteRestore or EntryKind.Witness", "== EntryKind.Witness"),
         new("in-progress manual restore missing from snapshots", "StateMachine/StateMachineActor.cs",
             "_state.Replacement.Write()", "null"),
         new("completed manual restore not remembered", "Storage/Snapshots/StateReplacement.cs",
@@ -385,8 +385,8 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         ForLocks("locks: tokens decrease after an import", "StateMachine/Coordinator.cs",
             "Math.Max(_lastToken + 1, revision)", "revision % 1_000_000"),
         ForPartitions("partitions: the map changes before the data is copied", "Serving/MoverActor.cs",
-            "Copy(freezing.Move, 0, length: 0);",
-            "Change(new DecideMove(freezing.Move.Id, true), Step.Continue);") with { Needs = "sharded,split,merge" },
+            "Copy(move, 0, length: 0);",
+            "Change(new DecideMove(move.Id, true), Then(Continue));") with { Needs = "sharded,split,merge" },
         ForPartitions(
             "partitions: a move commits after a failed copy", "Serving/MoverActor.cs", "Commits: false", "Commits: true")
             with { Needs = "sharded,split,merge,divergence" },
@@ -446,7 +446,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "waiting.Count > 0 || _lastCommand > _local.LastCheck!.Index", "waiting.Count > 0")
             with { Needs = "ledger,divergence" },
         ForProduct("integrity: a hash before the batch is applied", "StateMachine/EntryApplier.cs",
-            "lastIndex > state.LastApplied || !checks.TryCheck(", "!checks.TryCheck(")
+            "|| IntegrityFormat.IsCheckEntry(entry)", "|| IntegrityFormat.IsCheckEntry(entry) && !checks.TryCheck(entry, committed)")
             with { Needs = "ledger,divergence" },
         ForProduct("integrity: an outvoted replica keeps serving", "StateMachine/ReplicaChecks.cs",
             "replica.Control.Isolate(outvoted);\n                    quarantine.SaveSnapshot(committed.Group);", "")

@@ -13,7 +13,8 @@ internal sealed record ReshapingDue : INoSerializationVerificationNeeded;
 /// <summary>
 /// Executes splits and merges by moving hash slots in batches: freeze them at the source, copy them to the target, record the
 /// decision in the partition map, and deliver it to both partitions. All progress is recorded in the Raft groups, so the
-/// actor may crash at any step, and its instances on an old and a new leader may run concurrently.
+/// actor may crash at any step, and its instances on an old and a new leader may run concurrently. The methods are in the
+/// order of a move.
 /// </summary>
 internal sealed class MoverActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
@@ -46,14 +47,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private enum Step
     {
-        /// <summary>Takes the next action that the current partition map requires.</summary>
         Continue,
-
-        /// <summary>Both partitions have responded, so the next batch of slots may move.</summary>
-        BeginMove,
-
-        /// <summary>A batch of slots has finished moving; wait before starting the next.</summary>
-        Pause,
     }
 
     protected override void OnReceive(object message)
@@ -65,7 +59,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 if (!_isBusy)
                 {
                     _isBusy = true;
-                    Refresh(Step.Continue);
+                    Refresh(Then(Continue));
                 }
 
                 break;
@@ -73,7 +67,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 Continue();
                 break;
             case ReplyReceived { Request: Confirming confirming } reply:
-                OnResult(confirming, reply.Response);
+                OnConfirmed(confirming, reply.Response);
                 break;
             case Pacing pacing:
                 Copy(pacing.Move, pacing.Offset, pacing.Length);
@@ -84,96 +78,27 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         }
     }
 
-    protected override void OnResult(object step, object result)
+    protected override void OnResult(object step, object result) => ((Continuation)step).OnResult(result);
+
+    protected override void OnFailure(object step, string reason) => ((Continuation)step).OnFailure(reason);
+
+    /// <summary>Continues after a request. If it fails, the next notification resumes from the partition map.</summary>
+    private Continuation Then(Action next) => Then<object>(_ => next());
+
+    /// <inheritdoc cref="Then(Action)"/>
+    private Continuation Then<TResult>(Action<TResult> next) => new(result => next((TResult)result), RetryLater);
+
+    /// <summary>Continues after a request that precedes the decision about a move. If it fails, the move is aborted.</summary>
+    private Continuation ThenOrAbort<TResult>(SlotMove move, Action<TResult> next) =>
+        new(result => next((TResult)result), reason => Abort(move, reason));
+
+    private void RetryLater(string reason)
     {
-        switch (step, result)
-        {
-            case (Step.Continue, _):
-                Continue();
-                break;
-            case (Step.BeginMove, _):
-                Change(new BeginMove(_slotsPerMove), Step.Continue);
-                break;
-            case (ProbingSource probing, _):
-                Query(probing.Target, new ReadMembers(), Step.BeginMove);
-                break;
-            case (AbandonReshaping abandon, _):
-                Change(abandon, Step.Continue);
-                break;
-            case (Step.Pause, _):
-                Timers.StartSingleTimer(Step.Continue, Step.Continue, _pause);
-                _pause = TimeSpan.Zero;
-                break;
-            case (Freezing freezing, StepResult { IsDone: false }):
-                OnFailure(step, $"partition {freezing.Move.From} rejected {nameof(FreezeSlots)}");
-                break;
-            case (Freezing freezing, _):
-                _uncompacted.Clear();
-                _confirming = null;
-                Copy(freezing.Move, 0, length: 0);
-                break;
-            case (InWindow request, _):
-                request.Window.Succeed(request.Position, result);
-                ContinueIfComplete(request.Window);
-                break;
-            case (Reading reading, RequestWindow window):
-                OnChunksRead(reading.Move, window.GetResults<SlotChunk>());
-                break;
-            case (Pacing pacing, _):
-                Pace(pacing, result as RaftStatus);
-                break;
-            case (Checking checking, StepResult { IsDone: true }):
-                _confirming!.Copy = checking.Copy;
-                DecideIfConfirmed(_confirming);
-                break;
-            case (Confirming confirming, StateWitnessed entry):
-                CollectHashes(confirming, entry);
-                break;
-            case (Confirming confirming, _):
-                confirming.Result = result;
-                DecideIfConfirmed(confirming);
-                break;
-            case (Outvoted outvoted, _):
-                Abort(outvoted.Move, outvoted.Reason);
-                break;
-            case (Checking checking, _):
-                Abort(checking.Move, "the target no longer has the copy");
-                break;
-            case (Writing writing, RequestWindow window):
-                OnChunksInstalled(writing, window.GetResults<StepResult>());
-                break;
-            case (Concluding concluding, StepResult { IsDone: false }):
-                OnFailure(step, $"partition {concluding.Partition} rejected {nameof(ConcludeMove)}");
-                break;
-            case (Concluding { Next: { } next } concluding, _):
-                Command(next, concluding.Command, concluding with { Partition = next, Next = null });
-                break;
-            case (Concluding concluding, _):
-                Change(new EndMove(concluding.Move.Id), Step.Pause);
-                break;
-            default:
-                throw new InvalidOperationException($"Unexpected result {result} for the mover's step {step}.");
-        }
+        Log.Warning("Failed to advance a split or merge of {Group}; will retry: {Reason}", Name, reason);
+        _isBusy = false;
     }
 
-    protected override void OnFailure(object step, string reason)
-    {
-        if (step is InWindow request)
-        {
-            request.Window.Fail(reason);
-            ContinueIfComplete(request.Window);
-        }
-        else if (step is Undecided undecided)
-        {
-            Abort(undecided.Move, reason);
-        }
-        else
-        {
-            Log.Warning("Failed to advance a split or merge of {Group}; will retry: {Reason}", Name, reason);
-            _isBusy = false;
-        }
-    }
-
+    /// <summary>Takes the next action that the current partition map requires.</summary>
     private void Continue()
     {
         if (Map.Reshaping is { } current && (current.From, current.To) != _reshaping)
@@ -187,19 +112,14 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         switch (Map)
         {
             case { Move: { IsCommitted: null } move }:
-                Command(move.From, new FreezeSlots(move.Id, move.Slots), new Freezing(move));
+                Freeze(move);
                 break;
             case { Move: { IsCommitted: { } isCommitted } move }:
-                // Conclude first at the partition that will serve the slots, because clients are waiting for it and the other
-                // partition drops its data.
-                var (owner, other) = isCommitted ? (move.To, move.From) : (move.From, move.To);
-                var conclude = new ConcludeMove(move.Id, isCommitted);
-                Command(owner, conclude, new Concluding(move, conclude, owner, other));
+                Conclude(move, isCommitted);
                 break;
             case { Reshaping: { } reshaping }
                 when isLeader && Map.CanMoveSlots(reshaping.From) && Map.CanMoveSlots(reshaping.To):
-                // Probe both partitions first: a move that one of them cannot finish would block all others.
-                Query(reshaping.From, new ReadMembers(), new ProbingSource(reshaping.To));
+                Begin(reshaping);
                 break;
             default:
                 _isBusy = false;
@@ -207,17 +127,30 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         }
     }
 
-    // Wait for all requests even after a failure, so that the mover has only one step in progress.
-    private void ContinueIfComplete(RequestWindow window)
+    // Probe both partitions first: a move that one of them cannot finish would block all others.
+    private void Begin(Reshaping reshaping)
     {
-        if (window is { IsComplete: true, Failure: { } reason })
+        Query(reshaping.From, new ReadMembers(), Then(ProbeTarget));
+
+        void ProbeTarget() => Query(reshaping.To, new ReadMembers(), Then(RecordMove));
+
+        void RecordMove() => Change(new BeginMove(_slotsPerMove), Then(Continue));
+    }
+
+    private void Freeze(SlotMove move) => Command(
+        move.From, new FreezeSlots(move.Id, move.Slots), ThenOrAbort<StepResult>(move, frozen => OnFrozen(move, frozen)));
+
+    private void OnFrozen(SlotMove move, StepResult frozen)
+    {
+        if (!frozen.IsDone)
         {
-            OnFailure(window.Step, reason);
+            Abort(move, $"partition {move.From} rejected {nameof(FreezeSlots)}");
+            return;
         }
-        else if (window.IsComplete)
-        {
-            OnResult(window.Step, window);
-        }
+
+        _uncompacted.Clear();
+        _confirming = null;
+        Copy(move, 0, length: 0);
     }
 
     /// <summary>Reads the window at an offset, or a single chunk while the copy's length is unknown (0).</summary>
@@ -227,11 +160,11 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         var chunkBytes = environment.ChunkBytes;
         var chunksLeft = (length - offset + chunkBytes - 1) / chunkBytes;
         var count = (int)Math.Clamp(Math.Min(chunksLeft, MaxWindowBytes / chunkBytes), 1, MaxWindowChunks);
-        var window = new RequestWindow(new Reading(move), count);
+        var window = new RequestWindow<SlotChunk>(count, ThenOrAbort<SlotChunk[]>(move, chunks => OnChunksRead(move, chunks)));
         for (var position = 0; position < count; position++)
         {
             var read = new ReadSlotChunk(move.Id, offset + (position * chunkBytes), chunkBytes);
-            Query(move.From, read, new InWindow(window, position));
+            Query(move.From, read, window.At(position));
         }
     }
 
@@ -241,7 +174,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         if (move.Slots.Length > 1 && chunk.Copy.Length > MaxBatchBytes)
         {
             _slotsPerMove = move.Slots.Length / 2;
-            Change(new DecideMove(move.Id, false), Step.Continue);
+            Change(new DecideMove(move.Id, false), Then(Continue));
         }
         else if (chunk.Copy.IsPartial)
         {
@@ -260,14 +193,15 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         if (_confirming is null)
         {
             _confirming = new Confirming(move);
-            Ask(move.From, new ClientRequest(new WitnessState(SlotImage.FrozenSlots)), _confirming);
+            Confirm(_confirming);
         }
 
         var writing = new Writing(move, chunks[0].Offset, chunks.Sum(static chunk => chunk.Bytes.Length), chunks[0].Copy);
-        var window = new RequestWindow(writing, chunks.Length);
+        var window = new RequestWindow<StepResult>(
+            chunks.Length, ThenOrAbort<StepResult[]>(move, results => OnChunksInstalled(writing, results)));
         foreach (var (position, chunk) in chunks.Index())
         {
-            Command(move.To, new InstallSlotChunk(chunk), new InWindow(window, position));
+            Command(move.To, new InstallSlotChunk(chunk), window.At(position));
         }
     }
 
@@ -281,12 +215,12 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         _pause += isLarge ? TimeSpan.Zero : TimeToSend(writing.Bytes);
         if (isDone)
         {
-            // Slots that the application cannot restore would stop the target when it concludes the move.
-            Query(move.To, new CheckSlotCopy(writing.Copy), new Checking(move, writing.Copy));
+            Check(move, writing.Copy);
         }
         else if (taken > writing.Offset && isLarge)
         {
-            Ask(move.To, new ClientRequest(new GetStatus()), new Pacing(move, taken, writing.Copy.Length, writing.Bytes));
+            var pacing = new Pacing(move, taken, writing.Copy.Length, writing.Bytes);
+            Ask(move.To, new ClientRequest(new GetStatus()), Then<object>(status => Pace(pacing, status as RaftStatus)));
         }
         else if (taken > writing.Offset)
         {
@@ -326,11 +260,43 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private TimeSpan TimeToSend(int bytes) => TimeSpan.FromSeconds((double)bytes / environment.Settings.MaxBytesPerSecond);
 
-    private void CollectHashes(Confirming confirming, StateWitnessed entry)
+    // Slots that the application cannot restore would stop the target when it concludes the move.
+    private void Check(SlotMove move, SlotCopyId copy) =>
+        Query(move.To, new CheckSlotCopy(copy), ThenOrAbort<StepResult>(move, result => OnChecked(move, copy, result)));
+
+    private void OnChecked(SlotMove move, SlotCopyId copy, StepResult result)
     {
+        if (!result.IsDone)
+        {
+            Abort(move, "the target no longer has the copy");
+            return;
+        }
+
+        _confirming!.Copy = copy;
+        DecideIfConfirmed(_confirming);
+    }
+
+    private void Confirm(Confirming confirming) => Ask(
+        confirming.Move.From, new ClientRequest(new WitnessState(SlotImage.FrozenSlots)),
+        Then<object>(response => OnWitnessed(confirming, response)));
+
+    private void OnWitnessed(Confirming confirming, object response)
+    {
+        if (response is not StateWitnessed entry)
+        {
+            OnConfirmed(confirming, response);
+            return;
+        }
+
         Func<string, IActorRef> resolve = address => Groups.Resolve(confirming.Move.From, address);
         var replyTo = new ResponseRef(Self, confirming, ReplyPath);
         Context.ActorOf(Props.Create(() => new ConfirmationActor(entry, default, resolve, replyTo)));
+    }
+
+    private void OnConfirmed(Confirming confirming, object result)
+    {
+        confirming.Result = result;
+        DecideIfConfirmed(confirming);
     }
 
     // A committed move drops the slots on every replica of the source, so the copy must be the majority's state.
@@ -354,7 +320,8 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         }
         else if (verdict == CopyVerdict.Outvoted)
         {
-            Ask(move.From, new ClientRequest(new VerifyReplicas()), new Outvoted(move, confirmation.Explain(verdict)));
+            // The check repairs the source's diverged leader, so that the next attempt can succeed.
+            Ask(move.From, new ClientRequest(new VerifyReplicas()), Then(() => Abort(move, confirmation.Explain(verdict))));
         }
         else
         {
@@ -366,7 +333,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     {
         _failedMoves = 0;
         _slotsPerMove = Math.Min(2 * _slotsPerMove, environment.Settings.SlotsPerMove);
-        Change(new DecideMove(move.Id, Commits: true), Step.Continue);
+        Change(new DecideMove(move.Id, Commits: true), Then(Continue));
     }
 
     private void Abort(SlotMove move, string reason)
@@ -378,32 +345,51 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
             Name, move.From, move.To, willRetry ? "will retry" : "giving up the split or merge", reason);
         _pause += 5 * environment.Settings.Interval;
         var error = $"failed to move slots from partition {move.From} to {move.To}: {LogText.Sanitize(reason)}";
-        Change(new DecideMove(move.Id, Commits: false), willRetry ? Step.Continue : new AbandonReshaping(move.Id, error));
+        Change(new DecideMove(move.Id, Commits: false), Then(willRetry ? Continue : GiveUp));
+
+        void GiveUp() => Change(new AbandonReshaping(move.Id, error), Then(Continue));
     }
 
-    /// <summary>Starts the consistency check that repairs the source's diverged leader.</summary>
-    private sealed record Outvoted(SlotMove Move, string Reason);
+    // Conclude first at the partition that will serve the slots, because clients are waiting for it and the other partition
+    // drops its data.
+    private void Conclude(SlotMove move, bool isCommitted)
+    {
+        var command = new ConcludeMove(move.Id, isCommitted);
+        var owner = isCommitted ? move.To : move.From;
+        var other = isCommitted ? move.From : move.To;
+        Deliver(owner, command, () => Deliver(other, command, End));
 
-    private sealed record ProbingSource(int Target);
+        void End() => Change(new EndMove(move.Id), Then(Pause));
+    }
 
-    private sealed record InWindow(RequestWindow Window, int Position);
+    private void Deliver(int partition, ConcludeMove command, Action next)
+    {
+        Command(partition, command, Then<StepResult>(OnDelivered));
+
+        void OnDelivered(StepResult result)
+        {
+            if (result.IsDone)
+            {
+                next();
+            }
+            else
+            {
+                RetryLater($"partition {partition} rejected {nameof(ConcludeMove)}");
+            }
+        }
+    }
+
+    private void Pause()
+    {
+        Timers.StartSingleTimer(Step.Continue, Step.Continue, _pause);
+        _pause = TimeSpan.Zero;
+    }
 
     /// <summary>The wait before the window at an offset of a large copy is read.</summary>
     private sealed record Pacing(SlotMove Move, long Offset, long Length, int SentBytes) : INoSerializationVerificationNeeded;
 
-    /// <summary>
-    /// A step of a slot move that precedes the commit or abort decision. If the step fails, the move is aborted.
-    /// </summary>
-    private abstract record Undecided(SlotMove Move);
-
-    private sealed record Freezing(SlotMove Move) : Undecided(Move);
-
-    private sealed record Reading(SlotMove Move) : Undecided(Move);
-
     /// <summary>Installs a window of bytes at an offset of a copy.</summary>
-    private sealed record Writing(SlotMove Move, long Offset, int Bytes, SlotCopyId Copy) : Undecided(Move);
-
-    private sealed record Checking(SlotMove Move, SlotCopyId Copy) : Undecided(Move);
+    private sealed record Writing(SlotMove Move, long Offset, int Bytes, SlotCopyId Copy);
 
     /// <summary>Collects the hashes of the frozen slots from the source's replicas, while the slots are copied.</summary>
     private sealed class Confirming(SlotMove move)
@@ -416,7 +402,4 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         /// <summary>The copy that the target has restored; null until it has.</summary>
         public SlotCopyId? Copy { get; set; }
     }
-
-    /// <summary>Delivers a slot move's commit or abort decision to one partition, and then to the next one, if any.</summary>
-    private sealed record Concluding(SlotMove Move, ConcludeMove Command, int Partition, int? Next);
 }

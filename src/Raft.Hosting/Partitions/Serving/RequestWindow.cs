@@ -1,32 +1,50 @@
 namespace Raft.Partitions.Serving;
 
-/// <summary>Collects the results of concurrent requests, in the order in which the requests were sent.</summary>
-/// <param name="step">The step that continues once every request has completed.</param>
+/// <summary>What an actor does when its request has succeeded, or has failed for a reason.</summary>
+internal sealed record Continuation(Action<object> OnResult, Action<string> OnFailure);
+
+/// <summary>
+/// Collects the results of concurrent requests, in the order in which they were sent. It waits for all of them even after a
+/// failure, so that its actor has only one step in progress.
+/// </summary>
 /// <param name="count">The number of requests.</param>
-internal sealed class RequestWindow(object step, int count)
+/// <param name="next">Receives the array of results, or the first failure.</param>
+internal sealed class RequestWindow<TResult>(int count, Continuation next)
 {
-    private readonly object[] _results = new object[count];
+    private readonly TResult[] _results = new TResult[count];
     private int _completed;
+    private string? _failure;
 
-    public object Step => step;
+    /// <summary>Returns the continuation of the request at a position.</summary>
+    public Continuation At(int position) => new(result => OnResult(position, (TResult)result), OnFailure);
 
-    public bool IsComplete => _completed == _results.Length;
-
-    /// <summary>The reason of the first failure; null if no request has failed.</summary>
-    public string? Failure { get; private set; }
-
-    public void Succeed(int position, object result)
+    private void OnResult(int position, TResult result)
     {
         _results[position] = result;
-        _completed++;
+        OnCompleted();
     }
 
-    public void Fail(string reason)
+    private void OnFailure(string reason)
     {
-        Failure ??= reason;
-        _completed++;
+        _failure ??= reason;
+        OnCompleted();
     }
 
-    /// <summary>Returns the results of a complete window without a failure.</summary>
-    public T[] GetResults<T>() => [.. _results.Cast<T>()];
+    private void OnCompleted()
+    {
+        _completed++;
+        if (_completed < _results.Length)
+        {
+            return;
+        }
+
+        if (_failure is null)
+        {
+            next.OnResult(_results);
+        }
+        else
+        {
+            next.OnFailure(_failure);
+        }
+    }
 }
