@@ -255,7 +255,7 @@ public sealed class CoordinatorTests
         EnterAll("a");
         _now = 5;
         Assert.IsType<Granted>(Send(new Acquire("door", "a", 1)));
-        Assert.Equal(_now + TimeToLive, _coordinator.Next?.LogTime);
+        Assert.Equal(_now + TimeToLive, ((ITimedStateMachine)_coordinator).Next?.LogTime);
         _now += TimeToLive;
         Assert.Equal(new Expired(), Send(new KeepAlive("a")));
     }

@@ -130,11 +130,9 @@ public sealed class CommandLineTests
     public void Multiline_message_is_collapsed_into_one_line() => Assert.Equal("a b c", OneLine.Of("a\r\n  b\n\nc\n"));
 
     [Theory]
-    [InlineData("RAFT_TLS_CERTIFICATE", "replace RAFT_TLS_CERTIFICATE with Raft__Tls__Certificate")]
-    [InlineData("RAFT_HTTP_USERS", "replace RAFT_HTTP_USERS with Host__Http__Users")]
     [InlineData("Raft__Tls__Certficate", "the closest match is Raft:Tls:Certificate")]
     [InlineData("Host__Http__User", "the closest match is host.http.users")]
-    public async Task Removed_or_misspelled_security_setting_stops_the_start_before_any_file_exists(string name, string remedy)
+    public async Task Misspelled_security_setting_stops_the_start_before_any_file_exists(string name, string remedy)
     {
         using var directory = new TemporaryDirectory();
         Dictionary<string, string> environment = new() { [name] = "secret", ["Raft__Storage__Directory"] = directory.Path };

@@ -34,7 +34,11 @@ public sealed class GoldenBytesTests
         var written = $"{name} {serializer.Manifest(message)} {Convert.ToHexString(serializer.ToBinary(message))}";
         Assert.True(Golden.TryGetValue(name, out var golden), $"add to Golden/messages.txt: {written}");
         Assert.True($"{name} {golden.Manifest} {Convert.ToHexString(golden.Bytes)}" == written, $"the bytes changed: {written}");
-        Assert.Equal(Dump.Of(message), Dump.Of(serializer.FromBinary(golden.Bytes, golden.Manifest)));
+        var read = serializer.FromBinary(golden.Bytes, golden.Manifest);
+        Assert.Equal(Dump.Of(message), Dump.Of(read));
+
+        // The dump has only the public properties.
+        Assert.Equal(golden.Bytes, serializer.ToBinary(read));
     }
 
     [Fact]

@@ -73,7 +73,6 @@ internal sealed class CommandSet
             }
 
             var parsed = Parse(arguments is ["help", .. var topic] ? [.. topic, "--help"] : arguments);
-            ServerConfiguration.RefuseRemovedVariables(_environment);
             return await InvokeAsync(parsed, output, error);
         }
         catch (UsageException exception)

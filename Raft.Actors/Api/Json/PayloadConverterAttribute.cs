@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Raft;
 
 /// <summary>
-/// Registers a System.Text.Json converter for every command, query, result, <c>JsonSnapshot</c> state and dictionary
+/// Registers a System.Text.Json converter for every command, query, result, typed state and dictionary
 /// value of the process. The application's own JSON is not affected.
 /// </summary>
 /// <remarks>

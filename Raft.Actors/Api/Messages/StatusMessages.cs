@@ -113,7 +113,7 @@ public sealed record RaftStatus(
     public StateMachineFailure? Failure { get; init; }
 
     /// <summary>On a leader, the latency of recent commands; null if there were none.</summary>
-    public CommandTimes? CommandTimes { get; init; }
+    internal CommandTimes? CommandTimes { get; init; }
 
     /// <summary>
     /// Whether the group is quiescent and sends no heartbeats of its own (<c>raft.quiesce-after</c>). The time since the last
@@ -139,7 +139,7 @@ public sealed record RaftStatus(
 /// </summary>
 /// <param name="Median">The median latency.</param>
 /// <param name="Slowest">The maximum latency.</param>
-public sealed record CommandTimes(TimeSpan Median, TimeSpan Slowest);
+internal sealed record CommandTimes(TimeSpan Median, TimeSpan Slowest);
 
 /// <summary>
 /// The entry at which a state machine threw, and threw again after the node restarted. As a last resort, skip it with

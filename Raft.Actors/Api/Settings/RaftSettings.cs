@@ -285,7 +285,7 @@ public sealed record RaftSettings
     internal TimeSpan StateMachineCommitInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// The maximum interval between log entries while a timed command of an <see cref="ITimedStateMachine"/> is
+    /// The maximum interval between log entries while a timer or the expiry of a lock is
     /// pending (<c>raft.log-time-interval</c>). Must be between 10 ms and one day. The default is 2 seconds.
     /// </summary>
     /// <remarks>

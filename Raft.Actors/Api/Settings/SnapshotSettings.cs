@@ -3,7 +3,7 @@ using static Raft.Settings.RaftSettingsReader;
 
 namespace Raft.Settings;
 
-/// <summary>When a server verifies that <c>JsonSnapshot</c> can store the state, besides whenever it takes a snapshot.</summary>
+/// <summary>When a server verifies that a typed state can be stored, besides whenever it takes a snapshot.</summary>
 public enum StateVerification : byte
 {
     /// <summary>At no other time.</summary>

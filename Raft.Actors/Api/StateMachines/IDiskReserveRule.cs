@@ -3,7 +3,7 @@ namespace Raft;
 /// <summary>
 /// Lets a state machine name the commands that the leader still admits when the disks are down to their reserve
 /// (<c>raft.admission.disk-reserve</c>). Without it, all commands then fail with <see cref="DiskFull"/>, except those
-/// of <see cref="ITimedStateMachine"/>.
+/// of timers.
 /// </summary>
 public interface IDiskReserveRule
 {

@@ -4,7 +4,7 @@ namespace Raft;
 /// An optional interface for a state machine that needs a command at a certain time even if no client sends one, for example
 /// to expire a lease.
 /// </summary>
-public interface ITimedStateMachine
+internal interface ITimedStateMachine
 {
     /// <summary>
     /// The next command to apply when its time is reached, or <see langword="null"/> if none is pending. Read after each
@@ -23,4 +23,4 @@ public interface ITimedStateMachine
 /// The command may be applied more than once. It may also be late, for example while the group has no leader. If applying
 /// it leaves <see cref="ITimedStateMachine.Next"/> unchanged, the leader logs a warning, and repeats it once per second.
 /// </remarks>
-public sealed record TimedCommand(long LogTime, object Command);
+internal sealed record TimedCommand(long LogTime, object Command);

@@ -15,7 +15,7 @@ namespace Raft;
 /// public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore&lt;State&gt;(state => _state = state);
 /// </code>
 /// </example>
-public static class JsonSnapshot
+internal static class JsonSnapshot
 {
     /// <summary>The number of calls to <see cref="Of"/> on this thread, which shows whether another snapshot wraps one.</summary>
     [field: ThreadStatic]

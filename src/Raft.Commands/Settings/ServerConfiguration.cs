@@ -16,52 +16,9 @@ internal static class ServerConfiguration
     /// <summary>The name of the actor system, which is part of every address.</summary>
     public const string SystemName = "raft";
 
-    // Ignoring one of these could start a server without TLS or users, or on an empty directory.
-    private static readonly Dictionary<string, string> RemovedVariables = new()
-    {
-        ["RAFT_SERVER_ID"] = "Raft__ServerId",
-        ["RAFT_GROUP"] = "Raft__Group",
-        ["RAFT_SERVERS"] = "Raft__Servers",
-        ["RAFT_SEEDS"] = "Host__Seeds",
-        ["RAFT_BOOTSTRAP_EXPECT"] = "Raft__Discovery__BootstrapExpect",
-        ["RAFT_HOST"] = "Raft__Address",
-        ["RAFT_BIND_HOST"] = "Raft__Listen",
-        ["RAFT_DATA"] = "Raft__Storage__Directory",
-        ["RAFT_STORAGE_PROVIDER"] = "Raft__Storage__Provider",
-        ["RAFT_STORAGE_JOURNAL"] = "Raft__Storage__Provider",
-        ["RAFT_STORAGE_CONNECTION_STRING"] = "Raft__Storage__ConnectionString",
-        ["RAFT_TLS_CERTIFICATE"] = "Raft__Tls__Certificate",
-        ["RAFT_TLS_PASSWORD"] = "Raft__Tls__Password",
-        ["RAFT_TLS_AUTHORITY"] = "Raft__Tls__Authority",
-        ["RAFT_TLS_IDENTITIES"] = "Raft__Tls__Identities",
-        ["RAFT_INSECURE"] = "Host__Insecure",
-        ["RAFT_HTTP_URL"] = "Host__HttpUrl",
-        ["RAFT_HTTP_PORT"] = "Host__HttpUrl",
-        ["RAFT_HTTP_ADDRESSES"] = "Host__HttpAddresses",
-        ["RAFT_HTTP_ALLOWED_HOSTS"] = "Host__Http__AllowedHosts",
-        ["RAFT_HTTP_USERS"] = "Host__Http__Users",
-        ["RAFT_WRITES_ON_FOLLOWER"] = "Host__WritesOnFollower",
-        ["RAFT_LOG_FORMAT"] = "Logging__Console__FormatterName",
-        ["RAFT_LOG_LEVEL"] = "Logging__LogLevel__Default",
-    };
-
     /// <summary>Returns this process's environment variables.</summary>
     public static Dictionary<string, string> Variables() => Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
         .ToDictionary(static entry => (string)entry.Key, static entry => (string?)entry.Value ?? "", StringComparer.Ordinal);
-
-    /// <exception cref="RaftConfigurationException">A variable is set that would have no effect.</exception>
-    public static void RefuseRemovedVariables(IReadOnlyDictionary<string, string> environment)
-    {
-        var renames = RemovedVariables.Where(removed => environment.GetValueOrDefault(removed.Key, "").Length > 0)
-            .Select(static removed => $"{removed.Key} with {removed.Value}")
-            .ToArray();
-        if (renames.Length > 0)
-        {
-            throw new RaftConfigurationException(
-                $"the environment has variables that would be ignored; replace {string.Join(", ", renames)} "
-                + "(docs/reference/host.md, Environment variables). Nothing was changed");
-        }
-    }
 
     /// <summary>Loads appsettings.json from the working directory, and the environment variables that override it.</summary>
     /// <exception cref="RaftConfigurationException">The file is malformed.</exception>

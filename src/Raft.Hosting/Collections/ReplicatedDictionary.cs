@@ -22,7 +22,7 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     /// Opens a dictionary without contacting the group. A dictionary that has never been written to is empty.
     /// </summary>
     /// <param name="client">
-    /// The client of a group whose state machine is a <see cref="KeyValueStateMachine"/>, such as a group of Raft.Host.
+    /// The client of a group that holds dictionaries, such as a group of Raft.Host.
     /// </param>
     /// <param name="name">The dictionary's name within the group. It must not be empty or contain <c>/</c>.</param>
     /// <exception cref="ArgumentException">The name is invalid.</exception>

@@ -446,7 +446,8 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "waiting.Count > 0 || _lastCommand > _local.LastCheck!.Index", "waiting.Count > 0")
             with { Needs = "ledger,divergence" },
         ForProduct("integrity: a hash before the batch is applied", "StateMachine/EntryApplier.cs",
-            "|| IntegrityFormat.IsCheckEntry(entry)", "|| IntegrityFormat.IsCheckEntry(entry) && !checks.TryCheck(entry, committed)")
+            "|| IntegrityFormat.IsCheckEntry(entry)",
+            "|| IntegrityFormat.IsCheckEntry(entry) && !checks.TryCheck(entry, committed)")
             with { Needs = "ledger,divergence" },
         ForProduct("integrity: an outvoted replica keeps serving", "StateMachine/ReplicaChecks.cs",
             "replica.Control.Isolate(outvoted);\n                    quarantine.SaveSnapshot(committed.Group);", "")

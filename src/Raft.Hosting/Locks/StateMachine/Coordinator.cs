@@ -39,7 +39,7 @@ public sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObs
     /// The command that expires the next owner on time even if the group is idle, or <see langword="null"/> if no owner is
     /// due to expire.
     /// </summary>
-    public TimedCommand? Next => _owners.NextExpiry is { } expiry
+    TimedCommand? ITimedStateMachine.Next => _owners.NextExpiry is { } expiry
         ? new TimedCommand(_logTime + Math.Max(0, expiry - _now), ExpiryTick)
         : null;
 

@@ -190,14 +190,15 @@ public sealed record PartitionServer(string Id, string Address)
     public long Ordered { get; init; }
 
     /// <summary>The replicas of a lost map that the server has found on its disk; null if there are none.</summary>
+    [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public FoundReplicas? Found { get; init; }
+    internal FoundReplicas? Found { get; init; }
 }
 
 /// <summary>The replicas on a server's disk that belong to a lost partition map.</summary>
 /// <param name="Map">The identity of the lost map.</param>
 /// <param name="Partitions">The IDs of the partitions, in ascending order.</param>
-public sealed record FoundReplicas(string Map, ImmutableArray<int> Partitions)
+internal sealed record FoundReplicas(string Map, ImmutableArray<int> Partitions)
 {
     /// <summary>The term of each replica's last entry, in the same order; 0 for one that has never joined its group.</summary>
     public ImmutableArray<long> Terms { get; init; } = [];
