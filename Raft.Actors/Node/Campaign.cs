@@ -8,9 +8,9 @@ namespace Raft.Actors.Node;
 /// <summary>
 /// Runs this server's elections and pre-votes: sends the vote requests, tallies the responses and owns the election timer.
 /// </summary>
-internal sealed class Campaign(NodeState state, Outbox outbox)
+internal sealed class Campaign(NodeState state, NodeEffects effects)
 {
-    private readonly ResponseEndpoint _responseEndpoint = new(state, outbox);
+    private readonly ResponseEndpoint _responseEndpoint = new(state, effects);
     private readonly ElectionTimer _timer = new(state.Random);
     private Ballot _ballot = new([]);
 
@@ -43,7 +43,7 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
         {
             if (server.Suffrage == Suffrage.Voter && server.Id != state.Self && server.Id != leader)
             {
-                outbox.Resolve(server).Tell(createMessage(server.Id), sender);
+                effects.Resolve(server).Tell(createMessage(server.Id), sender);
             }
         }
     }
@@ -53,7 +53,7 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
 
     /// <summary>Records a vote response, and returns whether the election is won.</summary>
     public bool RecordVote(PeerHeader voter, bool granted) =>
-        JournalIdentityCheck.CountsTowardQuorum(state, outbox, voter) && _ballot.Record(voter.From, granted);
+        JournalIdentityCheck.CountsTowardQuorum(state, effects, voter) && _ballot.Record(voter.From, granted);
 
     /// <summary>Ends the campaign. Responses that arrive later are dropped.</summary>
     public void End() => _responseEndpoint.Close();
@@ -91,5 +91,5 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
         return remaining <= TimeSpan.Zero;
     }
 
-    private void ScheduleTick(TimeSpan wait) => outbox.Timers.StartSingleTimer(NodeTick.Election, NodeTick.Election, wait);
+    private void ScheduleTick(TimeSpan wait) => effects.Timers.StartSingleTimer(NodeTick.Election, NodeTick.Election, wait);
 }

@@ -10,7 +10,7 @@ namespace Raft.Actors.Node;
 /// Validates peer messages. Rejects unknown senders (<see cref="PeerFilter"/>), unsolicited responses
 /// (<see cref="ResponseEndpoint"/>) and messages that contradict local state.
 /// </summary>
-internal sealed class PeerValidator(NodeState state, Outbox outbox)
+internal sealed class PeerValidator(NodeState state, NodeEffects effects)
 {
     private readonly PeerFilter _filter = new(state.Settings.Group, state.Self, state.Settings.Kind);
 
@@ -27,9 +27,9 @@ internal sealed class PeerValidator(NodeState state, Outbox outbox)
 
         if (_filter.ShouldLog(refusal.Kind, message.Header.From, state.Configuration, state.Now))
         {
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} rejected {MessageType} from {Sender}: {Reason}",
-                state.Name, message.GetType().Name, LogText.Sanitize(outbox.Sender.Path.ToString()),
+                state.Name, message.GetType().Name, LogText.Sanitize(effects.Sender.Path.ToString()),
                 LogText.Sanitize(refusal.Reason));
         }
 
@@ -37,7 +37,7 @@ internal sealed class PeerValidator(NodeState state, Outbox outbox)
         {
             // The sender of a forwarded request is a client. It used a server that has not yet learned of its own removal, so
             // redirect it to the leader.
-            outbox.Reply(new NotLeader(state.Leader.Id, state.LeaderAddress));
+            effects.Reply(new NotLeader(state.Leader.Id, state.LeaderAddress));
         }
 
         return true;
@@ -46,14 +46,14 @@ internal sealed class PeerValidator(NodeState state, Outbox outbox)
     /// <summary>Rejects a request that could not be deserialized, and logs it at a limited rate.</summary>
     public void RejectUnreadable(UnreadableRequest unreadable)
     {
-        if (outbox.ShouldLog(default, "unreadable"))
+        if (effects.ShouldLog(default, "unreadable"))
         {
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} rejected a request from {Sender}: {Reason}",
-                state.Name, LogText.Sanitize(outbox.Sender.Path.ToString()), unreadable.Reason);
+                state.Name, LogText.Sanitize(effects.Sender.Path.ToString()), unreadable.Reason);
         }
 
-        outbox.Reply(new InvalidRequest($"{unreadable.Reason} (on server {state.Self})"));
+        effects.Reply(new InvalidRequest($"{unreadable.Reason} (on server {state.Self})"));
     }
 
     /// <summary>
@@ -68,9 +68,9 @@ internal sealed class PeerValidator(NodeState state, Outbox outbox)
             state.Safety.RecordContradiction(violation.Message);
         }
 
-        if (outbox.ShouldLog(message.Header.From, violation.AffectsCommitted ? "contradiction" : "second leader"))
+        if (effects.ShouldLog(message.Header.From, violation.AffectsCommitted ? "contradiction" : "second leader"))
         {
-            outbox.Logger.Error(
+            effects.Logger.Error(
                 "{Server} rejected {MessageType}: {Reason}. Either the message was forged, or the group's safety is broken "
                 + "(docs/operations/troubleshooting.md, Broken safety)",
                 state.Name, message.GetType().Name, violation.Message);

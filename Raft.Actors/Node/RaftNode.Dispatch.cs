@@ -213,10 +213,10 @@ internal sealed partial class RaftNode
             case DeleteMessagesFailure failed:
                 _compaction.OnDeleteFailed(failed);
                 return true;
-            case RestoreFailed failed:
+            case StateLoadFailed failed:
                 _snapshotLoader.OnLoadFailed(failed);
                 return true;
-            case StateRestored restored:
+            case StateLoaded restored:
                 _machine.OnLoaded(restored.Snapshot);
                 PublishIntegrity();
                 return true;

@@ -86,10 +86,10 @@ internal sealed partial class RaftNode
                 BecomeStopping();
                 break;
             case GetStatus:
-                _outbox.Reply(Status());
+                _effects.Reply(Status());
                 break;
             case ForwardedRequest or IRaftRequest:
-                _outbox.Reply(new Unavailable(_state.Safety.NotServing!));
+                _effects.Reply(new Unavailable(_state.Safety.NotServing!));
                 break;
         }
     }

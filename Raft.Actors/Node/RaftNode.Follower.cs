@@ -213,7 +213,7 @@ internal sealed partial class RaftNode
     {
         if (!TryFollow(heartbeat.Header))
         {
-            _outbox.Reply(new HeartbeatResponse(_state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence));
+            _effects.Reply(new HeartbeatResponse(_state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence));
             return;
         }
 

@@ -14,7 +14,7 @@ internal sealed partial class RaftNode
         _state.Leader.RecordTermLeader(_state.Term, _state.Self);
         _state.Safety.ClearContradiction();
         _leader = new LeaderRole(
-            _state, _outbox, _proposals, _leadershipTransfer, _restores, _machine, _retainedSnapshots, _snapshots, _compaction,
+            _state, _effects, _proposals, _leadershipTransfer, _restores, _machine, _retainedSnapshots, _snapshots, _compaction,
             _observations, Context.System.Scheduler.Now);
         BecomeRole(RaftRole.Leader, _leader.Handle);
         _machine.Tell(new LeadershipChanged(_state.Term));

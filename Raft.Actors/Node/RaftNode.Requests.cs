@@ -16,7 +16,7 @@ internal sealed partial class RaftNode
     {
         if (PayloadValidator.Validate(_state, _machine.Codec, request) is { } invalid)
         {
-            _outbox.Reply(invalid);
+            _effects.Reply(invalid);
             return;
         }
 
@@ -24,16 +24,16 @@ internal sealed partial class RaftNode
         {
             case GetStatus:
                 _links.ProbeIfDue();
-                _outbox.Reply(Status());
+                _effects.Reply(Status());
                 break;
             case TakeSnapshot:
                 _snapshots.OnTakeSnapshot();
                 break;
             case OpenExport when _state.Settings.Kind != GroupKind.Ordinary:
-                _outbox.Reply(new InvalidRequest("the group is partitioned; declare it with its partitions in every process"));
+                _effects.Reply(new InvalidRequest("the group is partitioned; declare it with its partitions in every process"));
                 break;
             case OpenExport open when open.Group != _state.Identity.Group:
-                _outbox.Reply(new Unavailable($"it belongs to group {_state.Identity.Group}, not to {open.Group}"));
+                _effects.Reply(new Unavailable($"it belongs to group {_state.Identity.Group}, not to {open.Group}"));
                 break;
             case OpenExport or ReadExport:
                 _machine.Tell(new ExportRequested(request, Sender));
@@ -51,7 +51,7 @@ internal sealed partial class RaftNode
                 _machine.Tell(new WitnessRequested(witness, Sender));
                 break;
             case GetLeader:
-                _outbox.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress));
+                _effects.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress));
                 break;
             case Bootstrap bootstrap:
                 _bootstrapper.OnBootstrap(bootstrap);
@@ -60,10 +60,10 @@ internal sealed partial class RaftNode
                 _bootstrapper.OnDiscoveryVoteRequest(voteRequest);
                 break;
             case DescribeServer:
-                _outbox.Reply(new InvalidRequest("DescribeServer must be sent to /user/raft-{group}-discovery"));
+                _effects.Reply(new InvalidRequest("DescribeServer must be sent to /user/raft-{group}-discovery"));
                 break;
             case GetConfiguration:
-                _outbox.Reply(_reports.ConfigurationInfo(_leader));
+                _effects.Reply(_reports.ConfigurationInfo(_leader));
                 break;
             case Read read when RequestRules.Of(read).ServedBy == ServedBy.AnyServer:
                 _followerReads.OnRead(read);
@@ -75,7 +75,7 @@ internal sealed partial class RaftNode
                 _peerValidator.RejectUnreadable(unreadable);
                 break;
             case Shutdown { IsRemote: true }:
-                _outbox.Reply(RaftSupervisor.RefusedShutdown);
+                _effects.Reply(RaftSupervisor.RefusedShutdown);
                 break;
             case Shutdown:
                 OnShutdown();
@@ -111,7 +111,7 @@ internal sealed partial class RaftNode
                 + "was removed, or has not been added yet"),
             _ => new NotLeader(_state.Leader.Id, _state.LeaderAddress),
         };
-        _outbox.Reply(refusal);
+        _effects.Reply(refusal);
     }
 
     /// <summary>Rejects every waiting request that has not been appended to the log.</summary>
@@ -123,7 +123,7 @@ internal sealed partial class RaftNode
         _restores.RefuseAll(reason);
         foreach (var client in _proposals.TakeWaiting())
         {
-            _outbox.Tell(client, reason);
+            _effects.Tell(client, reason);
         }
     }
 

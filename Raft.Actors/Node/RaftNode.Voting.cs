@@ -30,7 +30,7 @@ internal sealed partial class RaftNode
         }
 
         var granted = refusal is null;
-        _outbox.Reply(new PreVoteResponse(_state.HeaderTo(candidate), request.Header.Term, granted));
+        _effects.Reply(new PreVoteResponse(_state.HeaderTo(candidate), request.Header.Term, granted));
         if (granted && _state.Role == RaftRole.PreCandidate
             && VotingRule.ShouldYield(
                 _state.Self, _state.Log.LastTerm, _state.Log.LastIndex, candidate, request.LastLogTerm, request.LastLogIndex))
@@ -138,14 +138,14 @@ internal sealed partial class RaftNode
     private void RefuseVote(PeerHeader candidate, string reason)
     {
         LogRefusal("vote", candidate, reason);
-        _outbox.Reply(new VoteResponse(_state.HeaderTo(candidate.From), Granted: false));
+        _effects.Reply(new VoteResponse(_state.HeaderTo(candidate.From), Granted: false));
     }
 
     private void LogRefusal(string kind, PeerHeader candidate, string? reason)
     {
-        if (reason is not null && _outbox.ShouldLog(candidate.From, reason))
+        if (reason is not null && _effects.ShouldLog(candidate.From, reason))
         {
-            _outbox.Logger.Info(
+            _effects.Logger.Info(
                 "{Server} refused its {Kind} to {Candidate} in term {Term}: {Reason}",
                 PersistenceId, kind, candidate.From, candidate.Term, reason);
         }

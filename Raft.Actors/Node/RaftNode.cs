@@ -30,7 +30,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly ILoggingAdapter _logger;
 
     private readonly NodeState _state;
-    private readonly ActorOutbox _outbox;
+    private readonly ActorEffects _effects;
     private readonly ProposalQueue _proposals;
     private readonly NodeTermination _termination;
 
@@ -75,44 +75,44 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var state = _state = new NodeState(
             environment.Settings, environment.Metrics, () => clock.HighResMonotonicClock, new Random(environment.Seed),
             environment.MeasureDisk);
-        var outbox = _outbox = new ActorOutbox(this, Context);
-        _termination = new NodeTermination(outbox);
+        var effects = _effects = new ActorEffects(this, Context);
+        _termination = new NodeTermination(effects);
         _proposals = new ProposalQueue(state.Settings.Admission, state.Metrics);
-        _observations = new ObservationPublisher(state, outbox);
+        _observations = new ObservationPublisher(state, effects);
         var version = new VersionSupport(state, environment.Codec.GetCapabilities(environment.Software));
-        var integrity = new ReplicaIntegrity(state, outbox, environment.IntegrityHistory);
+        var integrity = new ReplicaIntegrity(state, effects, environment.IntegrityHistory);
         _reportedIntegrity = new IntegrityChanged(integrity.History, integrity.IsolationReason);
-        _machine = new StateMachineProxy(state, outbox, version, integrity, environment.Codec);
-        _faults = new StateMachineFaultHandler(state, outbox, _machine, _termination, environment.PreviousFailure);
-        _leadershipTransfer = new LeadershipTransferTracker(state, outbox);
-        _membership = new LocalMembership(state, outbox);
-        _retainedSnapshots = new RetainedSnapshots(state, outbox);
+        _machine = new StateMachineProxy(state, effects, version, integrity, environment.Codec);
+        _faults = new StateMachineFaultHandler(state, effects, _machine, _termination, environment.PreviousFailure);
+        _leadershipTransfer = new LeadershipTransferTracker(state, effects);
+        _membership = new LocalMembership(state, effects);
+        _retainedSnapshots = new RetainedSnapshots(state, effects);
         _snapshots = new SnapshotCoordinator(
-            state, outbox, _machine, _retainedSnapshots, _observations, environment.EarlySnapshots);
-        _restores = new RestoreRequests(state, outbox, _machine, _snapshots, _leadershipTransfer);
+            state, effects, _machine, _retainedSnapshots, _observations, environment.EarlySnapshots);
+        _restores = new RestoreRequests(state, effects, _machine, _snapshots, _leadershipTransfer);
         _snapshotInstaller = new SnapshotInstaller(
-            state, outbox, _machine, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
-        _snapshotLoader = new SnapshotLoader(state, outbox, _retainedSnapshots, _machine);
-        _compaction = new LogCompactor(state, outbox, _retainedSnapshots, _machine);
+            state, effects, _machine, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
+        _snapshotLoader = new SnapshotLoader(state, effects, _retainedSnapshots, _machine);
+        _compaction = new LogCompactor(state, effects, _retainedSnapshots, _machine);
         _eviction = new LogEviction(state, _machine, environment.LogCache);
-        _snapshotCleaner = new SnapshotCleaner(state, outbox, _retainedSnapshots, _snapshots);
-        _storageRepair = new StorageRepair(state, outbox, _machine, _retainedSnapshots, _snapshots, _compaction);
+        _snapshotCleaner = new SnapshotCleaner(state, effects, _retainedSnapshots, _snapshots);
+        _storageRepair = new StorageRepair(state, effects, _machine, _retainedSnapshots, _snapshots, _compaction);
         _erasure = new Erasure(
-            state, outbox, _machine, _retainedSnapshots, _snapshots, _compaction, environment.Files,
+            state, effects, _machine, _retainedSnapshots, _snapshots, _compaction, environment.Files,
             () => SegmentJournals.Of(Context.System).GetValueOrDefault(PersistenceId));
-        _disk = new DiskMonitor(state, outbox, _machine, _snapshots, environment.UsesDatabase);
-        _bootstrapper = new GroupBootstrapper(state, outbox);
-        _forwarder = new RequestForwarder(state, outbox);
+        _disk = new DiskMonitor(state, effects, _machine, _snapshots, environment.UsesDatabase);
+        _bootstrapper = new GroupBootstrapper(state, effects);
+        _forwarder = new RequestForwarder(state, effects);
         var serving = new ServingStatus(state, _bootstrapper, _machine);
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
-        _followerReads = new FollowerReadHandler(state, outbox, _machine, serving, firstSequence);
-        _quiescence = new FollowerQuiescence(state, outbox, serving, _snapshots);
-        _campaign = new Campaign(state, outbox);
+        _followerReads = new FollowerReadHandler(state, effects, _machine, serving, firstSequence);
+        _quiescence = new FollowerQuiescence(state, effects, serving, _snapshots);
+        _campaign = new Campaign(state, effects);
         _links = new PeerLinks(state, _campaign);
         _appendHandler = new AppendEntriesHandler(
-            state, outbox, _machine, serving, _retainedSnapshots, _snapshots, _quiescence, () => _links.Unreachable.Length);
-        _recovery = new JournalRecovery(state, outbox, _retainedSnapshots, _compaction);
-        _peerValidator = new PeerValidator(state, outbox);
+            state, effects, _machine, serving, _retainedSnapshots, _snapshots, _quiescence, () => _links.Unreachable.Length);
+        _recovery = new JournalRecovery(state, effects, _retainedSnapshots, _compaction);
+        _peerValidator = new PeerValidator(state, effects);
         _reports = new NodeStatusReporter(state, _machine, serving, _retainedSnapshots, _proposals, _links);
         JournalPluginId = _state.Settings.Journal.Plugin;
 
@@ -207,7 +207,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         }
     }
 
-    private sealed class ActorOutbox(RaftNode node, IActorContext context) : Outbox(node._state)
+    private sealed class ActorEffects(RaftNode node, IActorContext context) : NodeEffects(node._state)
     {
         public override IActorRef Self { get; } = context.Self;
 

@@ -65,7 +65,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
             replica.Settings.PersistenceId, replica.Resources.Directory, failure.Message));
 
     /// <summary>Starts to build the state of a snapshot beside this one.</summary>
-    public StateRestoration BeginRestoration(RestoreState request) =>
+    public StateLoad BeginLoad(LoadState request) =>
         new(request, SessionBlocks.BeginRestore(replica.Codec, ReplaceSessions), Machine.BeginRestore, NewReplacement(replica));
 
     public void AdvanceTo(long index, long term)

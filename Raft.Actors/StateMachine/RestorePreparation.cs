@@ -4,8 +4,8 @@ namespace Raft.Actors.StateMachine;
 
 /// <summary>Determines whether the state of a manual restore works and fits on this replica, without changing anything.</summary>
 internal sealed class RestorePreparation(
-    ReplicaContext replica, StateCondition condition, AppliedState state, SnapshotRestorer restorer,
-    SnapshotPreloader preloader)
+    ReplicaContext replica, StateCondition condition, AppliedState state, StateLoader loader,
+    StatePreloader preloader)
 {
     // An upload is in its temporary file, in the newest snapshot, and in the snapshot that is being written.
     private const int CopiesOfUpload = 3;
@@ -59,14 +59,14 @@ internal sealed class RestorePreparation(
 
     public IRaftReply StartPreparing(long id)
     {
-        if (!CanPrepare && !restorer.IsRestoring)
+        if (!CanPrepare && !loader.IsLoading)
         {
             return NoTrustedState;
         }
 
-        if (restorer.IsRestoring || state.LastApplied < id)
+        if (loader.IsLoading || state.LastApplied < id)
         {
-            return new RestorePreparing(state.LastApplied + restorer.RestoredChunks);
+            return new RestorePreparing(state.LastApplied + loader.LoadedChunks);
         }
 
         if (_preparing is null)

@@ -2,7 +2,7 @@ using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine;
 
-/// <summary>The store from which snapshot chunks are loaded during a restore, and the retry policy.</summary>
+/// <summary>The store from which snapshot chunks are loaded, and the retry policy.</summary>
 /// <param name="Store">The snapshot store plugin; <c>ActorRefs.Nobody</c> if there is none.</param>
 /// <param name="Keys">Maps chunks to their keys in the store.</param>
 /// <param name="MinBackoff">The initial delay before an unreachable store is retried. It doubles with each failure.</param>

@@ -60,7 +60,7 @@ internal sealed class StateCondition
     public void CancelQuarantine() => MustQuarantine = false;
 
     /// <summary>Throws if the flags are not one of the combinations that are legal between two messages.</summary>
-    public void AssertInvariants(bool isRestoring)
+    public void AssertInvariants(bool isLoading)
     {
         // Each of these conditions is a special case of the next.
         Invariant.Require(!MustQuarantine || Isolation is not null);
@@ -68,7 +68,7 @@ internal sealed class StateCondition
         Invariant.Require(InvalidReason is null || IsWaitingForState);
 
         // One source at a time replaces the state, and only after the old state is in the quarantine.
-        Invariant.Require(!isRestoring || (IsWaitingForState && !IsFetching));
+        Invariant.Require(!isLoading || (IsWaitingForState && !IsFetching));
         Invariant.Require(!IsFetching || !MustQuarantine);
     }
 }

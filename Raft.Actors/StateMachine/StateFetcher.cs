@@ -16,7 +16,7 @@ internal sealed class StateFetcher(
 {
     private Fetch? _fetch;
 
-    public void OnReachCheckpoint(ReachCheckpoint request, bool isRestoring)
+    public void OnReachCheckpoint(ReachCheckpoint request, bool isLoading)
     {
         var number = request.Checkpoint.Number;
         var content = request.Checkpoint.Content;
@@ -28,7 +28,7 @@ internal sealed class StateFetcher(
             replica.Control.Isolate(new StateIsolated("its state was disputed, and has fallen behind the log", 0));
         }
 
-        if (state.Disk is null || isRestoring || !durable.TryReachCommitBoundary())
+        if (state.Disk is null || isLoading || !durable.TryReachCommitBoundary())
         {
             replica.Node.Tell(
                 new SnapshotFailed(number, state.Disk is null ? DurableState.NotDurable : "the state machine is busy"));

@@ -31,8 +31,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private readonly StateSenders _senders;
     private readonly DurableState _durable;
     private readonly StateFetcher _fetcher;
-    private readonly SnapshotPreloader _preloader;
-    private readonly SnapshotRestorer _restorer;
+    private readonly StatePreloader _preloader;
+    private readonly StateLoader _loader;
     private readonly RestorePreparation _preparation;
     private readonly StateEraser _eraser;
     private readonly EntryApplier _applier;
@@ -58,8 +58,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _durable = new(_replica, _condition, _state, _timedCommands, _readers, _scrubs, _quarantine, _senders);
         _fetcher = new(_replica, _condition, _state, _marks, _timedCommands, _durable);
         _preloader = new(_replica, _state);
-        _restorer = new(_replica, _condition, _state, _marks, _timedCommands, _checks, _durable, _fetcher, _preloader);
-        _preparation = new(_replica, _condition, _state, _restorer, _preloader);
+        _loader = new(_replica, _condition, _state, _marks, _timedCommands, _checks, _durable, _fetcher, _preloader);
+        _preparation = new(_replica, _condition, _state, _loader, _preloader);
         _eraser = new(_replica, _condition, _state, _quarantine);
         _held = new(_replica);
         _logReader = new(environment.Settings, Context.Parent, Context.ActorOf);
@@ -128,7 +128,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
 
     public void ApplyDeferred()
     {
-        HandleInOrder(_restorer.TakeDeferred());
+        HandleInOrder(_loader.TakeDeferred());
     }
 
     protected override void PreStart()
@@ -162,7 +162,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         using (_state.Disk)
         {
             _preloader.Cancel();
-            _restorer.Abort();
+            _loader.Abort();
             _state.Replacement.Dispose();
             _fetcher.Abort();
         }
@@ -195,7 +195,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             _relay.Run(isTrusted ? _state.Outbox : null, _state.IsLeader);
         }
 
-        _restorer.AssertInvariants();
+        _loader.AssertInvariants();
         _replica.Busy.Since = null;
     }
 
@@ -233,7 +233,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         switch (message)
         {
             case ApplyCommitted committed when _condition.IsUnavailable:
-                _restorer.Defer(committed);
+                _loader.Defer(committed);
                 break;
             case ApplyCommitted committed:
                 OnCommitted(committed);
@@ -256,8 +256,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             case EraseState erase:
                 _eraser.OnErase(erase);
                 break;
-            case RestoreState restore:
-                _restorer.OnRestore(restore);
+            case LoadState restore:
+                _loader.OnLoadState(restore);
                 break;
             case CheckReplacement check:
                 _preparation.OnCheckReplacement(check);
@@ -276,14 +276,14 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 break;
             case LoadSnapshotResult loaded:
                 _preloader.OnChunkLoaded(loaded);
-                _restorer.OnChunkLoaded(loaded);
+                _loader.OnChunkLoaded(loaded);
                 break;
             case LoadSnapshotFailed failed:
                 _preloader.Cancel();
-                _restorer.OnChunkLoadFailed(failed);
+                _loader.OnChunkLoadFailed(failed);
                 break;
             case ReplicaTick.Load:
-                _restorer.LoadNextChunk();
+                _loader.LoadNextChunk();
                 break;
             case ReplicaTick.CommandDue:
                 _timedCommands.OnCommandDue();
@@ -363,7 +363,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 _durable.Sync(syncRequest.Checkpoint);
                 break;
             case ReachCheckpoint request:
-                _fetcher.OnReachCheckpoint(request, _restorer.IsRestoring);
+                _fetcher.OnReachCheckpoint(request, _loader.IsLoading);
                 break;
             case StateChunk chunk:
                 _fetcher.OnStateChunk(chunk);
@@ -415,7 +415,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _witnesses.NoteReplayEnd(committed.Log.LastIndex);
         if (_state.Disk is not null && _condition.Fault is null && !_durable.TryMatchLog(committed))
         {
-            _restorer.Defer(committed);
+            _loader.Defer(committed);
             return;
         }
 
@@ -454,7 +454,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private void OnChunksStored(ChunksStored stored)
     {
         // A state on disk is restored in place.
-        if (_state.Machine is not IDurableStateMachine && _condition.Fault is null && !_restorer.IsRestoring)
+        if (_state.Machine is not IDurableStateMachine && _condition.Fault is null && !_loader.IsLoading)
         {
             _preloader.OnChunksStored(stored);
         }

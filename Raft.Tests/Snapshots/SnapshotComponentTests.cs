@@ -25,7 +25,7 @@ public sealed class SnapshotComponentTests
 
     private NodeState State => _fixture.State;
 
-    private RecordingOutbox Outbox => _fixture.Outbox;
+    private RecordingEffects Outbox => _fixture.Outbox;
 
     [Fact]
     public void Snapshot_starts_and_takes_effect_only_after_its_journal_events_are_durable()
@@ -47,7 +47,7 @@ public sealed class SnapshotComponentTests
         Assert.Equal((9, 0, 0), (State.Log.BaseIndex, State.CommitIndex, Outbox.Take<InstallSnapshotResponse>().Length));
         _fixture.FlushJournal();
         Assert.Equal((InstallStatus.Installed, 9), (Outbox.TakeSingle<InstallSnapshotResponse>().Status, State.CommitIndex));
-        Outbox.TakeSingle<RestoreState>("machine");
+        Outbox.TakeSingle<LoadState>("machine");
     }
 
     [Fact]
@@ -77,7 +77,7 @@ public sealed class SnapshotComponentTests
         var (older, newer) = (_fixture.TakeSnapshotAt(2), _fixture.TakeSnapshotAt(3));
         var loader = new SnapshotLoader(State, Outbox, _fixture.Retained, _fixture.Machine);
         loader.LoadTrusted(newer);
-        loader.OnLoadFailed(new RestoreFailed(newer, "damaged"));
+        loader.OnLoadFailed(new StateLoadFailed(newer, "damaged"));
         Assert.Equal(older, _fixture.Machine.Loading);
         Assert.Equal([2, 1], RunCleanup()!);
     }

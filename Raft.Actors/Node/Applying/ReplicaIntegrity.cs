@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Applying;
 /// Tracks whether this replica's state is damaged or has diverged, and the replica's participation in consistency checks
 /// (docs/operations/troubleshooting.md).
 /// </summary>
-internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, IntegrityHistory history)
+internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, IntegrityHistory history)
 {
     private static readonly TimeSpan RepairWindow = TimeSpan.FromHours(1);
 
@@ -125,7 +125,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     {
         if (problem is not null && UnstorableState is null)
         {
-            outbox.Logger.Error("{Server} keeps its whole log and cannot be backed up, because {Problem}", state.Name, problem);
+            effects.Logger.Error("{Server} keeps its whole log and cannot be backed up, because {Problem}", state.Name, problem);
         }
 
         UnstorableState = problem;
@@ -290,7 +290,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 
     private ReplicaReport NewReport()
     {
-        var incarnation = _incarnation ??= outbox.NewToken();
+        var incarnation = _incarnation ??= effects.NewToken();
         var check = IsIsolated ? null : Check;
         return new ReplicaReport(Math.Max(1, unchecked(incarnation + ++_revisions)), incarnation)
         {

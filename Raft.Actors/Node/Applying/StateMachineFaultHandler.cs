@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Applying;
 /// stopped at it rebuilds its state without it (<see cref="SkippedEntries"/>).
 /// </summary>
 internal sealed class StateMachineFaultHandler(
-    NodeState state, Outbox outbox, StateMachineProxy machine, NodeTermination termination, FailedEntries? previousFailure)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, NodeTermination termination, FailedEntries? previousFailure)
 {
     // Whether the last election timeout was skipped in favour of servers that have a state. Reset on leader contact.
     private bool _hasDeferredElection;
@@ -38,7 +38,7 @@ internal sealed class StateMachineFaultHandler(
             return;
         }
 
-        outbox.Logger.Error(
+        effects.Logger.Error(
             fault.Cause, "{Server} is restarting with a new state machine: {Fault}", state.Name, fault.Description);
         termination.Fail(
             new NodeFailed(fault.Description, index => new StateMachineFailed(index, fault.Cause.Message, Outcome.Unknown))
@@ -52,12 +52,12 @@ internal sealed class StateMachineFaultHandler(
     private void StayWithoutState(StateMachineFault fault, int occurrences)
     {
         machine.StopAt(fault);
-        outbox.Logger.Error(fault.Cause, "{Server} continues without a state: {Reason}", state.Name, machine.FaultDescription);
+        effects.Logger.Error(fault.Cause, "{Server} continues without a state: {Reason}", state.Name, machine.FaultDescription);
         var minDelay = 6 * state.Settings.RestartMaxBackoff;
         StartRetryTimer(Backoff.Exponential(minDelay, 60 * minDelay, occurrences - 1, state.Random));
     }
 
-    private void StartRetryTimer(TimeSpan delay) => outbox.Timers.StartSingleTimer(NodeTick.Retry, NodeTick.Retry, delay);
+    private void StartRetryTimer(TimeSpan delay) => effects.Timers.StartSingleTimer(NodeTick.Retry, NodeTick.Retry, delay);
 
     /// <summary>
     /// Retries the failed entry, because the cause may be transient, such as a full disk. Retries back off exponentially,
@@ -84,7 +84,7 @@ internal sealed class StateMachineFaultHandler(
     public void RestartNode(string reason)
     {
         var failed = machine.StoppedAt?.Entries;
-        outbox.Logger.Info("{Server} is restarting: {Reason}", state.Name, reason);
+        effects.Logger.Info("{Server} is restarting: {Reason}", state.Name, reason);
         termination.Fail(
             new NodeFailed(reason, index => new StateMachineFailed(index, reason, Outcome.Unknown))
             {
@@ -119,18 +119,18 @@ internal sealed class StateMachineFaultHandler(
         var isStateInvalid = false;
         foreach (var skip in state.Log.Skips.CommittedBetween(previous, state.CommitIndex))
         {
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} skipped entry {Index} of term {Term} because of entry {SkipIndex}",
                 state.Name, skip.Index, skip.Term, skip.At);
             foreach (var pending in replies.Where(pending => pending.Index == skip.At))
             {
-                outbox.Tell(pending.Client, new EntrySkipped(skip.Index, skip.Term, skip.At));
+                effects.Tell(pending.Client, new EntrySkipped(skip.Index, skip.Term, skip.At));
             }
 
             replies = replies.RemoveAll(pending => pending.Index == skip.At);
             if (machine.StoppedAt is null && machine.LastDispatched >= skip.Index)
             {
-                outbox.Logger.Error(
+                effects.Logger.Error(
                     "{Server} has applied entry {Index}, which the group skipped: it discards its state and rebuilds it",
                     state.Name, skip.Index);
                 isStateInvalid = true;
@@ -142,7 +142,7 @@ internal sealed class StateMachineFaultHandler(
             foreach (var pending in replies)
             {
                 var response = new StateMachineFailed(pending.Index, "an earlier entry was skipped", Outcome.Unknown);
-                outbox.Tell(pending.Client, response);
+                effects.Tell(pending.Client, response);
             }
 
             RestartNode("its state includes an entry that was skipped");

@@ -15,7 +15,7 @@ namespace Raft.Actors.Node.Applying;
 /// been dispatched, applied and loaded. A server without a state keeps its log and its vote, but cannot serve clients.
 /// </summary>
 internal sealed class StateMachineProxy(
-    NodeState state, Outbox outbox, VersionSupport version, ReplicaIntegrity integrity, PayloadCodec codec)
+    NodeState state, NodeEffects effects, VersionSupport version, ReplicaIntegrity integrity, PayloadCodec codec)
 {
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
 
@@ -213,14 +213,14 @@ internal sealed class StateMachineProxy(
     public void OnOpened(StateOpened opened)
     {
         IsDurable = true;
-        outbox.Logger.Info("{Server} opened its on-disk state at index {Index}", state.Name, opened.Index);
+        effects.Logger.Info("{Server} opened its on-disk state at index {Index}", state.Name, opened.Index);
     }
 
     /// <summary>Returns whether an actor is the state machine actor.</summary>
     public bool Is(IActorRef actor) => actor.Equals(_actor);
 
     /// <summary>Sends a message to the state machine actor.</summary>
-    public void Tell(object message) => outbox.Tell(_actor, message);
+    public void Tell(object message) => effects.Tell(_actor, message);
 
     /// <summary>Runs a query after all dispatched entries have been applied.</summary>
     public void Serve(object query, IActorRef client) =>
@@ -255,7 +255,7 @@ internal sealed class StateMachineProxy(
             switch (read)
             {
                 case { ReadIndexRequest: { } request }:
-                    outbox.Tell(
+                    effects.Tell(
                         read.Client,
                         new ReadIndexResponse(state.HeaderTo(request.Header.From), request.Sequence, state.CommitIndex));
                     break;
@@ -263,7 +263,7 @@ internal sealed class StateMachineProxy(
                     queries.Add(new ClientQuery(null, read.Client, read.Since, read.Deadline));
                     break;
                 case { Query: null }:
-                    outbox.Tell(read.Client, new LeaderVerified(state.Term, state.CommitIndex));
+                    effects.Tell(read.Client, new LeaderVerified(state.Term, state.CommitIndex));
                     break;
                 case { MaxStaleness: null, Query: { } query }:
                     queries.Add(new ClientQuery(query, read.Client, read.Since, read.Deadline));
@@ -271,7 +271,7 @@ internal sealed class StateMachineProxy(
                 case { MaxStaleness: { } bound }:
                     if (!TryServeBounded(read, staleness))
                     {
-                        outbox.Tell(read.Client, new TooStale(staleness, bound));
+                        effects.Tell(read.Client, new TooStale(staleness, bound));
                     }
 
                     break;
@@ -332,7 +332,7 @@ internal sealed class StateMachineProxy(
         {
             foreach (var pending in replies)
             {
-                outbox.Tell(pending.Client, new StateMachineFailed(pending.Index, isolation.Reason, Outcome.Unknown));
+                effects.Tell(pending.Client, new StateMachineFailed(pending.Index, isolation.Reason, Outcome.Unknown));
             }
         }
     }
@@ -350,7 +350,7 @@ internal sealed class StateMachineProxy(
         _loadStartedAt = state.Now;
         if (version.Supports(snapshot))
         {
-            Tell(new RestoreState(snapshot, libraryOnly));
+            Tell(new LoadState(snapshot, libraryOnly));
         }
         else
         {
@@ -369,10 +369,10 @@ internal sealed class StateMachineProxy(
             return;
         }
 
-        outbox.Logger.Info("{Server} loaded the snapshot at index {Index}", state.Name, snapshot.Index);
+        effects.Logger.Info("{Server} loaded the snapshot at index {Index}", state.Name, snapshot.Index);
         if (integrity.Isolation is not null)
         {
-            outbox.Logger.Warning("{Server} repaired its state from the leader's", state.Name);
+            effects.Logger.Warning("{Server} repaired its state from the leader's", state.Name);
             integrity.OnRepaired();
         }
 
@@ -464,7 +464,7 @@ internal sealed class StateMachineProxy(
         version.SetSupportedVersion(supported);
         if (version.IsUnsupported)
         {
-            outbox.Logger.Error(
+            effects.Logger.Error(
                 "{Server} cannot apply entries or serve clients: {Reason}", state.Name, version.UnsupportedReason);
             return;
         }

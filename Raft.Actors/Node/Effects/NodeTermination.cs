@@ -3,7 +3,7 @@ namespace Raft.Actors.Node.Effects;
 /// <summary>
 /// Tracks how this incarnation of the node ends, and provides the failures that are returned to pending requests.
 /// </summary>
-internal sealed class NodeTermination(Outbox outbox)
+internal sealed class NodeTermination(NodeEffects effects)
 {
     private Func<long, RaftFailure> _unknownOutcome = static _ => new ShuttingDown(Outcome.Unknown);
 
@@ -22,7 +22,7 @@ internal sealed class NodeTermination(Outbox outbox)
     public void Fail(NodeFailed failure, RaftFailure notDone)
     {
         ReportFailure(failure, notDone);
-        outbox.Stop(outbox.Self);
+        effects.Stop(effects.Self);
     }
 
     /// <summary>
@@ -33,7 +33,7 @@ internal sealed class NodeTermination(Outbox outbox)
         HasFailed = true;
         _unknownOutcome = failure.UnknownOutcome;
         NotDone = notDone;
-        outbox.Tell(outbox.Supervisor, failure);
+        effects.Tell(effects.Supervisor, failure);
     }
 
     /// <summary>Returns the failure for a client whose entry may still be applied.</summary>

@@ -7,7 +7,7 @@ namespace Raft.Actors.Node.Effects;
 /// message it compares the node's state with the last published state, so code that changes the role or term does not have to
 /// publish anything. It never changes the node's state.
 /// </summary>
-internal sealed class ObservationPublisher(NodeState state, Outbox outbox)
+internal sealed class ObservationPublisher(NodeState state, NodeEffects effects)
 {
     private ObservedState _published = ObservedState.Unknown(state.Settings.Group, state.Self);
 
@@ -47,7 +47,7 @@ internal sealed class ObservationPublisher(NodeState state, Outbox outbox)
     public void Publish(RaftObservation observation)
     {
         _published = _published.After(observation);
-        outbox.Tell(outbox.Supervisor, observation);
+        effects.Tell(effects.Supervisor, observation);
     }
 
     /// <summary>Publishes snapshot progress to the observers.</summary>

@@ -8,7 +8,7 @@ namespace Raft.Actors.Node.Effects;
 /// forged vote could elect a second leader. Each request is therefore sent from a child actor with a random name, so only its
 /// recipient or an eavesdropper can respond. Servers always respond to the sender of a request.
 /// </summary>
-internal sealed class ResponseEndpoint(NodeState state, Outbox outbox)
+internal sealed class ResponseEndpoint(NodeState state, NodeEffects effects)
 {
     private IActorRef _actor = ActorRefs.Nobody;
 
@@ -19,8 +19,8 @@ internal sealed class ResponseEndpoint(NodeState state, Outbox outbox)
     {
         if (_actor.IsNobody())
         {
-            _actor = outbox.Spawn(
-                ResponseEndpointActor.Props.On(state.Settings.Dispatcher), $"{requestName}-{outbox.NewSecret()}");
+            _actor = effects.Spawn(
+                ResponseEndpointActor.Props.On(state.Settings.Dispatcher), $"{requestName}-{effects.NewSecret()}");
         }
 
         return _actor;
@@ -31,7 +31,7 @@ internal sealed class ResponseEndpoint(NodeState state, Outbox outbox)
     {
         if (!_actor.IsNobody())
         {
-            outbox.Stop(_actor);
+            effects.Stop(_actor);
             _actor = ActorRefs.Nobody;
         }
     }

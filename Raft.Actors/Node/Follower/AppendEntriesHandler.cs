@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Follower;
 /// is durable. Requests that wait for the same write share one response, so a stalled disk does not accumulate responses.
 /// </summary>
 internal sealed class AppendEntriesHandler(
-    NodeState state, Outbox outbox, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained,
     SnapshotCoordinator snapshots, FollowerQuiescence quiescence, Func<int> countUnreachablePeers)
 {
     private PendingAcknowledgement? _latestAcknowledgement;
@@ -32,9 +32,9 @@ internal sealed class AppendEntriesHandler(
         var match = LogMatching.Check(state.Log.View, append.PrevLogIndex, append.PrevLogTerm, append.Entries);
         if (!match.IsMatch)
         {
-            if (outbox.ShouldLog(append.Header.From, "mismatch"))
+            if (effects.ShouldLog(append.Header.From, "mismatch"))
             {
-                outbox.Logger.Info(
+                effects.Logger.Info(
                     "{Server} rejected entries after {Index}/{Term} from {Leader}: its log lacks that entry, and ends at "
                     + "{LastIndex}/{LastTerm}",
                     state.Name, append.PrevLogIndex, append.PrevLogTerm, append.Header.From, state.Log.LastIndex,
@@ -75,7 +75,7 @@ internal sealed class AppendEntriesHandler(
         {
             var last = state.Log.LastIndex;
             state.Truncate(first);
-            outbox.Logger.Info(
+            effects.Logger.Info(
                 "{Server} replaced uncommitted entries {FirstIndex} to {LastIndex} with the leader's", state.Name, first, last);
         }
 
@@ -120,9 +120,9 @@ internal sealed class AppendEntriesHandler(
     /// </summary>
     private void DropEntries(AppendEntries append, int knownEntries)
     {
-        if (outbox.ShouldLog(append.Header.From, "full"))
+        if (effects.ShouldLog(append.Header.From, "full"))
         {
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} stopped accepting entries: its log has {Bytes} bytes, and there is no new snapshot to compact it",
                 state.Name, state.Log.Bytes);
         }
@@ -149,12 +149,12 @@ internal sealed class AppendEntriesHandler(
 
         var commitIndex = Math.Min(append.LeaderCommit, match.MatchIndex);
         var write = state.Journal.AwaitedWrite;
-        if (write > 0 && _latestAcknowledgement?.TryMerge(write, outbox.Sender, append, match.MatchIndex, commitIndex) == true)
+        if (write > 0 && _latestAcknowledgement?.TryMerge(write, effects.Sender, append, match.MatchIndex, commitIndex) == true)
         {
             return;
         }
 
-        var acknowledgement = new PendingAcknowledgement(write, outbox.Sender, append, match.MatchIndex, commitIndex);
+        var acknowledgement = new PendingAcknowledgement(write, effects.Sender, append, match.MatchIndex, commitIndex);
         _latestAcknowledgement = acknowledgement;
         state.Journal.WhenDurable(() =>
         {
@@ -163,14 +163,14 @@ internal sealed class AppendEntriesHandler(
                 var sequence = acknowledgement.Sequence;
                 var matchIndex = acknowledgement.MatchIndex;
                 var response = CreateResponse(append, sequence, success: true, matchIndex, conflictTerm: 0, conflictIndex: 0);
-                outbox.Tell(acknowledgement.Leader, response);
+                effects.Tell(acknowledgement.Leader, response);
                 state.CommitUpTo(acknowledgement.CommitIndex);
             }
         });
     }
 
     /// <summary>Rejects an AppendEntries request. A rejection does not have to wait for the journal.</summary>
-    public void Reject(AppendEntries append, LogMatch match) => outbox.Reply(
+    public void Reject(AppendEntries append, LogMatch match) => effects.Reply(
         CreateResponse(append, append.Sequence, success: false, matchIndex: 0, match.ConflictTerm, match.ConflictIndex));
 
     private AppendEntriesResponse CreateResponse(
@@ -194,7 +194,7 @@ internal sealed class AppendEntriesHandler(
         machine.Integrity.TrustedLeaderTerm = heartbeat.IsLeaderUntrusted ? 0 : state.Term;
         if (state.HardState.DurableTerm == state.Term)
         {
-            RespondToHeartbeat(outbox.Sender, heartbeat);
+            RespondToHeartbeat(effects.Sender, heartbeat);
             return;
         }
 
@@ -203,7 +203,7 @@ internal sealed class AppendEntriesHandler(
             state.Journal.WhenDurable(RespondToHeldHeartbeat);
         }
 
-        _heldHeartbeat = (outbox.Sender, heartbeat);
+        _heldHeartbeat = (effects.Sender, heartbeat);
     }
 
     private void RespondToHeldHeartbeat()
@@ -222,7 +222,7 @@ internal sealed class AppendEntriesHandler(
     {
         var capabilities = machine.Version.Capabilities;
         var report = heartbeat.KnownReport is null ? null : machine.Integrity.Report;
-        outbox.Tell(leader, new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence)
+        effects.Tell(leader, new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence)
         {
             CapabilitiesDigest = capabilities.Digest,
             Capabilities = heartbeat.KnownCapabilities == capabilities.Digest ? null : capabilities,

@@ -11,7 +11,7 @@ namespace Raft.Actors.Node.Follower;
 /// process cover the group. It sends nothing when it wakes: its process drops the group from its own coalesced heartbeats,
 /// which wakes the leader.
 /// </summary>
-internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, ServingStatus serving, SnapshotCoordinator snapshots)
+internal sealed class FollowerQuiescence(NodeState state, NodeEffects effects, ServingStatus serving, SnapshotCoordinator snapshots)
 {
     private ulong? _token;
 
@@ -20,7 +20,7 @@ internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, Serving
     /// can request that only in a response. Nor can it while its disk is low, because it must report when that ends.
     /// </summary>
     public bool CanQuiesce =>
-        outbox.HeartbeatCoalescer is not null && serving.NotServingReason is null && !snapshots.NeedsLeaderSnapshot
+        effects.HeartbeatCoalescer is not null && serving.NotServingReason is null && !snapshots.NeedsLeaderSnapshot
         && state.Disk.Shortage is null && serving.LagReason is null;
 
     /// <summary>Enters quiescence at the request of the current leader.</summary>
@@ -33,12 +33,12 @@ internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, Serving
 
         if (_token is not null)
         {
-            outbox.EndQuiescence();
+            effects.EndQuiescence();
         }
 
         _token = token;
         state.Leader.IsQuiescent = true;
-        outbox.BeginQuiescence(token, leader, timeout: state.Settings.HeartbeatTimeout);
+        effects.BeginQuiescence(token, leader, timeout: state.Settings.HeartbeatTimeout);
     }
 
     /// <summary>Leaves quiescence and expects heartbeats again. The last leader contact is set to now.</summary>
@@ -66,7 +66,7 @@ internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, Serving
 
         Wake();
         _token = null;
-        outbox.EndQuiescence();
+        effects.EndQuiescence();
         return true;
     }
 

@@ -11,7 +11,7 @@ namespace Raft.Actors.Node.Follower;
 /// enough.
 /// </summary>
 internal sealed class FollowerReadHandler(
-    NodeState state, Outbox outbox, StateMachineProxy machine, ServingStatus serving, long firstSequence)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus serving, long firstSequence)
 {
     // Sequence numbers start at a random value, so that a read index response cannot be forged.
     private readonly FollowerReads<PendingRead> _reads = new(firstSequence);
@@ -52,20 +52,20 @@ internal sealed class FollowerReadHandler(
         if (serving.NotServingReason is { } reason)
         {
             // Reject immediately: recovering the state has no time bound, and another server can serve the read.
-            outbox.Reply(new Unavailable(reason));
+            effects.Reply(new Unavailable(reason));
             return;
         }
 
         if (machine.IsBlockedAlone(state.Settings.MaxLag))
         {
-            outbox.Reply(new Unavailable(serving.LagReason ?? "its state machine was blocked"));
+            effects.Reply(new Unavailable(serving.LagReason ?? "its state machine was blocked"));
             return;
         }
 
         switch (read.Consistency)
         {
             case ReadConsistency.Stale:
-                machine.Serve(read.Query, outbox.Sender);
+                machine.Serve(read.Query, effects.Sender);
                 break;
             case ReadConsistency.Bounded:
                 OnBoundedRead(NewRead(read));
@@ -85,7 +85,7 @@ internal sealed class FollowerReadHandler(
     {
         if (serving.NotServingReason is { } reason)
         {
-            outbox.Tell(read.Client, new Unavailable(reason));
+            effects.Tell(read.Client, new Unavailable(reason));
         }
         else
         {
@@ -93,7 +93,7 @@ internal sealed class FollowerReadHandler(
         }
     }
 
-    private PendingRead NewRead(Read read) => PendingRead.Of(read, outbox.Sender, state.Now, state.Settings.Reads);
+    private PendingRead NewRead(Read read) => PendingRead.Of(read, effects.Sender, state.Now, state.Settings.Reads);
 
     private void OnBoundedRead(PendingRead read)
     {
@@ -112,7 +112,7 @@ internal sealed class FollowerReadHandler(
         }
         else
         {
-            outbox.Tell(read.Client, new TooStale(Staleness, bound));
+            effects.Tell(read.Client, new TooStale(Staleness, bound));
         }
     }
 
@@ -124,7 +124,7 @@ internal sealed class FollowerReadHandler(
         }
         else
         {
-            outbox.Tell(read.Client, new NotLeader(default, null));
+            effects.Tell(read.Client, new NotLeader(default, null));
         }
     }
 
@@ -132,14 +132,14 @@ internal sealed class FollowerReadHandler(
     {
         if (_reads.Count >= state.Settings.Admission.MaxReadsWaiting)
         {
-            outbox.Tell(read.Client, new Overloaded(_reads.Count, PendingRead.RetryAfter));
+            effects.Tell(read.Client, new Overloaded(_reads.Count, PendingRead.RetryAfter));
             return;
         }
 
         _reads.Add(read);
-        if (!outbox.Timers.IsTimerActive(NodeTick.Reads))
+        if (!effects.Timers.IsTimerActive(NodeTick.Reads))
         {
-            outbox.Timers.StartPeriodicTimer(NodeTick.Reads, NodeTick.Reads, state.Settings.HeartbeatInterval);
+            effects.Timers.StartPeriodicTimer(NodeTick.Reads, NodeTick.Reads, state.Settings.HeartbeatInterval);
         }
     }
 
@@ -152,7 +152,7 @@ internal sealed class FollowerReadHandler(
         if (state.Leader.Id != state.Self && _reads.IsDue(now, state.Settings.HeartbeatTimeout / 2)
             && state.KnownLeader is { } leader)
         {
-            outbox.Tell(leader, new RequestReadIndex(state.HeaderTo(leader.Id), _reads.RecordRequest(now)));
+            effects.Tell(leader, new RequestReadIndex(state.HeaderTo(leader.Id), _reads.RecordRequest(now)));
         }
     }
 
@@ -192,12 +192,12 @@ internal sealed class FollowerReadHandler(
         var now = state.Now;
         foreach (var read in _reads.TakeWhere(read => read.Deadline <= now))
         {
-            outbox.Tell(read.Client, new ReadTimedOut(now - read.Since));
+            effects.Tell(read.Client, new ReadTimedOut(now - read.Since));
         }
 
         if (_reads.Count == 0)
         {
-            outbox.Timers.Cancel(NodeTick.Reads);
+            effects.Timers.Cancel(NodeTick.Reads);
         }
     }
 
@@ -211,7 +211,7 @@ internal sealed class FollowerReadHandler(
     {
         foreach (var read in TakeAll())
         {
-            outbox.Tell(read.Client, reason);
+            effects.Tell(read.Client, reason);
         }
     }
 }

@@ -11,7 +11,7 @@ namespace Raft.Actors.Node.Follower;
 /// because it, unlike the client, notices when the leader is gone. An idempotent request is then forwarded to the next
 /// leader. Any other request fails promptly with an unknown outcome.
 /// </summary>
-internal sealed class RequestForwarder(NodeState state, Outbox outbox)
+internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
 {
     // The number of election timeouts that a request waits for a new leader.
     private const int MaxElectionTimeouts = 5;
@@ -72,7 +72,7 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
                 Forward(request, leader);
                 return true;
             case ForwardingMode.Untracked:
-                outbox.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), request), outbox.Sender);
+                effects.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), request), effects.Sender);
                 return true;
             default:
                 return false;
@@ -86,7 +86,7 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
         if (_pending.Count >= limits.MaxCommandsInFlight || (_pending.Count > 0 && _bytes + size > limits.MaxBytesInFlight))
         {
             // Reject the request here, because the leader would be at its in-flight limit too.
-            outbox.Reply(new Overloaded(_pending.Count, RetryAfter));
+            effects.Reply(new Overloaded(_pending.Count, RetryAfter));
             return;
         }
 
@@ -94,10 +94,10 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
         {
             _lastObserved = (state.Term, true);
             _isEarlyCheckScheduled = false;
-            outbox.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, CheckInterval);
+            effects.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, CheckInterval);
         }
 
-        var pending = new PendingForward(++_lastNumber, request, outbox.Sender, state.Now);
+        var pending = new PendingForward(++_lastNumber, request, effects.Sender, state.Now);
         _pending.Add(pending.Number, pending);
         _bytes += size;
         Send(pending, leader);
@@ -116,7 +116,7 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
         else if (Remove(pending))
         {
             // Keep the leader as the sender, so that the client learns where to send its next request.
-            pending.Client.Tell(response, outbox.Sender);
+            pending.Client.Tell(response, effects.Sender);
         }
     }
 
@@ -159,7 +159,7 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
         if (!_isEarlyCheckScheduled && _pending.Count > 0)
         {
             _isEarlyCheckScheduled = true;
-            outbox.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, state.Settings.HeartbeatTimeout / 2);
+            effects.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, state.Settings.HeartbeatTimeout / 2);
         }
     }
 
@@ -197,7 +197,7 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
 
         if (_pending.Count > 0)
         {
-            outbox.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, timeout);
+            effects.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, timeout);
         }
     }
 
@@ -251,9 +251,9 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
             }
         }
 
-        if (!outbox.Timers.IsTimerActive(NodeTick.ForwardingReset))
+        if (!effects.Timers.IsTimerActive(NodeTick.ForwardingReset))
         {
-            outbox.Timers.StartSingleTimer(
+            effects.Timers.StartSingleTimer(
                 NodeTick.ForwardingReset, NodeTick.ForwardingReset, state.Settings.HeartbeatTimeout / 4);
         }
     }
@@ -269,19 +269,19 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
     private void Send(PendingForward pending, Server leader)
     {
         pending.ReplyTo?.Close();
-        var client = ResponseRef.GetClientPath(outbox.Self, ProposalSender.NameOf(pending.Client));
-        pending.ReplyTo = new ResponseRef(outbox.Self, pending, client);
+        var client = ResponseRef.GetClientPath(effects.Self, ProposalSender.NameOf(pending.Client));
+        pending.ReplyTo = new ResponseRef(effects.Self, pending, client);
         pending.Leader = leader.Id;
         pending.Term = state.Term;
         pending.Attempts++;
         if (leader.Id == state.Self)
         {
-            outbox.Self.Tell(pending.Request, pending.ReplyTo);
+            effects.Self.Tell(pending.Request, pending.ReplyTo);
         }
         else
         {
             var forwarded = new ForwardedRequest(state.HeaderTo(leader.Id), pending.Request) { Position = PositionOf(pending) };
-            outbox.Resolve(leader).Tell(forwarded, pending.ReplyTo);
+            effects.Resolve(leader).Tell(forwarded, pending.ReplyTo);
         }
     }
 
@@ -301,7 +301,7 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
     {
         if (Remove(pending))
         {
-            outbox.Tell(pending.Client, response);
+            effects.Tell(pending.Client, response);
         }
     }
 

@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Identity;
 /// voter to confirm that it is empty too. Each does so with a durable bootstrap vote in term 1, which never has a leader. Once
 /// it has all votes, the coordinator derives the group's identity and writes the first entry.
 /// </summary>
-internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
+internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
 {
     private const long BootstrapTerm = 1;
     private const long FirstEntry = 1;
@@ -20,7 +20,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<ServerId, JournalIdentity> _votes = [];
-    private readonly ResponseEndpoint _responseEndpoint = new(state, outbox);
+    private readonly ResponseEndpoint _responseEndpoint = new(state, effects);
     private Configuration _planned = Configuration.Empty;
     private IActorRef? _client;
     private TimeSpan _startedAt;
@@ -48,14 +48,14 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     {
         if (GetBootstrapRejection(request.Configuration) is { } reason)
         {
-            outbox.Reply(new ConfigurationRefused(reason));
+            effects.Reply(new ConfigurationRefused(reason));
             return;
         }
 
-        if (!outbox.Sender.Equals(_client))
+        if (!effects.Sender.Equals(_client))
         {
             RespondToClient(new ConfigurationRefused("the request was superseded by another bootstrap request"));
-            _client = outbox.Sender;
+            _client = effects.Sender;
         }
 
         Start(request.Configuration);
@@ -66,7 +66,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     {
         if (_client is { } client)
         {
-            outbox.Tell(client, response);
+            effects.Tell(client, response);
         }
 
         _client = null;
@@ -154,7 +154,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
         if (_planned.IsEmpty)
         {
             _startedAt = state.Now;
-            outbox.Timers.StartPeriodicTimer(NodeTick.Bootstrap, NodeTick.Bootstrap, state.Settings.HeartbeatTimeout / 4);
+            effects.Timers.StartPeriodicTimer(NodeTick.Bootstrap, NodeTick.Bootstrap, state.Settings.HeartbeatTimeout / 4);
         }
 
         _planned = configuration;
@@ -195,7 +195,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     {
         if (!IsEmpty || _planned.IsEmpty)
         {
-            outbox.Timers.Cancel(NodeTick.Bootstrap);
+            effects.Timers.Cancel(NodeTick.Bootstrap);
         }
         else if (CoordinatorOf(_planned) == state.Self)
         {
@@ -205,7 +205,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
         else if (_client is not null && _planned.Find(CoordinatorOf(_planned)) is { } coordinator)
         {
             // An operator sent the request to this server, so the coordinator may not know of it yet.
-            outbox.Tell(coordinator, new RequestBootstrap(state.HeaderTo(coordinator.Id, BootstrapTerm), _planned));
+            effects.Tell(coordinator, new RequestBootstrap(state.HeaderTo(coordinator.Id, BootstrapTerm), _planned));
         }
     }
 
@@ -257,12 +257,12 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
         foreach (var voter in missing)
         {
             var request = new RequestBootstrapVote(state.HeaderTo(voter, BootstrapTerm), _planned);
-            outbox.Resolve(_planned.Find(voter)!).Tell(request, replyTo);
+            effects.Resolve(_planned.Find(voter)!).Tell(request, replyTo);
         }
 
-        if (missing.Length > 0 && state.Now - _startedAt >= WarnAfter && outbox.ShouldLog(missing[0], "bootstrap vote"))
+        if (missing.Length > 0 && state.Now - _startedAt >= WarnAfter && effects.ShouldLog(missing[0], "bootstrap vote"))
         {
-            outbox.Logger.Warning("{Server} cannot bootstrap the group yet: {Reason}", state.Name, PendingReason);
+            effects.Logger.Warning("{Server} cannot bootstrap the group yet: {Reason}", state.Name, PendingReason);
         }
     }
 
@@ -303,7 +303,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
         var header = state.HeaderTo(coordinator);
         if (GetVoteRejection(coordinator, request.Configuration) is { } reason)
         {
-            outbox.Reply(new BootstrapVoteResponse(header, reason));
+            effects.Reply(new BootstrapVoteResponse(header, reason));
             return;
         }
 
@@ -315,15 +315,15 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
 
         if (state.VotedFor.IsNone)
         {
-            outbox.Logger.Info(
+            effects.Logger.Info(
                 "{Server} voted for {Coordinator} to bootstrap with configuration {Configuration}",
                 state.Name, coordinator, request.Configuration);
         }
 
         CastVote(coordinator);
-        var sender = outbox.Sender;
+        var sender = effects.Sender;
         state.Journal.WhenDurable(
-            () => outbox.Tell(sender, new BootstrapVoteResponse(header, Refusal: null)),
+            () => effects.Tell(sender, new BootstrapVoteResponse(header, Refusal: null)),
             key: (nameof(RequestBootstrapVote), sender));
     }
 
@@ -390,7 +390,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
             var others = configuration.Servers.Where(server => server.Suffrage == Suffrage.Voter && server.Id != state.Self);
             foreach (var server in others)
             {
-                outbox.Tell(server, new BootstrapEntryWritten(state.HeaderTo(server.Id, BootstrapTerm), configuration));
+                effects.Tell(server, new BootstrapEntryWritten(state.HeaderTo(server.Id, BootstrapTerm), configuration));
             }
         });
     }
@@ -407,7 +407,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
 
     private void WriteFirstEntry(Configuration configuration)
     {
-        outbox.Logger.Info(
+        effects.Logger.Info(
             "{Server} bootstrapped group {GroupIdentity} with configuration {Configuration}",
             state.Name, configuration.Identity, configuration);
         state.Identity.Join(configuration.Identity);
@@ -433,7 +433,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     private void Complete()
     {
         _isComplete = true;
-        outbox.Timers.Cancel(NodeTick.Bootstrap);
+        effects.Timers.Cancel(NodeTick.Bootstrap);
         _responseEndpoint.Close();
         var (index, configuration) = state.Configurations.At(Math.Max(FirstEntry, state.Log.BaseIndex));
 
@@ -452,14 +452,14 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     {
         if (GetVoteRejection(request.Coordinator, request.Configuration) is { } reason)
         {
-            outbox.Reply(new ConfigurationRefused(reason));
+            effects.Reply(new ConfigurationRefused(reason));
             return;
         }
 
         CastVote(request.Coordinator);
-        var client = outbox.Sender;
+        var client = effects.Sender;
         state.Journal.WhenDurable(
-            () => outbox.Tell(client, new DiscoveryVoteGranted(state.Self, request.Coordinator)),
+            () => effects.Tell(client, new DiscoveryVoteGranted(state.Self, request.Coordinator)),
             key: (nameof(DiscoveryVoteRequest), client));
     }
 }

@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Identity;
 /// Tracks whether this server is a member of its group, and warns when its settings no longer match the group's
 /// configuration.
 /// </summary>
-internal sealed class LocalMembership(NodeState state, Outbox outbox)
+internal sealed class LocalMembership(NodeState state, NodeEffects effects)
 {
     private bool _wasMember;
     private bool _hasWarnedOfStaleList;
@@ -28,12 +28,12 @@ internal sealed class LocalMembership(NodeState state, Outbox outbox)
     /// <summary>Handles a newly committed configuration.</summary>
     public void OnCommitted(long index, Configuration configuration)
     {
-        outbox.Logger.Info(
+        effects.Logger.Info(
             "{Server} learned that the configuration at index {Index} is committed: {Configuration}",
             state.Name, index, configuration);
         if (_wasMember && !configuration.Contains(state.Self))
         {
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} was removed from its group by entry {Index}: stop it, or add it again", state.Name, index);
         }
 
@@ -51,7 +51,7 @@ internal sealed class LocalMembership(NodeState state, Outbox outbox)
         if (SingleServerBootstrap.FindCause(state.Settings) is { } setting
             && state.Configuration.Servers.Any(server => server.Id != state.Self))
         {
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} belongs to a group ({Configuration}), but {Setting}: if it lost its disk, it would bootstrap a "
                 + "second group by itself. List the other servers too, or leave the list empty, and restart it; it keeps its "
                 + "data",
@@ -69,7 +69,7 @@ internal sealed class LocalMembership(NodeState state, Outbox outbox)
         if (!_hasWarnedOfStaleList && !listed.IsEmpty && configuration.Contains(state.Self) && !listed.Any(configuration.IsVoter))
         {
             _hasWarnedOfStaleList = true;
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server}: raft.servers lists the voters {ListedVoters}, but the group's voters are {Voters}. If the listed "
                 + "servers lost their disks, they would bootstrap a second group. List the current voters on every server, or "
                 + "leave the list empty",

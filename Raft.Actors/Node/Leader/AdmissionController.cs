@@ -11,7 +11,7 @@ namespace Raft.Actors.Node.Leader;
 /// The leader's admission control: each proposal is appended to the log, queued until there is capacity, or rejected.
 /// </summary>
 internal sealed class AdmissionController(
-    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals,
     CommandTypeValidator types, CommandVersionGate version, DiskReserveGate disks)
 {
     // Cap the timeout, so that a client-supplied value cannot overflow the clock.
@@ -36,35 +36,35 @@ internal sealed class AdmissionController(
         }
         catch (PayloadException exception)
         {
-            Refuse(outbox.Sender, PayloadValidator.ToFailure(state, exception));
+            Refuse(effects.Sender, PayloadValidator.ToFailure(state, exception));
             return;
         }
 
         var size = (long)data.Length + apply.Extensions.Length;
         if (data.Format == PayloadFormat.Null)
         {
-            Refuse(outbox.Sender, new InvalidRequest("a command must not be null"));
+            Refuse(effects.Sender, new InvalidRequest("a command must not be null"));
         }
         else if (size > state.Settings.Admission.MaxCommandBytes)
         {
-            Refuse(outbox.Sender, new TooLarge(size, state.Settings.Admission.MaxCommandBytes));
+            Refuse(effects.Sender, new TooLarge(size, state.Settings.Admission.MaxCommandBytes));
         }
         else if (apply.IsRestricted && machine.OperatorRule?.RequiresOperator(data.Bytes.Span, apply.Extensions.Span) == true)
         {
             const string Reason = "this command requires the role operate; see raft.tls.roles on the servers";
-            Refuse(outbox.Sender, new InvalidRequest(Reason));
+            Refuse(effects.Sender, new InvalidRequest(Reason));
         }
         else if (apply.Session?.ValidationError is { } error)
         {
-            Refuse(outbox.Sender, new InvalidRequest(error));
+            Refuse(effects.Sender, new InvalidRequest(error));
         }
         else if (filtered is not null)
         {
-            Refuse(outbox.Sender, filtered);
+            Refuse(effects.Sender, filtered);
         }
         else
         {
-            var proposal = new Proposal(EntryKind.Command, data, apply.Extensions, outbox.Sender)
+            var proposal = new Proposal(EntryKind.Command, data, apply.Extensions, effects.Sender)
             {
                 Decoded = size <= DecodedCommand.MaxBytes ? decoded : null,
                 Session = apply.Session,
@@ -78,10 +78,10 @@ internal sealed class AdmissionController(
 
     /// <summary>Proposes a barrier, which completes once all earlier entries are applied.</summary>
     public void Propose(ApplyBarrier barrier) =>
-        Propose(new Proposal(EntryKind.Barrier, EncodedPayload.None, default, outbox.Sender), barrier.EnqueueTimeout);
+        Propose(new Proposal(EntryKind.Barrier, EncodedPayload.None, default, effects.Sender), barrier.EnqueueTimeout);
 
     public void Propose(EraseResults erase) =>
-        Propose(new Proposal(EntryKind.EraseResults, SessionFormat.Encode(erase), default, outbox.Sender), null);
+        Propose(new Proposal(EntryKind.EraseResults, SessionFormat.Encode(erase), default, effects.Sender), null);
 
     /// <summary>
     /// Proposes an entry that registers, keeps alive or closes a client session. Session expiry is decided when the log is
@@ -93,7 +93,7 @@ internal sealed class AdmissionController(
         {
             case RegisterSession register:
                 var limits = SessionLimits.Of(state.Settings.Sessions).Encode();
-                Propose(new Proposal(EntryKind.RegisterSession, limits, default, outbox.Sender), register.EnqueueTimeout);
+                Propose(new Proposal(EntryKind.RegisterSession, limits, default, effects.Sender), register.EnqueueTimeout);
                 break;
             case KeepSessionAlive { SessionId: > 0, LowestPendingSequence: > 0 } keep:
                 var lowest = keep.LowestPendingSequence;
@@ -103,7 +103,7 @@ internal sealed class AdmissionController(
                 ProposeSession(EntryKind.CloseSession, new CommandSession(close.SessionId, 1, 1));
                 break;
             default:
-                Refuse(outbox.Sender, new InvalidRequest($"{request} does not specify a valid session"));
+                Refuse(effects.Sender, new InvalidRequest($"{request} does not specify a valid session"));
                 break;
         }
     }
@@ -201,11 +201,11 @@ internal sealed class AdmissionController(
     public void Refuse(IActorRef client, RaftFailure reason)
     {
         state.Metrics.RecordRefused(reason);
-        outbox.Tell(client, reason);
+        effects.Tell(client, reason);
     }
 
     private void ProposeSession(EntryKind kind, CommandSession session) =>
-        Propose(new Proposal(kind, EncodedPayload.None, default, outbox.Sender) { Session = session }, enqueueTimeout: null);
+        Propose(new Proposal(kind, EncodedPayload.None, default, effects.Sender) { Session = session }, enqueueTimeout: null);
 
     /// <summary>Refuses a typed state machine's command if it has no handler, or would add to a full outbox.</summary>
     private RaftFailure? Filter(EncodedPayload data, object? decoded, ReadOnlySpan<byte> extensions)
@@ -228,11 +228,11 @@ internal sealed class AdmissionController(
     /// <summary>Sets the timer for the earliest deadline of the waiting proposals.</summary>
     private void ScheduleDeadline(TimeSpan deadline)
     {
-        if (!outbox.Timers.IsTimerActive(NodeTick.EnqueueDeadline) || deadline < _deadline)
+        if (!effects.Timers.IsTimerActive(NodeTick.EnqueueDeadline) || deadline < _deadline)
         {
             _deadline = deadline;
             var remaining = deadline - state.Now;
-            outbox.Timers.StartSingleTimer(
+            effects.Timers.StartSingleTimer(
                 NodeTick.EnqueueDeadline,
                 NodeTick.EnqueueDeadline,
                 remaining > TimeSpan.Zero ? remaining : TimeSpan.FromMilliseconds(1));

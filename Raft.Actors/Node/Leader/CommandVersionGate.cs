@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Leader;
 /// supports a higher one (docs/internals/architecture.md, Command versions). Nonvoters are included, because they apply the
 /// same commands.
 /// </summary>
-internal sealed class CommandVersionGate(NodeState state, Outbox outbox, StateMachineProxy machine, Followers followers)
+internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, StateMachineProxy machine, Followers followers)
 {
     /// <summary>
     /// Returns a configuration with the highest version that every member has recently announced, or null if that is not
@@ -25,7 +25,7 @@ internal sealed class CommandVersionGate(NodeState state, Outbox outbox, StateMa
             return null;
         }
 
-        outbox.Logger.Info(
+        effects.Logger.Info(
             "{Server} raised the group's command version to {Version} (from {PreviousVersion}), which every member supports. "
             + "From now on, a server whose state machine does not support it cannot serve clients",
             state.Name, next, configuration.StateMachineVersion);

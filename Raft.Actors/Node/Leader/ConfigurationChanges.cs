@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Leader;
 /// appended. The rules are in <see cref="ConfigurationRules"/>, <see cref="QuorumHealth"/> and <see cref="CatchUp"/>.
 /// </summary>
 internal sealed class ConfigurationChanges(
-    NodeState state, Outbox outbox, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
+    NodeState state, NodeEffects effects, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
     AdmissionController admission, CommandTypeValidator types, StateMachineProxy machine)
 {
     private PendingChange? _change;
@@ -69,24 +69,24 @@ internal sealed class ConfigurationChanges(
     {
         if (leadershipTransfer.IsInProgress)
         {
-            outbox.Reply(leadershipTransfer.RejectionForNewRequests());
+            effects.Reply(leadershipTransfer.RejectionForNewRequests());
             return;
         }
 
         CancelIfSupersededBy(request);
         if ((BlockedReason ?? CheckSoloBootstrap(request) ?? CheckRemoval(request)) is { } reason)
         {
-            outbox.Reply(new ConfigurationRefused(reason));
+            effects.Reply(new ConfigurationRefused(reason));
             return;
         }
 
-        Begin(request, outbox.Sender, hasResponded: false);
+        Begin(request, effects.Sender, hasResponded: false);
     }
 
     /// <summary>Appends a configuration entry, which takes effect immediately.</summary>
     public void Append(Configuration next)
     {
-        outbox.Logger.Info(
+        effects.Logger.Info(
             "{Server} appended a configuration change at index {Index}: {Configuration}",
             state.Name, state.Log.LastIndex + 1, next);
         if (_change is { } change)
@@ -141,7 +141,7 @@ internal sealed class ConfigurationChanges(
         }
         else if (IsCaughtUp() && (change.DelayReason = CheckPromotion(server, change)) is null)
         {
-            outbox.Logger.Info(
+            effects.Logger.Info(
                 "{Server} promoted {Follower} to voter after {Rounds} catch-up rounds", state.Name, server, catchUp.Rounds);
             change.CatchUp = null;
             Append(ConfigurationRules.Promote(state.Configuration, server, progress!.Journal)!);
@@ -169,7 +169,7 @@ internal sealed class ConfigurationChanges(
     /// </summary>
     public void OnServerProbed(ServerProbed probed)
     {
-        if (_change is not { Probe: { } probe } change || !probe.Equals(outbox.Sender))
+        if (_change is not { Probe: { } probe } change || !probe.Equals(effects.Sender))
         {
             return;
         }
@@ -177,7 +177,7 @@ internal sealed class ConfigurationChanges(
         _change = null;
         if (leadershipTransfer.IsInProgress)
         {
-            outbox.Tell(change.Client, leadershipTransfer.RejectionForNewRequests());
+            effects.Tell(change.Client, leadershipTransfer.RejectionForNewRequests());
         }
         else if (probed.HasResponded)
         {
@@ -187,11 +187,11 @@ internal sealed class ConfigurationChanges(
         {
             var address = change.Request is AddVoter voter ? voter.Address : ((AddNonvoter)change.Request).Address;
             var server = change.Request.Server;
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} rejected a configuration change: no response at {Address} from server "
                     + "{Target}", state.Name, address, server);
             var waited = state.Settings.Membership.ResponseTimeout.TotalSeconds;
-            outbox.Tell(
+            effects.Tell(
                 change.Client,
                 new ConfigurationRefused(
                     $"no response at {address} from server {server} of group '{state.Settings.Group}' within {waited:0.###} "
@@ -261,13 +261,13 @@ internal sealed class ConfigurationChanges(
         var risk = step.Next is { } result ? CheckQuorumHealth(request, result) ?? CheckLastState(request, result) : null;
         if ((step.Refusal ?? risk) is { } refusal)
         {
-            outbox.Tell(client, new ConfigurationRefused(refusal) { IsRedundant = step.IsRedundant });
+            effects.Tell(client, new ConfigurationRefused(refusal) { IsRedundant = step.IsRedundant });
             return;
         }
 
         if (step is { Next: null, Promotes: false })
         {
-            outbox.Tell(client, new ConfigurationChanged(latestIndex, configuration));
+            effects.Tell(client, new ConfigurationChanged(latestIndex, configuration));
             return;
         }
 
@@ -392,13 +392,13 @@ internal sealed class ConfigurationChanges(
         var probe = Props.Create(() => new ProbeActor(link, interval, timeout));
         _change = new PendingChange(request, client)
         {
-            Probe = outbox.Spawn(probe.On(settings.Dispatcher), $"probe-{followers.NewName(server.Id)}"),
+            Probe = effects.Spawn(probe.On(settings.Dispatcher), $"probe-{followers.NewName(server.Id)}"),
         };
     }
 
     private void CancelProbe(PendingChange change, IRaftReply response)
     {
-        outbox.Stop(change.Probe!);
+        effects.Stop(change.Probe!);
         Complete(response);
     }
 
@@ -442,7 +442,7 @@ internal sealed class ConfigurationChanges(
     {
         if (_change is { } change)
         {
-            outbox.Tell(change.Client, response);
+            effects.Tell(change.Client, response);
         }
 
         _change = null;

@@ -15,7 +15,7 @@ namespace Raft.Actors.Node.Leader;
 /// their state in favour of the other's.
 /// </summary>
 internal sealed class ConsistencyChecks(
-    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
     LeadershipTransferTracker leadershipTransfer, AdmissionController admission, SnapshotCoordinator snapshots)
 {
     // The pause after a consistency check is at least this many times the check's duration, whatever the check interval.
@@ -70,7 +70,7 @@ internal sealed class ConsistencyChecks(
         var refusal = FindRefusal(request);
         if (refusal is not null)
         {
-            admission.Refuse(outbox.Sender, new InvalidRequest(refusal));
+            admission.Refuse(effects.Sender, new InvalidRequest(refusal));
             return;
         }
 
@@ -79,7 +79,7 @@ internal sealed class ConsistencyChecks(
         {
             if (request.Source != state.Self)
             {
-                admission.Refuse(outbox.Sender, new InvalidRequest(
+                admission.Refuse(effects.Sender, new InvalidRequest(
                     "the group commits nothing until a differing voter that lags is overwritten with the leader's state; choose "
                     + $"{state.Self} as the source, or recover the group from {request.Source}"));
                 return;
@@ -89,7 +89,7 @@ internal sealed class ConsistencyChecks(
         }
 
         var start = IntegrityFormat.Encode(new CheckStart(Scrubs: true, request.Source));
-        admission.Propose(new Proposal(EntryKind.StartCheck, start, default, outbox.Sender), null);
+        admission.Propose(new Proposal(EntryKind.StartCheck, start, default, effects.Sender), null);
     }
 
     private string? FindRefusal(VerifyReplicas request)
@@ -116,7 +116,7 @@ internal sealed class ConsistencyChecks(
     public void OnRequest(WitnessState request)
     {
         var witness = IntegrityFormat.Encode(new WitnessEntry(request, state.Configuration));
-        admission.Propose(new Proposal(EntryKind.Witness, witness, default, outbox.Sender), null);
+        admission.Propose(new Proposal(EntryKind.Witness, witness, default, effects.Sender), null);
     }
 
     /// <summary>
@@ -226,7 +226,7 @@ internal sealed class ConsistencyChecks(
     private void Schedule(TimeSpan dueAt)
     {
         _dueAt = dueAt;
-        outbox.Timers.StartSingleTimer(NodeTick.Check, NodeTick.Check, dueAt - state.Now);
+        effects.Timers.StartSingleTimer(NodeTick.Check, NodeTick.Check, dueAt - state.Now);
     }
 
     private void Start()
@@ -273,7 +273,7 @@ internal sealed class ConsistencyChecks(
         _comparedIncarnations =
             [.. Reports.Where(report => HasReported(report, check.Index)).Select(static report => report.Incarnation)];
         _dueAt = null;
-        outbox.Timers.Cancel(NodeTick.Check);
+        effects.Timers.Cancel(NodeTick.Check);
     }
 
     /// <summary>

@@ -7,7 +7,7 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>Manages a leader's followers for one term. Each follower has a replicator actor and a heartbeat actor.</summary>
-internal sealed class Followers(NodeState state, Outbox outbox, LeaderState leadership, LeaderReport announced)
+internal sealed class Followers(NodeState state, NodeEffects effects, LeaderState leadership, LeaderReport announced)
 {
     // Removed servers that have not yet learned of their removal.
     private readonly List<FollowerActors> _leaving = [];
@@ -34,13 +34,13 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
         follower.KnownJournal.IsNone ? state.Configuration.Find(follower.Server.Id)?.Journal ?? default : follower.KnownJournal;
 
     /// <summary>Generates a unique, unguessable name for a follower's actor (see <see cref="ResponseEndpointActor"/>).</summary>
-    public string NewName(ServerId follower) => $"{follower}-{outbox.NewSecret()}-{leadership.Term}";
+    public string NewName(ServerId follower) => $"{follower}-{effects.NewSecret()}-{leadership.Term}";
 
     /// <summary>
     /// Creates the <see cref="FollowerLink"/> with which a replication actor addresses a server during this term.
     /// </summary>
     public FollowerLink LinkTo(Server server) =>
-        new(state.Settings.Group, state.Self, server.Id, leadership.Term, outbox.Resolve(server))
+        new(state.Settings.Group, state.Self, server.Id, leadership.Term, effects.Resolve(server))
         {
             Identity = state.Identity.ForPeer(server.Id, state.Configuration),
             Address = server.Address,
@@ -88,12 +88,12 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
         var name = NewName(server.Id);
         var follower = new FollowerActors(
             server,
-            outbox.Spawn(replicator.On(settings.Dispatcher), $"replicator-{name}"),
-            outbox.Spawn(heartbeat.On(settings.Dispatcher), $"heartbeat-{name}"));
+            effects.Spawn(replicator.On(settings.Dispatcher), $"replicator-{name}"),
+            effects.Spawn(heartbeat.On(settings.Dispatcher), $"heartbeat-{name}"));
         if (_round > 0)
         {
             // If this server is a voter, the reads in the current round may need its acknowledgement too.
-            outbox.Tell(follower.Heartbeat, new BeginRound(_round));
+            effects.Tell(follower.Heartbeat, new BeginRound(_round));
         }
 
         return follower;
@@ -122,7 +122,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
                 Members = Members.Remove(follower);
                 _leaving.Add(follower);
                 follower.RemovedAt = state.Configurations.LatestIndex;
-                outbox.Tell(follower.Replicator, new FinishAt(follower.RemovedAt));
+                effects.Tell(follower.Replicator, new FinishAt(follower.RemovedAt));
             }
             else if (server.Address != follower.Server.Address)
             {
@@ -189,12 +189,12 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
         _published = new LogAdvanced(state.Log.View, state.CommitIndex, state.Log.Skips.All);
         foreach (var follower in Members)
         {
-            outbox.Tell(follower.Replicator, _published);
+            effects.Tell(follower.Replicator, _published);
         }
 
         foreach (var leaving in _leaving)
         {
-            outbox.Tell(leaving.Replicator, _published);
+            effects.Tell(leaving.Replicator, _published);
         }
     }
 
@@ -205,7 +205,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
         var begin = new BeginRound(round);
         foreach (var follower in Members)
         {
-            outbox.Tell(follower.Heartbeat, begin);
+            effects.Tell(follower.Heartbeat, begin);
         }
     }
 
@@ -215,14 +215,14 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
     /// </summary>
     public void OnReturned(FollowerReturned returned)
     {
-        outbox.Logger.Info(
+        effects.Logger.Info(
             "{Server} regained contact with {Follower} after {Duration}", state.Name, returned.Follower, returned.SilentFor);
         if (Find(returned.Follower) is { } follower)
         {
-            outbox.Tell(follower.Replicator, returned);
+            effects.Tell(follower.Replicator, returned);
             if (follower.Transfer is { } transfer)
             {
-                outbox.Tell(transfer.Sender, returned);
+                effects.Tell(transfer.Sender, returned);
             }
         }
     }
@@ -244,7 +244,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
 
     /// <summary>Sets the heartbeat interval of one follower.</summary>
     public void SetHeartbeatInterval(FollowerActors follower, TimeSpan interval) =>
-        outbox.Tell(follower.Heartbeat, new HeartbeatTiming(interval, state.Settings.HeartbeatTimeout));
+        effects.Tell(follower.Heartbeat, new HeartbeatTiming(interval, state.Settings.HeartbeatTimeout));
 
     private void Announce(LeaderReport report)
     {
@@ -256,17 +256,17 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
         announced = report;
         foreach (var follower in Members)
         {
-            outbox.Tell(follower.Heartbeat, report);
+            effects.Tell(follower.Heartbeat, report);
         }
     }
 
     private void Stop(FollowerActors follower)
     {
-        outbox.Stop(follower.Replicator);
-        outbox.Stop(follower.Heartbeat);
+        effects.Stop(follower.Replicator);
+        effects.Stop(follower.Heartbeat);
         if (follower.Transfer is { } transfer)
         {
-            outbox.Stop(transfer.Sender);
+            effects.Stop(transfer.Sender);
         }
     }
 }

@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Leader;
 /// the leader lease or confirms a read.
 /// </summary>
 internal sealed class LeaderQuiescence(
-    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
     LeadershipTransferTracker leadershipTransfer, ConfigurationChanges changes, LeaderReads reads, FollowerMonitor monitor,
     ConsistencyChecks checks)
 {
@@ -45,7 +45,7 @@ internal sealed class LeaderQuiescence(
     /// <summary>Quiesces if the group has been idle for long enough. Called on each leader tick.</summary>
     public void QuiesceIfIdle()
     {
-        if (outbox.HeartbeatCoalescer is null || IsQuiescent)
+        if (effects.HeartbeatCoalescer is null || IsQuiescent)
         {
             return;
         }
@@ -101,7 +101,7 @@ internal sealed class LeaderQuiescence(
             return false;
         }
 
-        _held.Add((request, outbox.Sender));
+        _held.Add((request, effects.Sender));
         return true;
     }
 
@@ -136,7 +136,7 @@ internal sealed class LeaderQuiescence(
         IsQuiescent = false;
         _wokeAt = state.Now;
         _idleSince = state.Now;
-        outbox.EndQuiescence();
+        effects.EndQuiescence();
         foreach (var follower in followers.Members)
         {
             if (follower.QuiescenceToken is null)
@@ -147,11 +147,11 @@ internal sealed class LeaderQuiescence(
 
             follower.QuiescenceToken = null;
             follower.QuiescentUntil = state.Now;
-            outbox.Tell(follower.Heartbeat, Resume.Instance);
-            outbox.Tell(follower.Replicator, Resume.Instance);
+            effects.Tell(follower.Heartbeat, Resume.Instance);
+            effects.Tell(follower.Replicator, Resume.Instance);
         }
 
-        leadership.StartTimer(outbox.Timers);
+        leadership.StartTimer(effects.Timers);
     }
 
     /// <summary>Ends quiescence when leadership ends. The node's next role handles the held requests.</summary>
@@ -159,7 +159,7 @@ internal sealed class LeaderQuiescence(
     {
         if (IsQuiescent)
         {
-            outbox.EndQuiescence();
+            effects.EndQuiescence();
         }
 
         ReleaseHeld();
@@ -170,7 +170,7 @@ internal sealed class LeaderQuiescence(
     {
         foreach (var (_, client) in _held.Where(static held => held.Request is not Shutdown))
         {
-            outbox.Tell(client, reason);
+            effects.Tell(client, reason);
         }
 
         _held.RemoveAll(static held => held.Request is not Shutdown);
@@ -181,7 +181,7 @@ internal sealed class LeaderQuiescence(
         // A follower starts an election after the full heartbeat timeout. If it missed the Quiesce message, the leader must
         // wake before then.
         var halfTimeout = state.Settings.HeartbeatTimeout / 2;
-        outbox.Timers.Cancel(NodeTick.Leadership);
+        effects.Timers.Cancel(NodeTick.Leadership);
         foreach (var follower in followers.Members)
         {
             if (IsUnresponsive(follower))
@@ -192,11 +192,11 @@ internal sealed class LeaderQuiescence(
                 continue;
             }
 
-            var pause = new Pause(outbox.NewToken());
+            var pause = new Pause(effects.NewToken());
             follower.QuiescenceToken = pause.Token;
-            outbox.BeginQuiescence(pause.Token, follower.Server, timeout: halfTimeout);
-            outbox.Tell(follower.Heartbeat, pause);
-            outbox.Tell(follower.Replicator, pause);
+            effects.BeginQuiescence(pause.Token, follower.Server, timeout: halfTimeout);
+            effects.Tell(follower.Heartbeat, pause);
+            effects.Tell(follower.Replicator, pause);
         }
 
         IsQuiescent = true;
@@ -230,7 +230,7 @@ internal sealed class LeaderQuiescence(
     {
         foreach (var (request, client) in _held)
         {
-            outbox.Self.Tell(request, client);
+            effects.Self.Tell(request, client);
         }
 
         _held.Clear();

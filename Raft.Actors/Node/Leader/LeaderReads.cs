@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Leader;
 /// write to the log. The state machine receives all entries up to the commit index before a query, so the query sees them.
 /// </summary>
 internal sealed class LeaderReads(
-    NodeState state, Outbox outbox, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
+    NodeState state, NodeEffects effects, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
     StateMachineProxy machine)
 {
     private readonly ReadIndexQueue<PendingRead> _waiting = new(state.Self);
@@ -60,7 +60,7 @@ internal sealed class LeaderReads(
         ReceivedCount++;
         if (read.Consistency == ReadConsistency.Lease && HasLease)
         {
-            machine.Serve(read.Query, outbox.Sender);
+            machine.Serve(read.Query, effects.Sender);
         }
         else if (pending.MaxStaleness is null || !machine.TryServeBounded(pending, Staleness))
         {
@@ -76,7 +76,7 @@ internal sealed class LeaderReads(
     {
         if (_waiting.Count < state.Settings.Admission.MaxReadsWaiting)
         {
-            EnqueueForConfirmation(new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout)
+            EnqueueForConfirmation(new PendingRead(null, effects.Sender, state.Now, state.Now + state.Settings.Reads.Timeout)
             {
                 ReadIndexRequest = request,
             });
@@ -89,7 +89,7 @@ internal sealed class LeaderReads(
         ReceivedCount++;
         if (_waiting.Count >= state.Settings.Admission.MaxReadsWaiting)
         {
-            outbox.Tell(read.Client, new Overloaded(_waiting.Count, PendingRead.RetryAfter));
+            effects.Tell(read.Client, new Overloaded(_waiting.Count, PendingRead.RetryAfter));
             return;
         }
 
@@ -153,7 +153,7 @@ internal sealed class LeaderReads(
     {
         if (read.ReadIndexRequest is null)
         {
-            outbox.Tell(read.Client, reason);
+            effects.Tell(read.Client, reason);
         }
     }
 }

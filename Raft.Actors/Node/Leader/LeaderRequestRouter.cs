@@ -8,7 +8,7 @@ namespace Raft.Actors.Node.Leader;
 /// Routes the requests that a leader handles differently from a follower to the responsible component, or rejects them.
 /// </summary>
 internal sealed class LeaderRequestRouter(
-    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership,
     LeadershipTransferTracker leadershipTransfer, AdmissionController admission, LeaderReads reads, RestoreRequests restores,
     SkipRequests skips, ConfigurationChanges changes, LeadershipTransferInitiator transferInitiator, ConsistencyChecks checks)
 {
@@ -28,11 +28,11 @@ internal sealed class LeaderRequestRouter(
 
         if (isEntry && leadershipTransfer.IsInProgress)
         {
-            admission.Refuse(outbox.Sender, leadershipTransfer.RejectionForNewRequests());
+            admission.Refuse(effects.Sender, leadershipTransfer.RejectionForNewRequests());
         }
         else if ((isEntry || isRead) && machine.StoppedReason is { } stopped && request is not SkipEntry)
         {
-            outbox.Reply(new Unavailable(stopped));
+            effects.Reply(new Unavailable(stopped));
         }
         else
         {
@@ -72,7 +72,7 @@ internal sealed class LeaderRequestRouter(
                 break;
             case VerifyLeader:
                 reads.EnqueueForConfirmation(
-                    new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout));
+                    new PendingRead(null, effects.Sender, state.Now, state.Now + state.Settings.Reads.Timeout));
                 break;
             case Read read:
                 On(read);
@@ -84,7 +84,7 @@ internal sealed class LeaderRequestRouter(
                 transferInitiator.OnTransferRequest(transfer);
                 break;
             default:
-                outbox.Reply(new InvalidRequest($"the leader has no handler for {request.GetType().Name}"));
+                effects.Reply(new InvalidRequest($"the leader has no handler for {request.GetType().Name}"));
                 break;
         }
     }
@@ -93,11 +93,11 @@ internal sealed class LeaderRequestRouter(
     {
         if (PayloadValidator.Validate(state, machine.Codec, read) is { } invalid)
         {
-            outbox.Reply(invalid);
+            effects.Reply(invalid);
         }
         else
         {
-            reads.OnRead(read, PendingRead.Of(read, outbox.Sender, state.Now, state.Settings.Reads));
+            reads.OnRead(read, PendingRead.Of(read, effects.Sender, state.Now, state.Settings.Reads));
         }
     }
 }

@@ -19,7 +19,7 @@ namespace Raft.Actors.Node.Leader;
 internal sealed class LeaderRole
 {
     private readonly NodeState _state;
-    private readonly Outbox _outbox;
+    private readonly NodeEffects _effects;
     private readonly ProposalQueue _proposals;
     private readonly LeadershipTransferTracker _leadershipTransfer;
     private readonly StateMachineProxy _machine;
@@ -35,39 +35,39 @@ internal sealed class LeaderRole
     /// Creates the role for a newly elected leader. The next log entry will be the first of the leader's term.
     /// </summary>
     public LeaderRole(
-        NodeState state, Outbox outbox, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer,
+        NodeState state, NodeEffects effects, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer,
         RestoreRequests restores, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots,
         LogCompactor compaction, ObservationPublisher observations, DateTimeOffset wallClock)
     {
         _state = state;
-        _outbox = outbox;
+        _effects = effects;
         _proposals = proposals;
         _leadershipTransfer = leadershipTransfer;
         _machine = machine;
         _leadership = new LeaderState(state, wallClock);
         _forwarded = new ForwardedCommands(state.Term);
         _lastTick = state.Now;
-        Followers = new Followers(state, outbox, _leadership, new(machine.Integrity.IsTrusted, machine.LastApplied));
-        Reads = new LeaderReads(state, outbox, _leadership, Followers, leadershipTransfer, machine);
-        _versionGate = new CommandVersionGate(state, outbox, machine, Followers);
-        var reader = new LogReader(state.Settings, outbox.Self, (props, name) => outbox.Spawn(props, $"{name}-{state.Term}"));
+        Followers = new Followers(state, effects, _leadership, new(machine.Integrity.IsTrusted, machine.LastApplied));
+        Reads = new LeaderReads(state, effects, _leadership, Followers, leadershipTransfer, machine);
+        _versionGate = new CommandVersionGate(state, effects, machine, Followers);
+        var reader = new LogReader(state.Settings, effects.Self, (props, name) => effects.Spawn(props, $"{name}-{state.Term}"));
         var types = new CommandTypeValidator(state, machine, Followers, reader);
         var disks = new DiskReserveGate(state, machine, _leadership, Followers);
-        Admission = new AdmissionController(state, outbox, machine, _leadership, proposals, types, _versionGate, disks);
-        Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, leadershipTransfer, Admission, types, machine);
-        _suffrage = new SuffrageReconciler(state, outbox, Followers, Changes);
+        Admission = new AdmissionController(state, effects, machine, _leadership, proposals, types, _versionGate, disks);
+        Changes = new ConfigurationChanges(state, effects, _leadership, Followers, leadershipTransfer, Admission, types, machine);
+        _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);
         Monitor = new FollowerMonitor(state, machine, _leadership, Followers, observations);
         TransferInitiator = new LeadershipTransferInitiator(
-            state, outbox, machine, _leadership, Followers, Monitor, leadershipTransfer, proposals);
-        var skips = new SkipRequests(state, outbox, machine, _leadership, Followers, Admission);
-        Checks = new ConsistencyChecks(state, outbox, machine, _leadership, Followers, leadershipTransfer, Admission, snapshots);
+            state, effects, machine, _leadership, Followers, Monitor, leadershipTransfer, proposals);
+        var skips = new SkipRequests(state, effects, machine, _leadership, Followers, Admission);
+        Checks = new ConsistencyChecks(state, effects, machine, _leadership, Followers, leadershipTransfer, Admission, snapshots);
         _requests = new LeaderRequestRouter(
-            state, outbox, machine, _leadership, leadershipTransfer, Admission, Reads, restores, skips, Changes,
+            state, effects, machine, _leadership, leadershipTransfer, Admission, Reads, restores, skips, Changes,
             TransferInitiator, Checks);
         SnapshotTransfers = new SnapshotTransfers(
-            state, outbox, machine, _leadership, Followers, retained, snapshots, compaction, observations);
+            state, effects, machine, _leadership, Followers, retained, snapshots, compaction, observations);
         Quiescence = new LeaderQuiescence(
-            state, outbox, machine, _leadership, Followers, leadershipTransfer, Changes, Reads, Monitor, Checks);
+            state, effects, machine, _leadership, Followers, leadershipTransfer, Changes, Reads, Monitor, Checks);
     }
 
     /// <summary>The followers and their replication state.</summary>
@@ -110,7 +110,7 @@ internal sealed class LeaderRole
     public void Start(IReadOnlyList<PendingRead> pendingReads)
     {
         // Unboxed numbers would make .NET compile ten methods of Akka's logging while the group waits for this leader.
-        _outbox.Logger.Info(
+        _effects.Logger.Info(
             "{Server} became the leader of term {Term}, starting at index {Index}",
             _state.Name, (object)_state.Term, (object)_leadership.Commitment.StartIndex);
 
@@ -120,7 +120,7 @@ internal sealed class LeaderRole
         LimitCommitToDurable(_state.Journal.DurableIndex);
         Followers.Start();
         Reads.TakeOver(pendingReads);
-        _leadership.StartTimer(_outbox.Timers);
+        _leadership.StartTimer(_effects.Timers);
     }
 
     /// <summary>Handles a message in the leader role.</summary>
@@ -149,7 +149,7 @@ internal sealed class LeaderRole
                 Admission.OnDeadline();
                 return true;
             case ForwardedRequest forwarded when _forwarded.OnArrived(forwarded) is { } overtaken:
-                Admission.Refuse(_outbox.Sender, overtaken);
+                Admission.Refuse(_effects.Sender, overtaken);
                 return true;
             case ForwardedRequest forwarded:
                 return Handle(forwarded.Request);
@@ -183,7 +183,7 @@ internal sealed class LeaderRole
     {
         if (_state.Configurations.IsLatestCommitted && !_state.IsVoter)
         {
-            _outbox.Logger.Info(
+            _effects.Logger.Info(
                 "{Server} stepped down: it is no longer a voter ({Configuration})", _state.Name, _state.Configuration);
             TransferInitiator.SendTimeoutNowToBestVoter();
             StepDownTerm ??= _state.Term;
@@ -203,7 +203,7 @@ internal sealed class LeaderRole
     public void OnSettingsChanged()
     {
         Quiescence.Wake();
-        _leadership.StartTimer(_outbox.Timers);
+        _leadership.StartTimer(_effects.Timers);
         Followers.SetHeartbeatInterval();
     }
 
@@ -214,20 +214,20 @@ internal sealed class LeaderRole
     public void End()
     {
         var term = _leadership.Term;
-        _outbox.Timers.Cancel(NodeTick.Leadership);
-        _outbox.Timers.Cancel(NodeTick.EnqueueDeadline);
-        _outbox.Timers.Cancel(NodeTick.Check);
+        _effects.Timers.Cancel(NodeTick.Leadership);
+        _effects.Timers.Cancel(NodeTick.EnqueueDeadline);
+        _effects.Timers.Cancel(NodeTick.Check);
         Followers.StopAll();
         Quiescence.End();
         foreach (var pending in _proposals.TakeUncommitted())
         {
-            _outbox.Tell(pending.Client, new LeadershipLost(pending.Index, term));
+            _effects.Tell(pending.Client, new LeadershipLost(pending.Index, term));
         }
 
         Changes.OnLeadershipLost();
         foreach (var client in _proposals.TakeWaiting())
         {
-            _outbox.Tell(client, new NotLeader(default, null));
+            _effects.Tell(client, new NotLeader(default, null));
         }
 
         Reads.RefuseAll(new LeadershipLost(0, term));
@@ -308,7 +308,7 @@ internal sealed class LeaderRole
         var header = acknowledged.Header;
         Followers.Find(header.From)?.OnHeartbeatAcknowledged(acknowledged, _state.Now);
         _state.Metrics.RecordRoundTrip(header.From, acknowledged.SentAt);
-        if (JournalIdentityCheck.CountsTowardQuorum(_state, _outbox, header))
+        if (JournalIdentityCheck.CountsTowardQuorum(_state, _effects, header))
         {
             _leadership.Lease.RecordContact(header.From, acknowledged.SentAt);
             Reads.OnRoundAcknowledged(header.From, acknowledged.Round);
@@ -320,7 +320,7 @@ internal sealed class LeaderRole
         // A removed server cannot depose the leader, whatever its term.
         if (seen.Term > _state.Term && Followers.Find(seen.Follower) is not null)
         {
-            _outbox.Logger.Info(
+            _effects.Logger.Info(
                 "{Server} stepped down: {Follower} is in the later term {Term}", _state.Name, seen.Follower, seen.Term);
             StepDownTerm = seen.Term;
         }
@@ -336,7 +336,7 @@ internal sealed class LeaderRole
         _lastTick = now;
         if (_state.IsJournalStalled)
         {
-            _outbox.Logger.Error(
+            _effects.Logger.Error(
                 "{Server} stepped down: its journal has not responded for more than {Timeout}; check the disk or the database",
                 _state.Name, _state.Settings.Journal.StallTimeout);
             StepDownTerm = _state.Term;
@@ -344,7 +344,7 @@ internal sealed class LeaderRole
         else if (!_skippedQuorumCheck && !Quiescence.IsWaking
             && _leadership.TimeSinceQuorumActivity > _state.Settings.LeaderLeaseTimeout)
         {
-            _outbox.Logger.Warning(
+            _effects.Logger.Warning(
                 "{Server} stepped down in term {Term}: no response from a quorum for {Timeout}",
                 _state.Name, _state.Term, _state.Settings.LeaderLeaseTimeout);
             StepDownTerm = _state.Term;

@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Leader;
 /// usable state or lags while another voter is healthy, and when a healthy voter has a higher priority.
 /// </summary>
 internal sealed class LeadershipTransferInitiator(
-    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
     FollowerMonitor monitor, LeadershipTransferTracker leadershipTransfer, ProposalQueue proposals)
 {
     // A leader that is still serving waits this many election timeouts between automatic leadership transfers, because each
@@ -30,7 +30,7 @@ internal sealed class LeadershipTransferInitiator(
     {
         if (leadershipTransfer.IsInProgress)
         {
-            outbox.Reply(leadershipTransfer.RejectionForNewRequests());
+            effects.Reply(leadershipTransfer.RejectionForNewRequests());
             return;
         }
 
@@ -39,11 +39,11 @@ internal sealed class LeadershipTransferInitiator(
         var reason = FindUnfitness(to, configuration);
         if (reason is not null)
         {
-            outbox.Reply(new LeadershipTransferFailed(reason, Outcome.NotDone) { IsRedundant = to == state.Self });
+            effects.Reply(new LeadershipTransferFailed(reason, Outcome.NotDone) { IsRedundant = to == state.Self });
             return;
         }
 
-        TransferTo(to, outbox.Sender);
+        TransferTo(to, effects.Sender);
     }
 
     private string? FindUnfitness(ServerId to, Configuration configuration)
@@ -119,11 +119,11 @@ internal sealed class LeadershipTransferInitiator(
     /// </summary>
     public void TransferTo(ServerId to, IActorRef? client)
     {
-        outbox.Logger.Info("{Server} started transferring leadership of term {Term} to {Target}", state.Name, state.Term, to);
+        effects.Logger.Info("{Server} started transferring leadership of term {Term} to {Target}", state.Name, state.Term, to);
         leadershipTransfer.Begin(to, client);
         foreach (var waiting in proposals.TakeWaiting())
         {
-            outbox.Tell(waiting, leadershipTransfer.RejectionForNewRequests());
+            effects.Tell(waiting, leadershipTransfer.RejectionForNewRequests());
         }
 
         _hasSentSinceTick = false;
@@ -222,7 +222,7 @@ internal sealed class LeadershipTransferInitiator(
         var isLagging = machine.Lag.IsBehind || machine.IsBlockedAlone(state.Settings.MaxLag);
         if (isLagging && SelectTargetFrom(followers.Members.Where(IsHealthy)) is { IsNone: false } healthy)
         {
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} gave up leading: its state machine is slow or blocked after entry {Index}, and {Target} is healthy "
                     + "(docs/operations/troubleshooting.md, Slow or blocked server)",
                 state.Name, machine.LastApplied, healthy);
@@ -234,7 +234,7 @@ internal sealed class LeadershipTransferInitiator(
         var stable = followers.Members.Where(follower => IsPreferred(follower) && state.Now - follower.HealthySince >= delay);
         if (SelectTargetFrom(stable) is { IsNone: false } preferred)
         {
-            outbox.Logger.Info("{Server} yielded to {Target}, which has a higher raft.leader-priority", state.Name, preferred);
+            effects.Logger.Info("{Server} yielded to {Target}, which has a higher raft.leader-priority", state.Name, preferred);
             leadershipTransfer.OnPreferenceFollowed();
             Attempt(preferred);
         }
@@ -249,6 +249,6 @@ internal sealed class LeadershipTransferInitiator(
     private void SendTimeoutNow(Server target)
     {
         leadership.OnTimeoutNowSent();
-        outbox.Tell(target, new TimeoutNow(state.HeaderTo(target.Id)));
+        effects.Tell(target, new TimeoutNow(state.HeaderTo(target.Id)));
     }
 }

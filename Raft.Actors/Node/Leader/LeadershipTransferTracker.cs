@@ -8,7 +8,7 @@ namespace Raft.Actors.Node.Leader;
 /// Tracks a leadership transfer (dissertation 3.10) from its start until the client has the result. It outlives the leader
 /// role, because the next leader is known only after this server has stepped down.
 /// </summary>
-internal sealed class LeadershipTransferTracker(NodeState state, Outbox outbox)
+internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects effects)
 {
     private const int StableTimeouts = 10;
     private const int MaxDoublings = 7;
@@ -76,7 +76,7 @@ internal sealed class LeadershipTransferTracker(NodeState state, Outbox outbox)
         // If this server was re-elected, a transfer from an earlier term may still be pending.
         OnTimeout();
         _current = new LeadershipTransfer(to, client, state.Term);
-        outbox.Timers.StartSingleTimer(NodeTick.Transfer, NodeTick.Transfer, state.Settings.ElectionTimeout);
+        effects.Timers.StartSingleTimer(NodeTick.Transfer, NodeTick.Transfer, state.Settings.ElectionTimeout);
     }
 
     /// <summary>
@@ -111,10 +111,10 @@ internal sealed class LeadershipTransferTracker(NodeState state, Outbox outbox)
     {
         if (_current?.Client is { } client)
         {
-            outbox.Tell(client, response);
+            effects.Tell(client, response);
         }
 
         _current = null;
-        outbox.Timers.Cancel(NodeTick.Transfer);
+        effects.Timers.Cancel(NodeTick.Transfer);
     }
 }

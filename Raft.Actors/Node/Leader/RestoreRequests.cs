@@ -17,7 +17,7 @@ namespace Raft.Actors.Node.Leader;
 /// down.
 /// </remarks>
 internal sealed class RestoreRequests(
-    NodeState state, Outbox outbox, StateMachineProxy machine, SnapshotCoordinator snapshots,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, SnapshotCoordinator snapshots,
     LeadershipTransferTracker leadershipTransfer)
 {
     // No disk is this large, and multiples of it cannot overflow.
@@ -37,42 +37,42 @@ internal sealed class RestoreRequests(
         var available = disk?.Free - (state.Disk.Space?.ReserveBytes ?? 0);
         var room = new RestoreRoom(NeededBytes: 0, available, disk?.Total ?? 0, state.Settings.Admission.MaxCommandBytes);
         var bounded = check with { Bytes = Math.Min(check.Bytes, MaxCheckedBytes) };
-        machine.Tell(new RestoreCheckRequested(bounded, room, outbox.Sender));
+        machine.Tell(new RestoreCheckRequested(bounded, room, effects.Sender));
     }
 
     /// <summary>Validates and proposes one step of a restore.</summary>
     public void Propose(RestoreRequest request, AdmissionController admission, bool hasCommittedInTerm)
     {
-        var sender = outbox.Sender;
+        var sender = effects.Sender;
         var settings = state.Settings;
         switch (request)
         {
             case BeginRestore when machine.IsDurable:
-                outbox.Tell(sender, new RestoreRefused(StateReplacement.DurableStateUnsupported, Outcome.NotDone));
+                effects.Tell(sender, new RestoreRefused(StateReplacement.DurableStateUnsupported, Outcome.NotDone));
                 break;
             case BeginRestore { Bytes: <= 0 } or RestoreBlock { Bytes.IsEmpty: true }:
-                outbox.Tell(sender, new InvalidRequest("there is nothing to restore"));
+                effects.Tell(sender, new InvalidRequest("there is nothing to restore"));
                 break;
             case BeginRestore begin when begin.Bytes > settings.Snapshots.MaxRestoreBytes:
-                outbox.Tell(sender, new TooLarge(begin.Bytes, settings.Snapshots.MaxRestoreBytes));
+                effects.Tell(sender, new TooLarge(begin.Bytes, settings.Snapshots.MaxRestoreBytes));
                 break;
             case BeginRestore or CancelRestore:
                 ProposeStep(admission, EntryKind.BeginRestore, request, sender);
                 break;
             case RestoreBlock block when block.Bytes.Length > settings.Admission.MaxCommandBytes:
-                outbox.Tell(sender, new TooLarge(block.Bytes.Length, settings.Admission.MaxCommandBytes));
+                effects.Tell(sender, new TooLarge(block.Bytes.Length, settings.Admission.MaxCommandBytes));
                 break;
             case RestoreBlock when IsCompactionBehind:
-                outbox.Tell(sender, new Overloaded(0, CompactionRetryDelay));
+                effects.Tell(sender, new Overloaded(0, CompactionRetryDelay));
                 break;
             case RestoreBlock:
                 ProposeStep(admission, EntryKind.RestoreBlock, request, sender);
                 break;
             case CompleteRestore when !hasCommittedInTerm:
-                outbox.Tell(sender, new Unavailable("the leader has not committed an entry of its term yet"));
+                effects.Tell(sender, new Unavailable("the leader has not committed an entry of its term yet"));
                 break;
             case CompleteRestore when _awaitingCheck.Count >= settings.Admission.MaxReadsWaiting:
-                outbox.Tell(sender, new Overloaded(_awaitingCheck.Count, PendingRead.RetryAfter));
+                effects.Tell(sender, new Overloaded(_awaitingCheck.Count, PendingRead.RetryAfter));
                 break;
             case CompleteRestore complete:
                 // Completing a restore with unreadable content would stop every state machine, so validate it first.
@@ -100,7 +100,7 @@ internal sealed class RestoreRequests(
         {
             if (response is not null)
             {
-                outbox.Tell(client, response);
+                effects.Tell(client, response);
             }
             else
             {
@@ -130,7 +130,7 @@ internal sealed class RestoreRequests(
     {
         foreach (var (_, client) in _awaitingCheck)
         {
-            outbox.Tell(client, reason);
+            effects.Tell(client, reason);
         }
 
         _awaitingCheck.Clear();

@@ -11,7 +11,7 @@ namespace Raft.Actors.Node.Leader;
 /// accepts it only if it cannot invalidate a response that a client has received.
 /// </summary>
 internal sealed class SkipRequests(
-    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
     AdmissionController admission)
 {
     /// <summary>Validates a skip request and appends the skip entry.</summary>
@@ -19,23 +19,23 @@ internal sealed class SkipRequests(
     {
         if (state.Log.Skips.Find(request.Index, request.Term) is { } existingSkip && existingSkip.At <= state.CommitIndex)
         {
-            outbox.Reply(new EntrySkipped(existingSkip.Index, existingSkip.Term, existingSkip.At));
+            effects.Reply(new EntrySkipped(existingSkip.Index, existingSkip.Term, existingSkip.At));
         }
         else if (GetRejection(request) is { } reason)
         {
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} refused to skip entry {Index} of term {Term} as requested by {Sender}: {Reason}",
-                state.Name, request.Index, request.Term, outbox.Sender.Path, reason);
-            outbox.Reply(new SkipRefused(reason));
+                state.Name, request.Index, request.Term, effects.Sender.Path, reason);
+            effects.Reply(new SkipRefused(reason));
         }
         else
         {
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} proposed to skip entry {Index} of term {Term} by entry {SkipIndex}, as requested by {Sender}: {Fault}",
-                state.Name, request.Index, request.Term, state.Log.LastIndex + 1, outbox.Sender.Path,
+                state.Name, request.Index, request.Term, state.Log.LastIndex + 1, effects.Sender.Path,
                 machine.StoppedAt!.Description);
             var skip = SkippedEntry.Encode(request.Index, request.Term);
-            admission.Accept(new Proposal(EntryKind.SkipEntry, skip, default, outbox.Sender));
+            admission.Accept(new Proposal(EntryKind.SkipEntry, skip, default, effects.Sender));
         }
     }
 

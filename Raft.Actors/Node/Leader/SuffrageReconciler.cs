@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Leader;
 /// Demotes a voter that has lost its journal (docs/internals/architecture.md, Identity), and resumes every promotion that the
 /// configuration records. It makes one configuration change at a time.
 /// </summary>
-internal sealed class SuffrageReconciler(NodeState state, Outbox outbox, Followers followers, ConfigurationChanges changes)
+internal sealed class SuffrageReconciler(NodeState state, NodeEffects effects, Followers followers, ConfigurationChanges changes)
 {
     private int _promotions;
 
@@ -49,9 +49,9 @@ internal sealed class SuffrageReconciler(NodeState state, Outbox outbox, Followe
         follower.HasLostEntries = false;
         if (!state.Settings.Membership.ReplaceLostJournals)
         {
-            if (outbox.ShouldLog(lost.Id, "lost journal"))
+            if (effects.ShouldLog(lost.Id, "lost journal"))
             {
-                outbox.Logger.Error(
+                effects.Logger.Error(
                     "{Server} detected that {Follower} lost all or the tail of its journal {ExpectedJournal}, and now has "
                     + "{Journal}. Its vote must not count: demote it, and add it as a voter again "
                     + "(raft.membership.replace-lost-journals = off)",
@@ -60,7 +60,7 @@ internal sealed class SuffrageReconciler(NodeState state, Outbox outbox, Followe
         }
         else if (ConfigurationRules.DemoteAfterJournalLoss(state.Configuration, lost.Id) is { } next)
         {
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} detected that {Follower} lost all or the tail of its journal {ExpectedJournal}, and now has "
                 + "{Journal}. It is a nonvoter until it has caught up",
                 state.Name, lost.Id, lost.Journal, journal);

@@ -8,7 +8,7 @@ namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>Measures the server's disk, and asks a state on disk to release space while it is down to its reserve.</summary>
 internal sealed class DiskMonitor(
-    NodeState state, Outbox outbox, StateMachineProxy machine, SnapshotCoordinator snapshots, bool usesDatabase)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, SnapshotCoordinator snapshots, bool usesDatabase)
 {
     private static readonly TimeSpan ReleaseInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
@@ -36,7 +36,7 @@ internal sealed class DiskMonitor(
         if (now >= _warnAt)
         {
             _warnAt = now + WarningInterval;
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} reached its disk reserve: {FreeBytes} bytes are free, and {ReserveBytes} are reserved; delete data or "
                 + "enlarge the disk (docs/operations/troubleshooting.md, Disk full)",
                 state.Name, disk.FreeBytes, disk.ReserveBytes);

@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// </summary>
 internal sealed class Erasure(
     NodeState state,
-    Outbox outbox,
+    NodeEffects effects,
     StateMachineProxy machine,
     RetainedSnapshots retained,
     SnapshotCoordinator snapshots,
@@ -55,20 +55,20 @@ internal sealed class Erasure(
     {
         if (!state.Settings.Snapshots.IsEnabled)
         {
-            outbox.Reply(new InvalidRequest("its log is never compacted, because raft.snapshots.plugin = none"));
+            effects.Reply(new InvalidRequest("its log is never compacted, because raft.snapshots.plugin = none"));
         }
         else if ((machine.UnavailableReason ?? machine.Integrity.Status.Problem) is { } problem)
         {
             // The log, an older snapshot or the quarantine may be needed for the repair.
-            outbox.Reply(new ErasureProgress(problem));
+            effects.Reply(new ErasureProgress(problem));
         }
         else if (request.Index > _stateErasedTo)
         {
-            machine.Tell(new EraseState(request.Index, outbox.Sender));
+            machine.Tell(new EraseState(request.Index, effects.Sender));
         }
         else
         {
-            outbox.Reply(new ErasureProgress(_pendingSeals > 0 ? "it is waiting for its journal" : ReplaceFiles()));
+            effects.Reply(new ErasureProgress(_pendingSeals > 0 ? "it is waiting for its journal" : ReplaceFiles()));
         }
     }
 
@@ -76,7 +76,7 @@ internal sealed class Erasure(
     {
         if (segmentJournal() is { } journal)
         {
-            outbox.Tell(journal, new SealSegment(Path: null));
+            effects.Tell(journal, new SealSegment(Path: null));
         }
         else
         {

@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// Performs log compaction (dissertation, chapter 5). Entries covered by a snapshot are removed from memory immediately, and
 /// from the journal in the background.
 /// </summary>
-internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnapshots retained, StateMachineProxy machine)
+internal sealed class LogCompactor(NodeState state, NodeEffects effects, RetainedSnapshots retained, StateMachineProxy machine)
 {
     private readonly CompactionPlanner _planner = new(state.Settings.Snapshots.MaxEventsPerDelete);
     private bool _isDeleting;
@@ -108,7 +108,7 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
         }
 
         _isDeleting = true;
-        outbox.DeleteJournalTo(limit);
+        effects.DeleteJournalTo(limit);
         return true;
     }
 
@@ -124,7 +124,7 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
     public void OnDeleteFailed(DeleteMessagesFailure failed)
     {
         _isDeleting = false;
-        outbox.Logger.Warning(
+        effects.Logger.Warning(
             "{Server} failed to delete old journal events: {Reason}; it will retry after the next snapshot",
             state.Name, failed.Cause.Message);
     }
@@ -163,7 +163,7 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
         if (!_isDeleting && _planner.NextDeleteTo(Math.Min(_compacted, state.Log.BaseIndex)) is { } sequenceNr)
         {
             _isDeleting = true;
-            outbox.DeleteJournalTo(sequenceNr);
+            effects.DeleteJournalTo(sequenceNr);
         }
     }
 }

@@ -6,7 +6,7 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>The complete snapshots that this server retains, and the store that holds them.</summary>
-internal sealed class RetainedSnapshots(NodeState state, Outbox outbox)
+internal sealed class RetainedSnapshots(NodeState state, NodeEffects effects)
 {
     /// <summary>The snapshot store; <c>ActorRefs.Nobody</c> if snapshots are off.</summary>
     public IActorRef Store { get; private set; } = ActorRefs.Nobody;
@@ -41,7 +41,7 @@ internal sealed class RetainedSnapshots(NodeState state, Outbox outbox)
         var settings = state.Settings;
         var props = Props.Create(() => new Snapshotter(settings, store)).On(settings.StateMachineDispatcher);
         Store = store;
-        Snapshotter = outbox.Spawn(props, "snapshots");
+        Snapshotter = effects.Spawn(props, "snapshots");
     }
 
     /// <summary>Replays the allocation of a snapshot number from the journal.</summary>

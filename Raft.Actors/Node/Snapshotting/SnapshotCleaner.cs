@@ -6,7 +6,7 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>Deletes, through the snapshotter, every snapshot that is not retained, in progress or being sent.</summary>
-internal sealed class SnapshotCleaner(NodeState state, Outbox outbox, RetainedSnapshots retained, SnapshotCoordinator snapshots)
+internal sealed class SnapshotCleaner(NodeState state, NodeEffects effects, RetainedSnapshots retained, SnapshotCoordinator snapshots)
 {
     // The state at the last sweep: the highest snapshot number that it covered, and the snapshots that it kept.
     private long _highest;
@@ -26,7 +26,7 @@ internal sealed class SnapshotCleaner(NodeState state, Outbox outbox, RetainedSn
             _inUse = [.. InUse(followers)];
             _highest = retained.HighestNumber;
             _recorded = retained.Recorded;
-            outbox.Tell(
+            effects.Tell(
                 retained.Snapshotter,
                 new SweepSnapshots([.. _recorded.Select(static recorded => recorded.Number), .. _inUse], _highest));
         }

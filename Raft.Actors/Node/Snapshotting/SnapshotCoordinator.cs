@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// received at a time.
 /// </summary>
 internal sealed class SnapshotCoordinator(
-    NodeState state, Outbox outbox, StateMachineProxy machine, RetainedSnapshots retained, ObservationPublisher observations,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, RetainedSnapshots retained, ObservationPublisher observations,
     EarlySnapshotLimiter? limiter = null)
 {
     // While the disk is low, snapshots are at least this far apart, and take at most about a tenth of the time.
@@ -105,7 +105,7 @@ internal sealed class SnapshotCoordinator(
     {
         if (state.Settings.Snapshots.IsEnabled)
         {
-            outbox.Timers.StartPeriodicTimer(NodeTick.Snapshot, NodeTick.Snapshot, _trial is null ? _policy.Tick : TrialTick);
+            effects.Timers.StartPeriodicTimer(NodeTick.Snapshot, NodeTick.Snapshot, _trial is null ? _policy.Tick : TrialTick);
         }
     }
 
@@ -114,11 +114,11 @@ internal sealed class SnapshotCoordinator(
     {
         if (GetRejection() is { } reason)
         {
-            outbox.Reply(new SnapshotNotTaken(reason) { IsRedundant = reason == UpToDate });
+            effects.Reply(new SnapshotNotTaken(reason) { IsRedundant = reason == UpToDate });
             return;
         }
 
-        _waitingClients.Add(outbox.Sender);
+        _waitingClients.Add(effects.Sender);
         BeginTaking();
     }
 
@@ -204,7 +204,7 @@ internal sealed class SnapshotCoordinator(
         {
             if (Pending is { IsStored: false } pending && pending.Number == number && state.Disk.Space?.FreeBytes < margin)
             {
-                outbox.Logger.Warning(
+                effects.Logger.Warning(
                     "{Server} abandoned a snapshot because less than {Margin} bytes were free; delete more data or enlarge the "
                     + "disk",
                     state.Name, margin);
@@ -320,21 +320,21 @@ internal sealed class SnapshotCoordinator(
     {
         if (Pending?.Number != view.Number)
         {
-            view.Discard(outbox.Logger);
+            view.Discard(effects.Logger);
             return;
         }
 
         if (state.Log.Skips.SpansIndex(view.Index))
         {
-            view.Discard(outbox.Logger);
+            view.Discard(effects.Logger);
             OnFailed(view.Number, "an entry is being skipped");
             return;
         }
 
         _view = (state.Now, machine.ApplyTime);
         var (index, configuration) = state.Configurations.At(view.Index);
-        outbox.Logger.Debug("{Server} started writing a snapshot at index {Index}", state.Name, view.Index);
-        outbox.Tell(retained.Snapshotter, new WriteSnapshot(view, configuration, index));
+        effects.Logger.Debug("{Server} started writing a snapshot at index {Index}", state.Name, view.Index);
+        effects.Tell(retained.Snapshotter, new WriteSnapshot(view, configuration, index));
     }
 
     private bool IsBeingTaken(StoredSnapshot snapshot) =>
@@ -388,10 +388,10 @@ internal sealed class SnapshotCoordinator(
         machine.Replay.OnTaken(_view.ApplyTime, state.Now - _view.At, state.Now);
         if (machine.Integrity.UnstorableState is not null)
         {
-            outbox.Tell(outbox.Self, new StateVerified(Problem: null));
+            effects.Tell(effects.Self, new StateVerified(Problem: null));
         }
 
-        outbox.Logger.Info("{Server} took a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
+        effects.Logger.Info("{Server} took a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
         observations.PublishSnapshotProgress(SnapshotActivity.Taken, default, index, bytes, bytes);
         RespondToWaiting(new SnapshotTaken(index, snapshot.Content.Term, bytes));
     }
@@ -404,7 +404,7 @@ internal sealed class SnapshotCoordinator(
             return;
         }
 
-        outbox.Logger.Warning(
+        effects.Logger.Warning(
             "{Server} failed to {Operation} a snapshot: {Reason}", state.Name, pending.IsReceived ? "receive" : "take", reason);
         ClearFailed(pending);
         _policy.OnSnapshotFailed(state.Now);
@@ -417,7 +417,7 @@ internal sealed class SnapshotCoordinator(
         if (Pending is { IsStored: false } pending)
         {
             ClearFailed(pending);
-            outbox.Tell(retained.Snapshotter, new AbandonSnapshot(pending.Number));
+            effects.Tell(retained.Snapshotter, new AbandonSnapshot(pending.Number));
             RespondToWaiting(new SnapshotNotTaken(reason));
         }
     }
@@ -447,7 +447,7 @@ internal sealed class SnapshotCoordinator(
     {
         foreach (var client in _waitingClients)
         {
-            outbox.Tell(client, response);
+            effects.Tell(client, response);
         }
 
         _waitingClients.Clear();

@@ -17,7 +17,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// changes before that event.
 /// </summary>
 internal sealed class SnapshotInstaller(
-    NodeState state, Outbox outbox, StateMachineProxy machine, StateMachineFaultHandler faults, RetainedSnapshots retained,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, StateMachineFaultHandler faults, RetainedSnapshots retained,
     SnapshotCoordinator snapshots, LocalMembership membership, ObservationPublisher observations)
 {
     // The latest chunk of the snapshot being received. The final response is sent to its sender.
@@ -29,11 +29,11 @@ internal sealed class SnapshotInstaller(
         state.CheckAgainstCommitted(install.Content.Index, install.Content.Term, install.Header.From);
         if (AlreadyCovers(install.Content))
         {
-            AcknowledgeInstalled(install, outbox.Sender);
+            AcknowledgeInstalled(install, effects.Sender);
         }
         else if (GetRejection(install.Content) is not null)
         {
-            Refuse(install, outbox.Sender);
+            Refuse(install, effects.Sender);
         }
         else if (snapshots.Pending is { FirstChunk: { } first } receiving
             && (first.Header.From, first.Header.Term) == (install.Header.From, install.Header.Term)
@@ -49,12 +49,12 @@ internal sealed class SnapshotInstaller(
         }
         else if (install.Offset > 0)
         {
-            Respond(outbox.Sender, install, InstallStatus.Receiving, 0);
+            Respond(effects.Sender, install, InstallStatus.Receiving, 0);
         }
         else if (FindDiskShortage(install.Content) is { } shortage)
         {
             machine.Integrity.OnRepairBlocked(shortage);
-            Refuse(install, outbox.Sender, shortage);
+            Refuse(install, effects.Sender, shortage);
         }
         else
         {
@@ -118,9 +118,9 @@ internal sealed class SnapshotInstaller(
     public void Refuse(InstallSnapshot install, IActorRef leader, string? shortage = null)
     {
         var rejection = GetRejection(install.Content);
-        if ((rejection ?? shortage) is { } reason && outbox.ShouldLog(install.Header.From, rejection ?? nameof(DiskFull)))
+        if ((rejection ?? shortage) is { } reason && effects.ShouldLog(install.Header.From, rejection ?? nameof(DiskFull)))
         {
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} rejected the snapshot at index {Index} from {Leader}: {Reason}",
                 state.Name, install.Content.Index, install.Header.From, reason);
         }
@@ -148,29 +148,29 @@ internal sealed class SnapshotInstaller(
     private void BeginReceiving(InstallSnapshot install)
     {
         snapshots.Abandon("a snapshot is being received from the leader");
-        outbox.Logger.Info(
+        effects.Logger.Info(
             "{Server} started receiving a snapshot at index {Index} ({Bytes} bytes) from {Leader}",
             state.Name, install.Content.Index, install.Content.Bytes, install.Header.From);
-        _latest = (install, outbox.Sender, state.Now);
+        _latest = (install, effects.Sender, state.Now);
         var number = snapshots.Begin(install);
         observations.PublishSnapshotProgress(
             SnapshotActivity.Receiving, install.Header.From, install.Content.Index, 0, install.Content.Bytes);
-        var sender = outbox.Sender;
+        var sender = effects.Sender;
         state.Journal.WhenDurable(() =>
         {
             if (snapshots.Pending?.Number == number)
             {
-                outbox.Tell(retained.Snapshotter, new BeginReceive(number, install, sender));
+                effects.Tell(retained.Snapshotter, new BeginReceive(number, install, sender));
             }
         });
     }
 
     private void Receive(PendingSnapshot receiving, InstallSnapshot install)
     {
-        _latest = (install, outbox.Sender, state.Now);
+        _latest = (install, effects.Sender, state.Now);
         if (!receiving.IsStored)
         {
-            outbox.Tell(retained.Snapshotter, new ReceiveChunk(receiving.Number, install, outbox.Sender));
+            effects.Tell(retained.Snapshotter, new ReceiveChunk(receiving.Number, install, effects.Sender));
         }
     }
 
@@ -268,7 +268,7 @@ internal sealed class SnapshotInstaller(
     {
         var index = snapshot.Index;
         var bytes = snapshot.Content.Bytes;
-        outbox.Logger.Info("{Server} installed a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
+        effects.Logger.Info("{Server} installed a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
         var (message, leader, _) = _latest;
         if (state.Term == message.Header.Term)
         {
@@ -289,5 +289,5 @@ internal sealed class SnapshotInstaller(
     }
 
     private void Respond(IActorRef leader, InstallSnapshot install, InstallStatus status, long offset) =>
-        outbox.Tell(leader, new InstallSnapshotResponse(state.HeaderTo(install.Header.From), install.Sequence, status, offset));
+        effects.Tell(leader, new InstallSnapshotResponse(state.HeaderTo(install.Header.From), install.Sequence, status, offset));
 }

@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// <summary>
 /// Selects the snapshot from which the state machine is restored, at startup and after a snapshot fails to load.
 /// </summary>
-internal sealed class SnapshotLoader(NodeState state, Outbox outbox, RetainedSnapshots retained, StateMachineProxy machine)
+internal sealed class SnapshotLoader(NodeState state, NodeEffects effects, RetainedSnapshots retained, StateMachineProxy machine)
 {
     /// <summary>
     /// Loads the newest snapshot that cannot include the effects of an entry that an operator skipped. It falls back to an
@@ -21,7 +21,7 @@ internal sealed class SnapshotLoader(NodeState state, Outbox outbox, RetainedSna
     {
         if (state.Log.Skips.SpansIndex(newest.Index))
         {
-            outbox.Logger.Warning(
+            effects.Logger.Warning(
                 "{Server} ignored its snapshot at index {Index}: it may include an entry that was later "
                     + "skipped", state.Name, newest.Index);
             retained.RemoveAll(snapshot => snapshot.Index < state.Log.BaseIndex || state.Log.Skips.SpansIndex(snapshot.Index));
@@ -46,7 +46,7 @@ internal sealed class SnapshotLoader(NodeState state, Outbox outbox, RetainedSna
     /// which the log continues. If there is none, the server needs the leader's snapshot. Until that arrives it keeps its log
     /// and its vote, but neither serves nor leads.
     /// </summary>
-    public void OnLoadFailed(RestoreFailed failed)
+    public void OnLoadFailed(StateLoadFailed failed)
     {
         if (!machine.TryFailLoad(failed.Snapshot, failed.Reason))
         {
@@ -57,7 +57,7 @@ internal sealed class SnapshotLoader(NodeState state, Outbox outbox, RetainedSna
         retained.Remove(failed.Snapshot);
         if (retained.All.FirstOrDefault(older => older.Index < failedIndex && older.Index >= state.Log.BaseIndex) is { } older)
         {
-            outbox.Logger.Error(
+            effects.Logger.Error(
                 "{Server} failed to restore its snapshot at index {Index} ({Reason}); it falls back to the snapshot at index "
                     + "{OlderIndex}",
                 state.Name, failedIndex, failed.Reason, older.Index);
@@ -65,7 +65,7 @@ internal sealed class SnapshotLoader(NodeState state, Outbox outbox, RetainedSna
             return;
         }
 
-        outbox.Logger.Error(
+        effects.Logger.Error(
             "{Server} failed to restore its snapshot at index {Index} ({Reason}) and has no usable older one; it waits for a "
             + "snapshot from the leader",
             state.Name, failedIndex, failed.Reason);

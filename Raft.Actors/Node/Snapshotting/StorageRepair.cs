@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// a new snapshot replaces a damaged one, and lets the journal delete a damaged segment.
 /// </summary>
 internal sealed class StorageRepair(
-    NodeState state, Outbox outbox, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots,
     LogCompactor compaction)
 {
     private readonly List<StoredSnapshot> _damagedSnapshots = [];
@@ -54,10 +54,10 @@ internal sealed class StorageRepair(
         switch (message)
         {
             case NodeTick.Scrub:
-                outbox.Tell(_scrubber ??= StartScrubber(), new BeginScrub(retained.All));
+                effects.Tell(_scrubber ??= StartScrubber(), new BeginScrub(retained.All));
                 return true;
             case ScrubEnded:
-                outbox.Logger.Debug("{Server} scrubbed its snapshots and its journal", state.Name);
+                effects.Logger.Debug("{Server} scrubbed its snapshots and its journal", state.Name);
                 Schedule(state.Settings.Integrity.ScrubInterval);
                 return true;
             case SnapshotUnreadable unreadable:
@@ -115,14 +115,14 @@ internal sealed class StorageRepair(
         _deleteTo = unreadable.SequenceNr;
         _staleSnapshotNumber = retained.HighestNumber;
         Report($"entry {unreadable.Index} cannot be read from its journal: {unreadable.Reason}");
-        if (outbox.Timers.IsTimerActive(NodeTick.Scrub))
+        if (effects.Timers.IsTimerActive(NodeTick.Scrub))
         {
             // A scrub finds further damage, and has the whole file deleted.
             Schedule(TimeSpan.Zero);
         }
     }
 
-    private void Schedule(TimeSpan delay) => outbox.Timers.StartSingleTimer(NodeTick.Scrub, NodeTick.Scrub, delay);
+    private void Schedule(TimeSpan delay) => effects.Timers.StartSingleTimer(NodeTick.Scrub, NodeTick.Scrub, delay);
 
     private IActorRef StartScrubber()
     {
@@ -130,7 +130,7 @@ internal sealed class StorageRepair(
         var store = retained.Store;
         var keys = retained.Keys;
         var props = Props.Create(() => new StorageScrubber(settings, store, keys));
-        return outbox.Spawn(props.On(DiskWorkers.Dispatcher), "scrubber");
+        return effects.Spawn(props.On(DiskWorkers.Dispatcher), "scrubber");
     }
 
     private void OnSnapshotUnreadable(SnapshotUnreadable unreadable)
@@ -159,7 +159,7 @@ internal sealed class StorageRepair(
     {
         Findings++;
         Damage ??= damage;
-        outbox.Logger.Error(
+        effects.Logger.Error(
             "{Server} found that {Damage}. {Remedy}. Check the disk",
             state.Name,
             damage,
@@ -184,11 +184,11 @@ internal sealed class StorageRepair(
 
     private void OnRepaired(StoredSnapshot newest)
     {
-        outbox.Logger.Info(
+        effects.Logger.Info(
             "{Server} repaired its storage: the snapshot of entry {Index} replaced {Snapshots} damaged snapshots "
                 + "and {Segments} damaged journal segments",
             state.Name, newest.Index, _damagedSnapshots.Count, _damagedSegments.Count);
-        _damagedSnapshots.ForEach(damaged => outbox.Tell(_scrubber!, new DeleteDamagedSnapshot(damaged)));
+        _damagedSnapshots.ForEach(damaged => effects.Tell(_scrubber!, new DeleteDamagedSnapshot(damaged)));
         _damagedSnapshots.Clear();
         _damagedSegments.Clear();
         Damage = null;

@@ -56,13 +56,13 @@ internal sealed record ReplacementChecked(long RestoreId, RaftFailure? Response,
 /// Whether to restore only the library's own state, such as the session table, because the state machine persists its state
 /// itself (<c>raft.snapshots.restore-on-start = off</c>).
 /// </param>
-internal sealed record RestoreState(StoredSnapshot Snapshot, bool LibraryOnly);
+internal sealed record LoadState(StoredSnapshot Snapshot, bool LibraryOnly);
 
 /// <summary>Notifies the node that the snapshot was restored.</summary>
-internal sealed record StateRestored(StoredSnapshot Snapshot);
+internal sealed record StateLoaded(StoredSnapshot Snapshot);
 
 /// <summary>Notifies the node that the snapshot could not be restored.</summary>
-internal sealed record RestoreFailed(StoredSnapshot Snapshot, string Reason);
+internal sealed record StateLoadFailed(StoredSnapshot Snapshot, string Reason);
 
 /// <summary>Instructs the snapshotter to write a point-in-time view of the state machine to the snapshot store.</summary>
 internal sealed record WriteSnapshot(ViewTaken View, Configuration Configuration, long ConfigurationIndex);

@@ -15,15 +15,15 @@ public sealed class FollowerComponentTests
     public FollowerComponentTests()
     {
         State.Leader.Set(Server2);
-        var quiescence = new FollowerQuiescence(State, Outbox, _fixture.Serving, _fixture.Snapshots);
+        var quiescence = new FollowerQuiescence(State, Effects, _fixture.Serving, _fixture.Snapshots);
         _appendHandler = new AppendEntriesHandler(
-            State, Outbox, _fixture.Machine, _fixture.Serving, _fixture.Retained, _fixture.Snapshots, quiescence, static () => 0);
-        _readHandler = new FollowerReadHandler(State, Outbox, _fixture.Machine, _fixture.Serving, firstSequence: 100);
+            State, Effects, _fixture.Machine, _fixture.Serving, _fixture.Retained, _fixture.Snapshots, quiescence, static () => 0);
+        _readHandler = new FollowerReadHandler(State, Effects, _fixture.Machine, _fixture.Serving, firstSequence: 100);
     }
 
     private NodeState State => _fixture.State;
 
-    private RecordingOutbox Outbox => _fixture.Outbox;
+    private RecordingEffects Effects => _fixture.Effects;
 
     private PeerHeader Leader => _fixture.HeaderFrom(Server2);
 
@@ -32,9 +32,9 @@ public sealed class FollowerComponentTests
     {
         _appendHandler.OnAppendEntries(new AppendEntries(Leader, 1, 1, 1, Entries(2, 2), 9));
         _appendHandler.OnAppendEntries(new AppendEntries(Leader, 2, 2, 2, Entries(3, 2), 9));
-        Assert.Equal((0, 0), (Outbox.Take<AppendEntriesResponse>().Length, State.CommitIndex));
+        Assert.Equal((0, 0), (Effects.Take<AppendEntriesResponse>().Length, State.CommitIndex));
         _fixture.FlushJournal();
-        Assert.Equal((3, 3), (Outbox.TakeSingle<AppendEntriesResponse>().MatchIndex, State.CommitIndex));
+        Assert.Equal((3, 3), (Effects.TakeSingle<AppendEntriesResponse>().MatchIndex, State.CommitIndex));
     }
 
     [Fact]
@@ -42,10 +42,10 @@ public sealed class FollowerComponentTests
     {
         _fixture.AppendUpTo(4);
         State.SetTermAndVote(3, default);
-        Outbox.RecordInfo();
+        Effects.RecordInfo();
         _appendHandler.OnAppendEntries(new AppendEntries(Leader, 1, 3, 3, [], 0));
-        Assert.True(Outbox.TakeSingle<AppendEntriesResponse>() is { Success: false, ConflictTerm: 2, ConflictIndex: 2 });
-        Assert.Contains(Outbox.Logged, static line => line.Contains("rejected entries after 3/3 from n2"));
+        Assert.True(Effects.TakeSingle<AppendEntriesResponse>() is { Success: false, ConflictTerm: 2, ConflictIndex: 2 });
+        Assert.Contains(Effects.Logged, static line => line.Contains("rejected entries after 3/3 from n2"));
         _appendHandler.OnAppendEntries(new AppendEntries(Leader, 2, 1, 1, Entries(2, 2, 3), 0));
         Assert.Equal([1, 2, 3], TermsOf(State.Log.View));
     }
@@ -73,9 +73,9 @@ public sealed class FollowerComponentTests
         _appendHandler.OnHeartbeat(new Heartbeat(Leader, 1));
         State.SetTermAndVote(3, default);
         _appendHandler.OnHeartbeat(new Heartbeat(Leader, 2));
-        Assert.Equal(1, Outbox.TakeSingle<HeartbeatResponse>().Sequence);
+        Assert.Equal(1, Effects.TakeSingle<HeartbeatResponse>().Sequence);
         _fixture.FlushJournal();
-        Assert.Equal(2, Outbox.TakeSingle<HeartbeatResponse>().Sequence);
+        Assert.Equal(2, Effects.TakeSingle<HeartbeatResponse>().Sequence);
     }
 
     [Fact]
@@ -84,13 +84,13 @@ public sealed class FollowerComponentTests
         _readHandler.OnRead(new Read("q", ReadConsistency.Follower));
         _readHandler.ProcessWaiting();
         _readHandler.ProcessWaiting();
-        _readHandler.Handle(new ReadIndexResponse(Leader, Outbox.TakeSingle<RequestReadIndex>("n2").Sequence, 3));
+        _readHandler.Handle(new ReadIndexResponse(Leader, Effects.TakeSingle<RequestReadIndex>("n2").Sequence, 3));
         _fixture.ApplyUpTo(2);
         _readHandler.ProcessWaiting();
-        Assert.Empty(Outbox.Take<RunQueries>());
+        Assert.Empty(Effects.Take<RunQueries>());
         _fixture.ApplyUpTo(3);
         _readHandler.ProcessWaiting();
-        Outbox.TakeSingle<RunQueries>("machine");
+        Effects.TakeSingle<RunQueries>("machine");
     }
 
     [Fact]
@@ -99,16 +99,16 @@ public sealed class FollowerComponentTests
         _readHandler.OnRead(new Read("q", ReadConsistency.Follower));
         _fixture.Machine.Load(NodeComponentFixture.Snapshot(1, 9), libraryOnly: false);
         _readHandler.ProcessWaiting();
-        Assert.Matches("snapshot at index 9", Outbox.TakeSingle<Unavailable>().Message);
+        Assert.Matches("snapshot at index 9", Effects.TakeSingle<Unavailable>().Message);
     }
 
     [Fact]
     public void Request_is_forwarded_only_if_its_rules_allow_it()
     {
-        var forwarder = new RequestForwarder(State, Outbox);
+        var forwarder = new RequestForwarder(State, Effects);
         Assert.False(forwarder.TryForward(new BeginRestore(1, 1)));
         Assert.True(forwarder.TryForward(new TransferLeadership()));
-        Assert.IsType<TransferLeadership>(Outbox.TakeSingle<ForwardedRequest>("n2").Request);
+        Assert.IsType<TransferLeadership>(Effects.TakeSingle<ForwardedRequest>("n2").Request);
         Assert.Equal(0, forwarder.Count);
     }
 }

@@ -23,10 +23,10 @@ public sealed class LeaderComponentTests
     public LeaderComponentTests()
     {
         State.Role = RaftRole.Leader;
-        _transfer = new LeadershipTransferTracker(State, Outbox);
-        _restores = new RestoreRequests(State, Outbox, _fixture.Machine, _fixture.Snapshots, _transfer);
+        _transfer = new LeadershipTransferTracker(State, Effects);
+        _restores = new RestoreRequests(State, Effects, _fixture.Machine, _fixture.Snapshots, _transfer);
         _leader = new LeaderRole(
-            State, Outbox, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Retained, _fixture.Snapshots,
+            State, Effects, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Retained, _fixture.Snapshots,
             _fixture.Compactor, _fixture.Observations, DateTimeOffset.UnixEpoch);
         _leader.Start([]);
         AcknowledgeHeartbeat(Server2);
@@ -36,7 +36,7 @@ public sealed class LeaderComponentTests
 
     private NodeState State => _fixture.State;
 
-    private RecordingOutbox Outbox => _fixture.Outbox;
+    private RecordingEffects Effects => _fixture.Effects;
 
     private Capabilities OwnCapabilities => _fixture.Machine.Version.Capabilities;
 
@@ -47,7 +47,7 @@ public sealed class LeaderComponentTests
     {
         _leader.Handle(Command);
         _leader.SendPending();
-        Assert.Equal((3, false), (Outbox.TakeSingle<LogAdvanced>("replicator-n2").Log.LastIndex, _leader.HasPendingSends));
+        Assert.Equal((3, false), (Effects.TakeSingle<LogAdvanced>("replicator-n2").Log.LastIndex, _leader.HasPendingSends));
         AcknowledgeEntries(Server2);
         _leader.CommitIfDue();
         Assert.Equal(2, State.CommitIndex);
@@ -77,13 +77,13 @@ public sealed class LeaderComponentTests
         _fixture.Now += TimeSpan.FromMinutes(1);
         _leader.Handle(NodeTick.Leadership);
         Assert.Null(_leader.StepDownTerm);
-        Assert.Equal(2, Outbox.Take<HeartbeatFailed>().Length);
+        Assert.Equal(2, Effects.Take<HeartbeatFailed>().Length);
         _leader.Handle(NodeTick.Leadership);
         Assert.Equal(2, _leader.StepDownTerm);
 
         _leader.End();
-        Assert.Equal([Outcome.Unknown, Outcome.NotDone], Outbox.Take<RaftFailure>().Select(static failure => failure.Outcome));
-        Assert.Equal(Outbox.Started.Except(["snapshots"]), Outbox.Stopped);
+        Assert.Equal([Outcome.Unknown, Outcome.NotDone], Effects.Take<RaftFailure>().Select(static failure => failure.Outcome));
+        Assert.Equal(Effects.Started.Except(["snapshots"]), Effects.Stopped);
     }
 
     [Fact]
@@ -94,20 +94,20 @@ public sealed class LeaderComponentTests
         _leader.Handle(new Read(new byte[1]));
         AcknowledgeHeartbeat(Server2, round: 1);
         _leader.Reads.ServeConfirmed();
-        Outbox.TakeSingle<LeaderVerified>();
-        Assert.Empty(Outbox.Take<RunQueries>());
+        Effects.TakeSingle<LeaderVerified>();
+        Assert.Empty(Effects.Take<RunQueries>());
 
         _leader.SendPending();
         AcknowledgeHeartbeat(Server3, round: 2);
         _leader.Reads.ServeConfirmed();
-        Outbox.TakeSingle<RunQueries>();
+        Effects.TakeSingle<RunQueries>();
     }
 
     [Fact]
     public void Unserializable_query_is_rejected_even_from_a_local_sender()
     {
         _leader.Handle(new Read(new Version()));
-        Outbox.TakeSingle<InvalidRequest>();
+        Effects.TakeSingle<InvalidRequest>();
         Assert.Equal(0, _leader.Reads.Count);
     }
 
@@ -128,7 +128,7 @@ public sealed class LeaderComponentTests
         var added = new ServerId("n4");
         _leader.Handle(new AddVoter(added, "akka.tcp://raft@n4:1"));
         Assert.False(State.Configuration.Contains(added));
-        Outbox.SenderName = Outbox.Started[^1];
+        Effects.SenderName = Effects.Started[^1];
         _leader.Handle(new ServerProbed(2, HasResponded: true));
         CommitAll();
         AcknowledgeHeartbeat(added);
@@ -137,9 +137,9 @@ public sealed class LeaderComponentTests
 
         AcknowledgeEntries(added);
         _leader.Changes.PromoteIfCaughtUp();
-        Assert.Empty(Outbox.Take<ConfigurationChanged>());
+        Assert.Empty(Effects.Take<ConfigurationChanged>());
         CommitAll();
-        Assert.True(Outbox.TakeSingle<ConfigurationChanged>("sender").Configuration.IsVoter(added));
+        Assert.True(Effects.TakeSingle<ConfigurationChanged>("sender").Configuration.IsVoter(added));
     }
 
     [Fact]
@@ -151,7 +151,7 @@ public sealed class LeaderComponentTests
         CommitAll();
         _leader.StepDownIfRemoved();
         Assert.Equal(2, _leader.StepDownTerm);
-        Outbox.TakeSingle<TimeoutNow>();
+        Effects.TakeSingle<TimeoutNow>();
     }
 
     [Fact]
@@ -160,29 +160,29 @@ public sealed class LeaderComponentTests
         _leader.Handle(Command);
         _leader.Handle(new TransferLeadership(Server2));
         _leader.Handle(Command);
-        Outbox.TakeSingle<LeadershipTransferInProgress>();
+        Effects.TakeSingle<LeadershipTransferInProgress>();
         Assert.Equal(0, CountTimeoutNow());
         CommitAll();
         Assert.Equal((1, 0), (CountTimeoutNow(), CountTimeoutNow()));
         _leader.Handle(NodeTick.Leadership);
         Assert.Equal(1, CountTimeoutNow());
         _transfer.OnTimeout();
-        Assert.Equal(Outcome.Unknown, Outbox.TakeSingle<LeadershipTransferFailed>().Outcome);
+        Assert.Equal(Outcome.Unknown, Effects.TakeSingle<LeadershipTransferFailed>().Outcome);
 
         int CountTimeoutNow()
         {
             _leader.TransferInitiator.SendTimeoutNowIfReady();
-            return Outbox.Take<TimeoutNow>("n2").Length;
+            return Effects.Take<TimeoutNow>("n2").Length;
         }
     }
 
     [Fact]
     public void Leadership_transfer_from_an_earlier_term_fails_when_a_new_one_starts()
     {
-        _transfer.Begin(Server2, Outbox.Address("first"));
+        _transfer.Begin(Server2, Effects.Address("first"));
         State.SetTermAndVote(3, Server1);
-        _transfer.Begin(Server3, Outbox.Address("second"));
-        Outbox.TakeSingle<LeadershipTransferFailed>("first");
+        _transfer.Begin(Server3, Effects.Address("second"));
+        Effects.TakeSingle<LeadershipTransferFailed>("first");
     }
 
     [Fact]
@@ -210,7 +210,7 @@ public sealed class LeaderComponentTests
         Assert.Equal(isRefused ? 0 : 1, _proposals.WaitingCount);
         if (isRefused)
         {
-            Outbox.TakeSingle<CommandOutOfOrder>();
+            Effects.TakeSingle<CommandOutOfOrder>();
         }
     }
 
@@ -221,7 +221,7 @@ public sealed class LeaderComponentTests
         AcknowledgeHeartbeat(Server2);
         _leader.Handle(NodeTick.Leadership);
         _leader.Handle(Command with { MinimumVersion = 1 });
-        Assert.Matches("n3 supports 0", Outbox.TakeSingle<CommandNotSupported>().Message);
+        Assert.Matches("n3 supports 0", Effects.TakeSingle<CommandNotSupported>().Message);
         AcknowledgeHeartbeat(Server3);
         _leader.Handle(NodeTick.Leadership);
         Assert.Equal(1, State.Configuration.StateMachineVersion);
@@ -232,7 +232,7 @@ public sealed class LeaderComponentTests
     {
         State.Append(Entry(3, 2, bytes: 16 * 1024 * 1024));
         State.Append(Entry(4, 2));
-        var reader = new LogReader(State.Settings, ActorRefs.Nobody, _fixture.Outbox.Spawn);
+        var reader = new LogReader(State.Settings, ActorRefs.Nobody, _fixture.Effects.Spawn);
         var types = new CommandTypeValidator(State, _fixture.Machine, _leader.Followers, reader);
         var other = OwnCapabilities.With(stateMachineVersion: 9);
         var change = new PendingChange(new DemoteVoter(Server2), ActorRefs.Nobody);
@@ -250,7 +250,7 @@ public sealed class LeaderComponentTests
         _fixture.Machine.StopAt(NodeComponentFixture.FaultAt(3));
         AcknowledgeHeartbeat(Server2, stoppedAt: 3);
         _leader.Handle(new SkipEntry(3, 2));
-        Assert.Matches("n3", Outbox.TakeSingle<SkipRefused>().Reason);
+        Assert.Matches("n3", Effects.TakeSingle<SkipRefused>().Reason);
         AcknowledgeHeartbeat(Server3, stoppedAt: 3);
         _leader.Handle(new SkipEntry(3, 2));
         Assert.Equal(EntryKind.SkipEntry, State.Log[4].Kind);
@@ -261,9 +261,9 @@ public sealed class LeaderComponentTests
     {
         _leader.Handle(new CompleteRestore(7));
         _leader.Handle(new CompleteRestore(7));
-        Outbox.TakeSingle<CheckReplacement>();
+        Effects.TakeSingle<CheckReplacement>();
         _restores.OnReplacementChecked(new ReplacementChecked(7, null, IsValidated: true), admission: null);
-        Assert.Equal((2, 2), (Outbox.Take<NotLeader>().Length, State.Log.LastIndex));
+        Assert.Equal((2, 2), (Effects.Take<NotLeader>().Length, State.Log.LastIndex));
     }
 
     [Fact]

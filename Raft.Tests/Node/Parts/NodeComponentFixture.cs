@@ -32,18 +32,18 @@ internal sealed class NodeComponentFixture
         {
             Role = RaftRole.Follower,
         };
-        Outbox = new RecordingOutbox(State);
-        Observations = new ObservationPublisher(State, Outbox);
-        var integrity = new ReplicaIntegrity(State, Outbox, IntegrityHistory.Empty);
+        Effects = new RecordingEffects(State);
+        Observations = new ObservationPublisher(State, Effects);
+        var integrity = new ReplicaIntegrity(State, Effects, IntegrityHistory.Empty);
         Machine = new StateMachineProxy(
-            State, Outbox, new VersionSupport(State, codec.GetCapabilities("test")), integrity, codec);
-        Bootstrapper = new GroupBootstrapper(State, Outbox);
+            State, Effects, new VersionSupport(State, codec.GetCapabilities("test")), integrity, codec);
+        Bootstrapper = new GroupBootstrapper(State, Effects);
         Serving = new ServingStatus(State, Bootstrapper, Machine);
-        Retained = new RetainedSnapshots(State, Outbox);
-        Snapshots = new SnapshotCoordinator(State, Outbox, Machine, Retained, Observations);
-        Compactor = new LogCompactor(State, Outbox, Retained, Machine);
-        Machine.Start(Outbox.Address("machine"));
-        Retained.Start(Outbox.Address("store"));
+        Retained = new RetainedSnapshots(State, Effects);
+        Snapshots = new SnapshotCoordinator(State, Effects, Machine, Retained, Observations);
+        Compactor = new LogCompactor(State, Effects, Retained, Machine);
+        Machine.Start(Effects.Address("machine"));
+        Retained.Start(Effects.Address("store"));
         if (!isEmpty)
         {
             State.Identity.Recover(JournalOf(Server1), ThreeVoters.Identity);
@@ -61,7 +61,7 @@ internal sealed class NodeComponentFixture
 
     public NodeState State { get; }
 
-    public RecordingOutbox Outbox { get; }
+    public RecordingEffects Effects { get; }
 
     public ObservationPublisher Observations { get; }
 
@@ -91,7 +91,7 @@ internal sealed class NodeComponentFixture
         };
 
     public StateMachineFaultHandler CreateFaultHandler(FailedEntries? before = null) =>
-        new(State, Outbox, Machine, new NodeTermination(Outbox), before);
+        new(State, Effects, Machine, new NodeTermination(Effects), before);
 
     /// <summary>Makes all pending journal events durable, and returns them.</summary>
     public ImmutableArray<IJournalEvent> FlushJournal()

@@ -19,7 +19,7 @@ public sealed class NodeStateTests
 
     private NodeState State => _fixture.State;
 
-    private RecordingOutbox Outbox => _fixture.Outbox;
+    private RecordingEffects Effects => _fixture.Effects;
 
     [Fact]
     public void Term_is_durable_only_after_the_journal_flush()
@@ -53,7 +53,7 @@ public sealed class NodeStateTests
     public void Recovery_rejects_entries_without_a_group_identity_and_sequence_gaps()
     {
         var empty = new NodeComponentFixture(isEmpty: true);
-        var recovery = new JournalRecovery(empty.State, empty.Outbox, empty.Retained, empty.Compactor);
+        var recovery = new JournalRecovery(empty.State, empty.Effects, empty.Retained, empty.Compactor);
         recovery.Replay(1, new EntriesAppended(Entries(1, 1, 1)));
         Assert.Matches("no group identity", Assert.Throws<InvalidOperationException>(recovery.Validate).Message);
         recovery.Replay(2, new JournalIdentified(new JournalIdentity(1), new GroupIdentity(1)));
@@ -73,10 +73,10 @@ public sealed class NodeStateTests
 
         empty.Bootstrapper.Handle(new BootstrapVoteResponse(empty.HeaderFrom(Server3), null));
         empty.Bootstrapper.CompleteIfBootstrapped();
-        Assert.Empty(empty.Outbox.Take<ConfigurationChanged>());
+        Assert.Empty(empty.Effects.Take<ConfigurationChanged>());
         Assert.True(empty.FlushJournal() is [JournalIdentified { Group.IsNone: false }, EntriesAppended]);
-        Assert.Equal(1, empty.Outbox.TakeSingle<ConfigurationChanged>().Index);
-        Assert.Equal(2, empty.Outbox.Take<BootstrapEntryWritten>().Length);
+        Assert.Equal(1, empty.Effects.TakeSingle<ConfigurationChanged>().Index);
+        Assert.Equal(2, empty.Effects.Take<BootstrapEntryWritten>().Length);
     }
 
     [Fact]
@@ -87,27 +87,27 @@ public sealed class NodeStateTests
         empty.State.Append(ConfigurationEntry(1, 1, NodeComponentFixture.ThreeVoters));
         empty.Bootstrapper.CompleteIfBootstrapped();
         empty.FlushJournal();
-        empty.Outbox.TakeSingle<ConfigurationRefused>();
+        empty.Effects.TakeSingle<ConfigurationRefused>();
     }
 
     [Fact]
     public void Campaign_ignores_a_vote_from_another_journal_and_stops_its_response_endpoint()
     {
-        var campaign = new Campaign(State, Outbox);
+        var campaign = new Campaign(State, Effects);
         campaign.Start(State.Configuration.Voters);
         campaign.Broadcast("votes", to => new RequestVote(State.HeaderTo(to), 1, 1, false));
-        Assert.Equal([Server2, Server3], Outbox.Take<RequestVote>().Select(static request => request.Header.To));
+        Assert.Equal([Server2, Server3], Effects.Take<RequestVote>().Select(static request => request.Header.To));
         Assert.False(campaign.RecordOwnVote());
         Assert.False(campaign.RecordVote(_fixture.HeaderFrom(Server2, new JournalIdentity(9)), granted: true));
         Assert.True(campaign.RecordVote(_fixture.HeaderFrom(Server3), granted: true));
         campaign.End();
-        Assert.Equal(["votes-0000000000000001"], Outbox.Stopped);
+        Assert.Equal(["votes-0000000000000001"], Effects.Stopped);
     }
 
     [Fact]
     public void Campaign_reports_how_late_its_election_timer_is()
     {
-        var campaign = new Campaign(State, Outbox);
+        var campaign = new Campaign(State, Effects);
         campaign.StartElectionTimer(TimeSpan.FromSeconds(1));
         _fixture.Now += TimeSpan.FromSeconds(5);
         Assert.InRange(campaign.TimerLag.TotalSeconds, 3, 4);
@@ -116,17 +116,17 @@ public sealed class NodeStateTests
     [Fact]
     public void Unsolicited_response_is_rejected_and_logged_once()
     {
-        var (validator, vote) = (new PeerValidator(State, Outbox), new VoteResponse(_fixture.HeaderFrom(Server2), true));
+        var (validator, vote) = (new PeerValidator(State, Effects), new VoteResponse(_fixture.HeaderFrom(Server2), true));
         Assert.False(validator.TryReject(vote, wasSolicited: true));
         Assert.True(validator.TryReject(vote, wasSolicited: false));
         Assert.True(validator.TryReject(vote, wasSolicited: false));
-        Assert.Single(Outbox.Logged);
+        Assert.Single(Effects.Logged);
     }
 
     [Fact]
     public void Removed_member_shuts_down_only_once_its_removal_is_committed()
     {
-        var membership = new LocalMembership(State, Outbox);
+        var membership = new LocalMembership(State, Effects);
         membership.OnCommitted(1, NodeComponentFixture.ThreeVoters);
         State.Append(ConfigurationEntry(2, 2, NodeComponentFixture.ThreeVoters.Without(Server1)));
         Assert.False(membership.ShouldShutDown);
@@ -141,7 +141,7 @@ public sealed class NodeStateTests
         State.SetTermAndVote(3, default);
         _fixture.Observations.PublishChanges();
         _fixture.Observations.PublishChanges();
-        Assert.Equal([2, 3], Outbox.Take<RoleChanged>().Select(static changed => changed.Term));
+        Assert.Equal([2, 3], Effects.Take<RoleChanged>().Select(static changed => changed.Term));
     }
 
     [Fact]
@@ -149,7 +149,7 @@ public sealed class NodeStateTests
     {
         var reports = new NodeStatusReporter(
             State, _fixture.Machine, _fixture.Serving, _fixture.Retained, new ProposalQueue(new()),
-            new PeerLinks(State, new Campaign(State, _fixture.Outbox)));
+            new PeerLinks(State, new Campaign(State, _fixture.Effects)));
         Assert.Null(reports.Status(null).NotServing);
         _fixture.Machine.MarkStateMissing();
         Assert.Matches("it has no state", reports.Status(null).NotServing);
@@ -166,9 +166,9 @@ public sealed class NodeStateTests
         _fixture.Machine.DispatchCommitted([]);
         _fixture.Machine.QueryVersionIfUnsupported();
         _fixture.Machine.QueryVersionIfUnsupported();
-        Outbox.TakeSingle<GetSupportedVersion>();
+        Effects.TakeSingle<GetSupportedVersion>();
         _fixture.Machine.OnVersionReported(1);
-        Assert.Equal([1, 4], Outbox.Take<ApplyCommitted>().Select(static message => message.CommitIndex));
+        Assert.Equal([1, 4], Effects.Take<ApplyCommitted>().Select(static message => message.CommitIndex));
     }
 
     [Fact]
@@ -176,15 +176,15 @@ public sealed class NodeStateTests
     {
         _fixture.AppendUpTo(2);
         _fixture.CreateFaultHandler().OnFault(NodeComponentFixture.FaultAt(2));
-        var faults = _fixture.CreateFaultHandler(Outbox.TakeSingle<NodeFailed>("supervisor").Entries);
+        var faults = _fixture.CreateFaultHandler(Effects.TakeSingle<NodeFailed>("supervisor").Entries);
         faults.OnFault(NodeComponentFixture.FaultAt(2));
         State.Append(new LogEntry(3, 2, EntryKind.SkipEntry, SkippedEntry.Encode(2, 2), default, 0));
         _fixture.FlushJournal();
         faults.RebuildIfSkipped();
-        Assert.Empty(Outbox.Take<NodeFailed>());
+        Assert.Empty(Effects.Take<NodeFailed>());
 
         State.CommitUpTo(3);
         faults.RebuildIfSkipped();
-        Assert.True(Outbox.TakeSingle<NodeFailed>().IsIntentional);
+        Assert.True(Effects.TakeSingle<NodeFailed>().IsIntentional);
     }
 }

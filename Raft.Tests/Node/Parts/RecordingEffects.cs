@@ -5,7 +5,7 @@ using Raft.Actors.Node.State;
 namespace Raft.Tests.Node.Parts;
 
 /// <summary>An outbox without actors that records what the node's components send, start, stop and log.</summary>
-internal sealed class RecordingOutbox(NodeState state) : Outbox(state), ITimerScheduler
+internal sealed class RecordingEffects(NodeState state) : NodeEffects(state), ITimerScheduler
 {
     private readonly List<(string To, object Message)> _sent = [];
     private readonly Dictionary<string, IActorRef> _addresses = [];

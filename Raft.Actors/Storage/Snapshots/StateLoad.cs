@@ -4,15 +4,15 @@ using Raft.Actors.Protocol.Serialization;
 namespace Raft.Actors.Storage.Snapshots;
 
 /// <summary>
-/// Restores a stored snapshot chunk by chunk, passing its blocks first to the library and then to the state machine. The
+/// Loads a stored snapshot chunk by chunk, passing its blocks first to the library and then to the state machine. The
 /// current state is replaced only after the whole snapshot has been verified.
 /// </summary>
 /// <param name="request">The request that names the snapshot.</param>
 /// <param name="library">Receives the library's own blocks.</param>
 /// <param name="stateMachine">Starts a restore in the application's state machine.</param>
 /// <param name="replacement">Receives the progress of a manual restore, as recorded in the snapshot.</param>
-internal sealed class StateRestoration(
-    RestoreState request, IStateMachineRestore library, Func<IStateMachineRestore> stateMachine, StateReplacement replacement)
+internal sealed class StateLoad(
+    LoadState request, IStateMachineRestore library, Func<IStateMachineRestore> stateMachine, StateReplacement replacement)
 {
     private readonly ChunkReader _chunks = new(request.Snapshot);
     private readonly FrameReader _frames = new();
@@ -37,7 +37,7 @@ internal sealed class StateRestoration(
     /// <summary>The number of consecutive failures to reach the store.</summary>
     public int LoadFailures { get; set; }
 
-    /// <summary>Returns false for a chunk that was loaded twice, or for a superseded restore.</summary>
+    /// <summary>Returns false for a chunk that was loaded twice, or for a superseded load.</summary>
     public bool IsNextChunk(LoadSnapshotResult loaded) =>
         loaded.ToSequenceNr == SnapshotKeys.SequenceNr(Snapshot.Number, NextChunk);
 

@@ -6,51 +6,51 @@ using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine;
 
-/// <summary>Restores the state from a snapshot, and holds back the entries that are committed meanwhile.</summary>
-internal sealed class SnapshotRestorer(
+/// <summary>Loads the state from a snapshot, and holds back the entries that are committed meanwhile.</summary>
+internal sealed class StateLoader(
     ReplicaContext replica, StateCondition condition, AppliedState state, StoredMarks marks, TimedCommands timedCommands,
-    ReplicaChecks checks, DurableState durable, StateFetcher fetcher, SnapshotPreloader preloader)
+    ReplicaChecks checks, DurableState durable, StateFetcher fetcher, StatePreloader preloader)
 {
     private readonly List<ApplyCommitted> _deferred = [];
-    private StateRestoration? _restoration;
+    private StateLoad? _load;
 
-    public bool IsRestoring => _restoration is not null;
+    public bool IsLoading => _load is not null;
 
-    public long RestoredChunks => _restoration?.NextChunk ?? 0;
+    public long LoadedChunks => _load?.NextChunk ?? 0;
 
     /// <summary>
-    /// Starts a restore and cancels the one in progress. The latest request wins, because the log continues from a snapshot
+    /// Starts a load and cancels the one in progress. The latest request wins, because the log continues from a snapshot
     /// that the leader sent while an older one was being read.
     /// </summary>
-    public void OnRestore(RestoreState restore)
+    public void OnLoadState(LoadState request)
     {
-        _restoration?.End();
-        _restoration = null;
+        _load?.End();
+        _load = null;
         condition.BeginWaiting();
         checks.StopHashing();
         state.Replacement.DiscardPrepared();
-        if (restore.Snapshot.Index < condition.Isolation?.Index)
+        if (request.Snapshot.Index < condition.Isolation?.Index)
         {
-            FailRestore(restore.Snapshot, $"it is not trusted, because {condition.Isolation.Reason}");
+            FailLoad(request.Snapshot, $"it is not trusted, because {condition.Isolation.Reason}");
             return;
         }
 
-        if (TryRestoreFromDisk(restore.Snapshot))
+        if (TryLoadFromDisk(request.Snapshot))
         {
             return;
         }
 
-        _restoration = preloader.Take(restore.Snapshot)
-            ?? state.BeginRestoration(restore with { LibraryOnly = restore.LibraryOnly && state.Disk is null });
+        _load = preloader.Take(request.Snapshot)
+            ?? state.BeginLoad(request with { LibraryOnly = request.LibraryOnly && state.Disk is null });
         LoadNextChunk();
     }
 
     /// <summary>
-    /// Handles a restore request without reading the snapshot, if the on-disk state already includes the snapshot's last
+    /// Handles a request without reading the snapshot, if the on-disk state already includes the snapshot's last
     /// entry, or if the snapshot is a checkpoint, which contains no state.
     /// </summary>
     /// <returns>False if the snapshot must be read from the snapshot store.</returns>
-    private bool TryRestoreFromDisk(StoredSnapshot snapshot)
+    private bool TryLoadFromDisk(StoredSnapshot snapshot)
     {
         var content = snapshot.Content;
         if (state.Disk is not null)
@@ -59,7 +59,7 @@ internal sealed class SnapshotRestorer(
             fetcher.FailFetch("another snapshot is being restored");
             if (durable.ContainsEntry(content.Index, content.Term))
             {
-                OnRestored(snapshot);
+                OnLoaded(snapshot);
                 return true;
             }
 
@@ -71,7 +71,7 @@ internal sealed class SnapshotRestorer(
             return false;
         }
 
-        FailRestore(snapshot, state.Disk is null
+        FailLoad(snapshot, state.Disk is null
             ? DurableState.NotDurable
             : condition.InvalidReason ?? $"its on-disk state ends with entry {state.LastApplied}");
         return true;
@@ -79,35 +79,35 @@ internal sealed class SnapshotRestorer(
 
     public void LoadNextChunk()
     {
-        if (_restoration is { } restoration)
+        if (_load is { } load)
         {
-            replica.Snapshots.Load(restoration.Snapshot, restoration.NextChunk, replica.Self);
+            replica.Snapshots.Load(load.Snapshot, load.NextChunk, replica.Self);
         }
     }
 
     public void OnChunkLoaded(LoadSnapshotResult loaded)
     {
-        if (_restoration is not { } restoration || !restoration.IsNextChunk(loaded))
+        if (_load is not { } load || !load.IsNextChunk(loaded))
         {
             return;
         }
 
         // The store reads the next chunk while the state machine takes this one.
-        if (restoration.NextChunk < restoration.Snapshot.Chunks)
+        if (load.NextChunk < load.Snapshot.Chunks)
         {
-            replica.Snapshots.Load(restoration.Snapshot, restoration.NextChunk + 1, replica.Self);
+            replica.Snapshots.Load(load.Snapshot, load.NextChunk + 1, replica.Self);
         }
 
         bool isDone;
         try
         {
-            isDone = restoration.AddChunk(loaded);
+            isDone = load.AddChunk(loaded);
         }
         catch (Exception exception)
         {
             // AddChunk also runs the application's restore code. After any exception the snapshot is unusable and the state
             // is unchanged.
-            FailRestore(restoration.Snapshot, exception.Message);
+            FailLoad(load.Snapshot, exception.Message);
             return;
         }
 
@@ -116,42 +116,42 @@ internal sealed class SnapshotRestorer(
             return;
         }
 
-        var content = restoration.Snapshot.Content;
-        state.AdoptReplacement(restoration.Replacement);
+        var content = load.Snapshot.Content;
+        state.AdoptReplacement(load.Replacement);
         state.AdvanceTo(content.Index, content.Term);
         state.SetVersion(content.Configuration.StateMachineVersion);
-        EndRestoration();
+        EndLoad();
         condition.Trust();
         condition.CancelQuarantine();
-        NotifyRestoreObserver(restoration);
+        NotifyRestoreObserver(load);
         if (condition.Isolation is { } isolation)
         {
-            FailRestore(restoration.Snapshot, isolation.Reason);
+            FailLoad(load.Snapshot, isolation.Reason);
             return;
         }
 
         state.ScheduleCommit();
-        OnRestored(restoration.Snapshot);
+        OnLoaded(load.Snapshot);
     }
 
-    /// <summary>Completes a restore: the state now includes everything in the snapshot.</summary>
-    private void OnRestored(StoredSnapshot snapshot)
+    /// <summary>Completes a load: the state now includes everything in the snapshot.</summary>
+    private void OnLoaded(StoredSnapshot snapshot)
     {
         condition.EndWaiting();
         marks.Save(marks.Current with { Outvoted = null, IsQuarantined = false });
         state.CountAsReported(snapshot.Content);
         state.MeasureUsage();
         state.PublishDispute();
-        replica.Node.Tell(new StateRestored(snapshot));
+        replica.Node.Tell(new StateLoaded(snapshot));
         timedCommands.Schedule();
         replica.Control.ApplyDeferred();
     }
 
-    private void NotifyRestoreObserver(StateRestoration restoration)
+    private void NotifyRestoreObserver(StateLoad load)
     {
         try
         {
-            if (!restoration.IsLibraryOnly)
+            if (!load.IsLibraryOnly)
             {
                 state.NotifyRestored();
             }
@@ -168,33 +168,33 @@ internal sealed class SnapshotRestorer(
 
     public void OnChunkLoadFailed(LoadSnapshotFailed failed)
     {
-        if (_restoration is not { } restoration)
+        if (_load is not { } load)
         {
             return;
         }
 
         if (ChunkReader.IsDamage(failed.Cause))
         {
-            FailRestore(restoration.Snapshot, failed.Cause.Message);
+            FailLoad(load.Snapshot, failed.Cause.Message);
             return;
         }
 
         // The store is temporarily unreachable. Keep retrying, because a snapshot from the leader would need the store too.
-        restoration.LoadFailures++;
+        load.LoadFailures++;
         replica.Timers.StartSingleTimer(
             ReplicaTick.Load,
             ReplicaTick.Load,
             Backoff.Exponential(
-                replica.Snapshots.MinBackoff, replica.Snapshots.MaxBackoff, restoration.LoadFailures, replica.Random));
+                replica.Snapshots.MinBackoff, replica.Snapshots.MaxBackoff, load.LoadFailures, replica.Random));
     }
 
     /// <summary>
-    /// Reports a failed restore to the node, and fails the requests that wait for deferred entries. The node resends those
-    /// entries after the next successful restore.
+    /// Reports a failed load to the node, and fails the requests that wait for deferred entries. The node resends those
+    /// entries after the next successful load.
     /// </summary>
-    private void FailRestore(StoredSnapshot snapshot, string reason)
+    private void FailLoad(StoredSnapshot snapshot, string reason)
     {
-        EndRestoration();
+        EndLoad();
         preloader.Cancel();
         foreach (var pending in _deferred.SelectMany(static committed => committed.Replies))
         {
@@ -202,21 +202,21 @@ internal sealed class SnapshotRestorer(
         }
 
         _deferred.Clear();
-        replica.Node.Tell(new RestoreFailed(snapshot, reason));
+        replica.Node.Tell(new StateLoadFailed(snapshot, reason));
     }
 
-    private void EndRestoration()
+    private void EndLoad()
     {
-        _restoration?.End();
-        _restoration = null;
+        _load?.End();
+        _load = null;
         replica.Timers.Cancel(ReplicaTick.Load);
     }
 
-    public void Abort() => _restoration?.End();
+    public void Abort() => _load?.End();
 
     public void Defer(ApplyCommitted committed)
     {
-        if (IsRestoring || condition.IsFetching)
+        if (IsLoading || condition.IsFetching)
         {
             _deferred.Add(committed);
             return;
@@ -230,10 +230,10 @@ internal sealed class SnapshotRestorer(
 
     public void AssertInvariants()
     {
-        condition.AssertInvariants(IsRestoring);
+        condition.AssertInvariants(IsLoading);
 
         // Nothing else would ever apply these entries, or respond to their clients.
-        Invariant.Require(_deferred.Count == 0 || IsRestoring || condition.IsFetching);
+        Invariant.Require(_deferred.Count == 0 || IsLoading || condition.IsFetching);
     }
 
     public ApplyCommitted[] TakeDeferred()

@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Effects;
 /// The side effects available to the node's components: messages, child actors, timers and logging. The node implements it
 /// with its actor context; tests record the calls instead.
 /// </summary>
-internal abstract class Outbox(NodeState state)
+internal abstract class NodeEffects(NodeState state)
 {
     private readonly LogRateLimiter _logLimiter = new();
 

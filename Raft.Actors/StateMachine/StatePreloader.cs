@@ -6,15 +6,15 @@ namespace Raft.Actors.StateMachine;
 
 /// <summary>
 /// Loads the first chunks of a snapshot while the rest is still being received. It never loads the last one, so it changes no
-/// state, and may be cancelled at any time. <see cref="SnapshotRestorer"/> takes over once the snapshot is installed.
+/// state, and may be cancelled at any time. <see cref="StateLoader"/> takes over once the snapshot is installed.
 /// </summary>
-internal sealed class SnapshotPreloader(ReplicaContext replica, AppliedState state)
+internal sealed class StatePreloader(ReplicaContext replica, AppliedState state)
 {
-    private StateRestoration? _restoration;
+    private StateLoad? _load;
     private int _storedChunks;
     private long _lastNumber;
 
-    public bool IsPreloading => _restoration is not null;
+    public bool IsPreloading => _load is not null;
 
     public void OnChunksStored(ChunksStored stored)
     {
@@ -24,11 +24,11 @@ internal sealed class SnapshotPreloader(ReplicaContext replica, AppliedState sta
             Cancel();
             state.Replacement.DiscardPrepared();
             _lastNumber = stored.Snapshot.Number;
-            _restoration = state.BeginRestoration(new RestoreState(stored.Snapshot, LibraryOnly: false));
+            _load = state.BeginLoad(new LoadState(stored.Snapshot, LibraryOnly: false));
             _storedChunks = 0;
         }
 
-        var wasWaiting = _restoration?.NextChunk > _storedChunks;
+        var wasWaiting = _load?.NextChunk > _storedChunks;
         _storedChunks = stored.Chunks;
         if (wasWaiting)
         {
@@ -38,14 +38,14 @@ internal sealed class SnapshotPreloader(ReplicaContext replica, AppliedState sta
 
     public void OnChunkLoaded(LoadSnapshotResult loaded)
     {
-        if (_restoration?.IsNextChunk(loaded) != true)
+        if (_load?.IsNextChunk(loaded) != true)
         {
             return;
         }
 
         try
         {
-            _restoration.AddChunk(loaded);
+            _load.AddChunk(loaded);
         }
         catch (Exception exception)
         {
@@ -58,29 +58,29 @@ internal sealed class SnapshotPreloader(ReplicaContext replica, AppliedState sta
     }
 
     /// <summary>Ends the preload, and returns its progress if it is of this snapshot.</summary>
-    public StateRestoration? Take(StoredSnapshot snapshot)
+    public StateLoad? Take(StoredSnapshot snapshot)
     {
-        if (_restoration?.Snapshot.Number != snapshot.Number)
+        if (_load?.Snapshot.Number != snapshot.Number)
         {
             Cancel();
         }
 
-        var taken = _restoration;
-        _restoration = null;
+        var taken = _load;
+        _load = null;
         return taken;
     }
 
     public void Cancel()
     {
-        _restoration?.End();
-        _restoration = null;
+        _load?.End();
+        _load = null;
     }
 
     private void LoadNextChunk()
     {
-        if (_restoration!.NextChunk <= _storedChunks)
+        if (_load!.NextChunk <= _storedChunks)
         {
-            replica.Snapshots.Load(_restoration.Snapshot, _restoration.NextChunk, replica.Self);
+            replica.Snapshots.Load(_load.Snapshot, _load.NextChunk, replica.Self);
         }
     }
 }
