@@ -3,7 +3,7 @@ using Raft.Actors.Client;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport.Peers;
 
 namespace Raft;

@@ -1,8 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.StateMachine;
-using Raft.Actors.StateMachine.Durable;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Messages;
 
 namespace Raft.Actors.Node;
 

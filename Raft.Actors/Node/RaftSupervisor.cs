@@ -5,7 +5,7 @@ using Raft.Actors.Common.Logging;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Observation;
 using Raft.Actors.Node.Supervision;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Watching;
 using Raft.Settings;
 

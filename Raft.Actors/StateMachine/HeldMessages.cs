@@ -1,3 +1,6 @@
+using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica;
+
 namespace Raft.Actors.StateMachine;
 
 /// <summary>

@@ -1,9 +1,19 @@
 using Akka.Persistence;
 using Raft.Actors.Api.Json;
+using Raft.Actors.StateMachine.Applying;
+using Raft.Actors.StateMachine.Backups;
 using Raft.Actors.StateMachine.Durable;
 using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Loading;
+using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Quarantine;
+using Raft.Actors.StateMachine.Queries;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Restore;
 using Raft.Actors.StateMachine.Sessions;
+using Raft.Actors.StateMachine.Timers;
+using Raft.Actors.StateMachine.Workers;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 

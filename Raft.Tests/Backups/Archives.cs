@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Quarantine;
 
 namespace Raft.Tests.Backups;
 

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Raft.Actors.Client;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Backups;
 using Raft.Partitions.Messages;

@@ -1,5 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Sessions;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

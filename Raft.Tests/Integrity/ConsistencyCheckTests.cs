@@ -1,4 +1,5 @@
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Files;
+using Raft.Actors.StateMachine.Messages;
 using Raft.Backups;
 
 namespace Raft.Tests.Integrity;

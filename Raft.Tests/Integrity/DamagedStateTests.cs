@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Files;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Integrity;

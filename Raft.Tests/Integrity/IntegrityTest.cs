@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Raft.Actors.Node;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Files;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Files;
 
 namespace Raft.Tests.Integrity;
 

@@ -9,7 +9,6 @@ using Raft;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Collections.Client;
 using Raft.Tests.Integrity;
-using Raft.Tests.Serialization;
 using Raft.Tests.Serialization.Generated;
 
 [assembly: PayloadConverter(typeof(EndPointConverter))]

@@ -1,4 +1,4 @@
-using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.StateMachine.Backups;
 
 namespace Raft.Tests.Snapshots;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Applying;
 
 namespace Raft.Tests.StateMachine;
 

@@ -1,5 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.StateMachine;

@@ -1,5 +1,5 @@
 using System.Runtime.Versioning;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Files;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Migration;
 using Raft.Tests.Persistence.Plugin;

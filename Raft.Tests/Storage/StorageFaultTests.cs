@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Files;
 using Raft.Actors.Storage.Segments;
 using Raft.Simulation.Storage;
 using Raft.TestKit.World;

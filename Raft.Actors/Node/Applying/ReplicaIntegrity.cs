@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Messages;
 
 namespace Raft.Actors.Node.Applying;
 

@@ -3,9 +3,8 @@ using Raft.Actors.Common;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine;
-using Raft.Actors.StateMachine.Durable;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Workers;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Applying;

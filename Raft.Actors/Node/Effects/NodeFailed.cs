@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Messages;
 
 namespace Raft.Actors.Node.Effects;
 

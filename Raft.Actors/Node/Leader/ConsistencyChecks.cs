@@ -5,6 +5,7 @@ using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Messages;
 
 namespace Raft.Actors.Node.Leader;
 

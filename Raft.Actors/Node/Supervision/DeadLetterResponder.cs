@@ -1,6 +1,6 @@
 using Akka.Event;
-using Raft.Actors.StateMachine;
-using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Workers;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Supervision;

@@ -1,5 +1,6 @@
 using System.Buffers;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine.Durable;

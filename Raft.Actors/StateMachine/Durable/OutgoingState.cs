@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine.Durable;

@@ -1,6 +1,6 @@
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Supervision;
-using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Messages;
 using Raft.Settings;
 
 namespace Raft.Tests.Node.Supervision;

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Backups;

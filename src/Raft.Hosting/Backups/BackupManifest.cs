@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
-using Raft.Actors.StateMachine.Integrity;
-using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.StateMachine.Backups;
+using Raft.Actors.Storage.Restore;
 
 namespace Raft.Backups;
 

@@ -1,4 +1,5 @@
 using Raft.Actors.Client;
+using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Partitions;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine;
+using Raft.Actors.StateMachine.Applying;
 using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.StateMachine.Typed;
 using Raft.Settings;

@@ -1,6 +1,6 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Files;
 using Raft.Actors.StateMachine.Outbox;
 using Raft.Settings;
 using Raft.TestKit.Journal;

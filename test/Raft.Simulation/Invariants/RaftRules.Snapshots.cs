@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Snapshots;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;

@@ -1,5 +1,5 @@
 using Raft.Actors.Node;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Files;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;

@@ -1,4 +1,5 @@
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Files;
+using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.Storage.Files;
 using static Raft.Simulation.Storage.StorageViolationException;
 

@@ -3,7 +3,7 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers;
 using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.Storage;
-using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport.Peers;
 using Raft.Partitions.Model;
 using Raft.Settings;

@@ -1,0 +1,438 @@
+using Akka.Event;
+using Raft.Actors.Api.Json;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Backups;
+using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Sessions;
+using Raft.Actors.StateMachine.Timers;
+using Raft.Actors.Storage.Log;
+using Raft.Actors.Storage.Restore;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
+
+namespace Raft.Actors.StateMachine.Applying;
+
+/// <summary>
+/// Applies committed entries in log order and in batches, and responds to their clients. Commands of client sessions are
+/// deduplicated.
+/// </summary>
+internal sealed class EntryApplier(
+    ReplicaContext replica, StateCondition condition, AppliedState state, TimedCommands timedCommands, ReplicaChecks checks,
+    StateWitnesses witnesses, LogReader reader)
+{
+    private readonly CommandBatch _batch = new(replica.Decoder.CaptureResult);
+    private readonly IRaftReply?[] _responses = new IRaftReply?[replica.Settings.StateMachineMaxBatchSize];
+
+    // The entries of the batch, because the node may evict them from the log at any time.
+    private readonly LogEntry?[] _entries = new LogEntry?[replica.Settings.StateMachineMaxBatchSize];
+
+    private readonly StateVerifier _verifier =
+        new(replica.Settings.Snapshots.IsEnabled ? replica.Settings.Snapshots.Verify : StateVerification.Off);
+
+    /// <summary>Applies committed entries, until one fails or has to be read from the journal.</summary>
+    public void ApplyBatches(ApplyCommitted committed, ref int nextReply)
+    {
+        while (state.LastApplied < committed.CommitIndex && condition.Fault is null && condition.Isolation is null)
+        {
+            _entries[0] = reader.Find(committed.Log, state.LastApplied + 1);
+            if (_entries[0] is null)
+            {
+                reader.Read(committed.Log, state.LastApplied + 1);
+                break;
+            }
+
+            var lastIndex = CollectBatch(committed, nextReply);
+            replica.Busy.BatchEnd = lastIndex;
+            if (condition.Fault is not null || condition.Isolation is not null || !TryApply(out var elapsed)
+                || !TryVerifyState(lastIndex))
+            {
+                break;
+            }
+
+            if (lastIndex == state.LastApplied)
+            {
+                throw new InvalidOperationException($"entry {lastIndex + 1} is waiting for a result that will never be produced");
+            }
+
+            // Before the responses, so that a health check that follows a write sees that write.
+            state.MeasureUsage();
+            var commands = _batch.Results.Length;
+            CompleteBatch(committed, lastIndex, ref nextReply);
+            state.ScheduleCommit();
+            replica.Metrics.RecordApplied(elapsed, commands);
+            timedCommands.Schedule();
+        }
+    }
+
+    public void DiscardBatch()
+    {
+        _batch.Clear();
+        Array.Clear(_responses);
+    }
+
+    /// <summary>Responds to the clients of an applied batch, and reports its last index to the node.</summary>
+    private void CompleteBatch(ApplyCommitted committed, long lastIndex, ref int nextReply)
+    {
+        // The application's state machine is not called here, so the clients and the node can continue on this thread.
+        using var turn = Turn.Begin();
+        var nextResult = 0;
+        for (var index = state.LastApplied + 1; index <= lastIndex; index++)
+        {
+            var entry = _entries[index - state.LastApplied - 1]!;
+            var response = _responses[index - state.LastApplied - 1] ?? Complete(entry, _batch.Results[nextResult++]);
+            if (nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == index)
+            {
+                committed.Replies[nextReply].Client.Tell(replica.Decoder.DecodeResponse(response, entry));
+                nextReply++;
+            }
+        }
+
+        _batch.Clear();
+        Array.Clear(_responses, 0, (int)(lastIndex - state.LastApplied));
+        Array.Clear(_entries, 0, (int)(lastIndex - state.LastApplied));
+        reader.ReleaseUpTo(lastIndex);
+        state.AdvanceTo(lastIndex, committed.Log.SlotAt(lastIndex).Term);
+        state.ReportApplied(state.LastApplied, state.LastAppliedTerm);
+    }
+
+    /// <summary>
+    /// Collects the commands of the next batch, and the responses to entries that the state machine does not execute.
+    /// </summary>
+    /// <returns>The index of the last entry in the batch.</returns>
+    private long CollectBatch(ApplyCommitted committed, int nextReply)
+    {
+        var limit = FindBatchLimit(committed);
+        var count = 0;
+        while (state.LastApplied + count < limit)
+        {
+            var entry = count == 0 ? _entries[0] : reader.Find(committed.Log, state.LastApplied + count + 1);
+            if (entry is null || (count > 0 && MustStartBatch(entry, committed)))
+            {
+                break;
+            }
+
+            _entries[count] = entry;
+            var hasClient = nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == entry.Index;
+            PendingReply? client = hasClient ? committed.Replies[nextReply++] : null;
+            var isCollected = count == 0
+                ? TryCollectFirst(entry, committed, client, out _responses[0])
+                : TryCollect(entry, committed, client, out _responses[count]);
+            if (!isCollected)
+            {
+                break;
+            }
+
+            count++;
+        }
+
+        return state.LastApplied + count;
+    }
+
+    /// <summary>Returns the highest index of the next batch. A batch that has failed before is applied entry by entry.</summary>
+    private long FindBatchLimit(ApplyCommitted committed)
+    {
+        var limit = Math.Min(committed.CommitIndex, state.LastApplied + _responses.Length);
+        if (replica.Failed is { } failed && state.LastApplied < failed.Last)
+        {
+            return Math.Min(limit, Math.Max(state.LastApplied + 1, failed.First - 1));
+        }
+
+        return limit;
+    }
+
+    /// <summary>
+    /// Returns whether an entry reads or changes the state while it is collected, so that all earlier commands must have been
+    /// applied. A skip does, because it may drop a timer.
+    /// </summary>
+    private bool MustStartBatch(LogEntry entry, ApplyCommitted committed) =>
+        committed.IsSkipped(entry)
+        || FindEpochCause(entry, committed.Log.SlotAt(entry.Index - 1).Term) is not null
+        || (entry.Kind == EntryKind.Configuration && state.Machine is IConfigurationObserver)
+        || entry.Kind is EntryKind.CompleteRestore or EntryKind.Witness
+        || IntegrityFormat.IsCheckEntry(entry);
+
+    /// <summary>Collects a batch's first entry, after the steps that need all earlier commands to be applied.</summary>
+    private bool TryCollectFirst(LogEntry entry, ApplyCommitted committed, PendingReply? client, out IRaftReply? response)
+    {
+        if (committed.IsSkipped(entry))
+        {
+            return TrySkip(entry, out response);
+        }
+
+        response = null;
+        if (FindEpochCause(entry, state.LastAppliedTerm) is { } cause && !TryStartEpoch(entry, cause))
+        {
+            return false;
+        }
+
+        if (entry.Kind == EntryKind.Configuration && !TryNotifyConfiguration(entry))
+        {
+            return false;
+        }
+
+        if (IntegrityFormat.IsCheckEntry(entry) && !checks.TryCheck(entry, committed))
+        {
+            return false;
+        }
+
+        return TryCollect(entry, committed, client, out response);
+    }
+
+    /// <summary>
+    /// Adds a command to the batch, or executes one of the library's entries and returns its response. Returns false if the entry
+    /// has failed, or must wait for the next batch.
+    /// </summary>
+    private bool TryCollect(LogEntry entry, ApplyCommitted committed, PendingReply? client, out IRaftReply? response)
+    {
+        if (entry.Kind == EntryKind.Configuration)
+        {
+            state.SetVersion(ConfigurationCodec.Decode(entry.Data).StateMachineVersion);
+            checks.EndDisputeIfRecovered(entry);
+        }
+
+        // Take the views before the entry advances the log time, because that commits an on-disk state.
+        response = entry.Kind == EntryKind.Witness ? witnesses.Witness(entry, committed.Journal) : null;
+        AdvanceLogTime(entry);
+        if (entry.Kind == EntryKind.CompleteRestore)
+        {
+            return TryReplace(entry, out response);
+        }
+
+        var verdict = Decide(entry);
+        if (verdict.Kind == SessionVerdictKind.Apply)
+        {
+            return TryDecode(entry, client?.Decoded, hasClient: client is not null);
+        }
+
+        response ??= verdict.Response;
+        return verdict.Kind != SessionVerdictKind.Wait;
+    }
+
+    private void AdvanceLogTime(LogEntry entry)
+    {
+        state.Sessions.Advance(entry);
+        state.Replacement.Advance(state.Sessions.Time);
+    }
+
+    /// <summary>
+    /// Skips an entry. A session's command is recorded as completed, because its client would otherwise resend it and crash
+    /// the state machines again. Returns false if the session's earlier commands must be applied first.
+    /// </summary>
+    private bool TrySkip(LogEntry entry, out IRaftReply? response)
+    {
+        AdvanceLogTime(entry);
+        response = new CommandSkipped(entry.Index);
+        if (entry.Kind == EntryKind.CompleteRestore)
+        {
+            // The client's next attempt would otherwise complete the same upload, and stop the state machines again.
+            state.Replacement.Reset();
+        }
+
+        if (entry is { Kind: EntryKind.Command, Data.IsObject: false })
+        {
+            ITimerQueue.Of(state.Machine)?.OnSkipped(entry.Data.Bytes, entry.Extensions);
+        }
+
+        if (entry is not { Kind: EntryKind.Command, Session: not null })
+        {
+            return true;
+        }
+
+        var verdict = state.Sessions.Decide(entry);
+        if (verdict.Kind == SessionVerdictKind.Apply)
+        {
+            state.Sessions.CompleteSkipped(entry);
+        }
+
+        response = verdict.Response ?? response;
+        return verdict.Kind != SessionVerdictKind.Wait;
+    }
+
+    /// <summary>
+    /// Replaces the state with an uploaded snapshot at the entry's index. Returns false if that fails, which faults this
+    /// replica.
+    /// </summary>
+    private bool TryReplace(LogEntry entry, out IRaftReply? response)
+    {
+        var backupTime = state.Replacement.LogTime;
+        try
+        {
+            // The restore was accepted by a leader with in-memory state. On-disk state does not persist the earlier steps of
+            // a restore, so a server with on-disk state would diverge.
+            response = state.Disk is null
+                ? state.Replacement.Complete(entry, state.Machine.BeginRestore)
+                : throw new NotSupportedException(StateReplacement.DurableStateUnsupported);
+            if (response is SnapshotRestored restored && restored.Index == entry.Index)
+            {
+                state.Sessions.SkipTo(backupTime);
+                state.StartEpoch(entry, EpochCause.Restore);
+            }
+
+            return true;
+        }
+        catch (Exception exception)
+        {
+            response = null;
+            replica.Control.Fail(new StateMachineFault(entry.Index, entry.Term, entry.Index, exception));
+            return false;
+        }
+    }
+
+    /// <summary>
+    /// Returns whether <c>RecoveryPlan</c> wrote an entry. An elected leader starts its term with a no-op, never with a
+    /// configuration.
+    /// </summary>
+    private static bool IsForcedRecovery(LogEntry entry, long previousTerm) =>
+        entry.Kind == EntryKind.Configuration && TermLimits.IsRecoveryBetween(previousTerm, entry.Term);
+
+    /// <summary>Returns why an entry starts an epoch, or null if it starts none. A restore starts its own.</summary>
+    private EpochCause? FindEpochCause(LogEntry entry, long previousTerm)
+    {
+        if (IsForcedRecovery(entry, previousTerm))
+        {
+            return EpochCause.Recovery;
+        }
+
+        // A new group cannot know whether it replaces a lost one. Its first entry has no timestamp, but its first leader's has.
+        var startsFirstEpoch = state.Sessions.RevisionOffset == 0 && entry.Timestamp > 0;
+        return startsFirstEpoch ? EpochCause.Bootstrap : null;
+    }
+
+    private bool TryStartEpoch(LogEntry entry, EpochCause cause)
+    {
+        try
+        {
+            state.StartEpoch(entry, cause);
+            return true;
+        }
+        catch (Exception exception)
+        {
+            replica.Control.Fail(new StateMachineFault(entry.Index, entry.Term, entry.Index, exception));
+            return false;
+        }
+    }
+
+    private bool TryNotifyConfiguration(LogEntry entry)
+    {
+        try
+        {
+            (state.Machine as IConfigurationObserver)?.OnConfiguration(entry.Index, ConfigurationCodec.Decode(entry.Data));
+            return true;
+        }
+        catch (Exception exception)
+        {
+            replica.Control.Fail(new StateMachineFault(entry.Index, entry.Term, entry.Index, exception));
+            return false;
+        }
+    }
+
+    private SessionVerdict Decide(LogEntry entry) => entry switch
+    {
+        { Kind: EntryKind.Command, Session: null } => SessionVerdict.Apply,
+        { Kind: EntryKind.Command or EntryKind.RegisterSession or EntryKind.KeepSessionAlive or EntryKind.CloseSession } =>
+            state.Sessions.Decide(entry),
+        { Kind: EntryKind.EraseResults } => state.Sessions.Decide(entry),
+        { Kind: EntryKind.BeginRestore or EntryKind.RestoreBlock } =>
+            SessionVerdict.Reply(
+                state.Replacement.ApplyStep(entry, state.Sessions.Time, state.Disk is null ? state.Machine.BeginRestore : null)),
+        _ => SessionVerdict.Reply(new Applied(entry.Index, entry.Term, null)),
+    };
+
+    private IRaftReply Complete(LogEntry entry, object? result)
+    {
+        if (result is CommandRejected rejected)
+        {
+            if (entry.Session is not null)
+            {
+                state.Sessions.CompleteSkipped(entry);
+            }
+
+            return new InvalidRequest(rejected.Reason);
+        }
+
+        if (entry.Session is not null)
+        {
+            state.Sessions.Complete(entry, result);
+        }
+
+        return new Applied(entry.Index, entry.Term, result);
+    }
+
+    private bool TryDecode(LogEntry entry, object? decoded, bool hasClient)
+    {
+        try
+        {
+            var command = replica.Decoder.DecodeCommand(entry, state.Version, decoded) with
+            {
+                LogTime = state.Sessions.Time,
+                RevisionOffset = state.Sessions.RevisionOffset,
+            };
+            _batch.Add(command, isResultNeeded: hasClient || entry.Session is not null);
+            return true;
+        }
+        catch (PayloadException exception)
+        {
+            replica.Control.Fail(new StateMachineFault(entry.Index, entry.Term, entry.Index, exception));
+            return false;
+        }
+    }
+
+    private bool TryApply(out TimeSpan elapsed)
+    {
+        var startedAt = ReadClock();
+        var fault = _batch.ApplyTo(state.Machine);
+        elapsed = ReadClock() - startedAt;
+        if (!_batch.Results.IsEmpty)
+        {
+            state.AddApplyTime(elapsed);
+        }
+
+        if (fault is null)
+        {
+            return true;
+        }
+
+        replica.Control.Fail(fault);
+        return false;
+    }
+
+    private TimeSpan ReadClock() => replica.ApplyClock?.Invoke() ?? replica.Clock.HighResMonotonicClock;
+
+    /// <summary>Verifies the state after a batch if that is due. Returns false if this has faulted the replica.</summary>
+    private bool TryVerifyState(long lastIndex)
+    {
+        if (state.Disk is not null || !_verifier.IsDueAfter(_batch.Results.Length, lastIndex))
+        {
+            return true;
+        }
+
+        RoundTripException? refusal;
+        try
+        {
+            refusal = _verifier.Verify(state.Machine);
+        }
+        catch (Exception failure)
+        {
+            // The application did not ask for this snapshot, so a failure counts only when one is due.
+            replica.Log.Info("Stopped verifying the state, because its snapshot failed: {Reason}", failure.Message);
+            return true;
+        }
+
+        if (refusal is not null && replica.Settings.Snapshots.Verify == StateVerification.Always)
+        {
+            var cause = new NotSupportedException(refusal.StateMessage, refusal);
+            replica.Control.Fail(new StateMachineFault(_entries[0]!.Index, _entries[0]!.Term, lastIndex, cause));
+            return false;
+        }
+
+        if (replica.Settings.Snapshots.Verify == StateVerification.Early)
+        {
+            replica.Node.Tell(new StateVerified(refusal?.StateMessage));
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,210 @@
+using Akka.Event;
+using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Sessions;
+using Raft.Actors.Storage.Restore;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Actors.StateMachine.Replica;
+
+/// <summary>
+/// The result of the applied entries: the application's state machine, the client sessions, and their position in the log.
+/// </summary>
+internal sealed class AppliedState(ReplicaContext replica, StateCondition condition)
+{
+    private bool _isCommitDue;
+    private long _lastSkip;
+    private TimeSpan _applyTime;
+
+    public IStateMachine Machine { get; private set; } = NewMachine(replica);
+
+    /// <summary>The state machine, if it keeps its state on disk.</summary>
+    public IDurableStateMachine? Disk { get; private set; }
+
+    public SessionTable Sessions { get; private set; } = new(replica.Codec);
+
+    public StateReplacement Replacement { get; private set; } = NewReplacement(replica);
+
+    public GroupIdentity Group { get; private set; }
+
+    public long LastApplied { get; private set; }
+
+    public long LastAppliedTerm { get; private set; }
+
+    public int Version { get; private set; }
+
+    /// <summary>
+    /// The last entry reported to the node as applied. On-disk state may be ahead of this entry, and even of the node's commit
+    /// index.
+    /// </summary>
+    public (long Index, long Term) Reported { get; private set; }
+
+    /// <summary>The term that this server leads; null if it is not the leader.</summary>
+    public long? LeaderTerm { get; set; }
+
+    /// <summary>Whether this server leads, and has applied everything that earlier leaders have committed.</summary>
+    public bool IsLeader => LeaderTerm == LastAppliedTerm;
+
+    public IOutboxQueue? Outbox => (Machine as ITypedSource)?.Outbox;
+
+    /// <summary>The commands to refuse; null unless the outbox is full.</summary>
+    public FullOutbox? FullOutbox { get; private set; }
+
+    public long Revision => LastApplied + Sessions.RevisionOffset;
+
+    public int SupportedVersion => (Machine as IVersionedStateMachine)?.SupportedVersion ?? 0;
+
+    public string StateMachineName => ServerBuilds.Describe(Machine, replica.Settings.StateMachineName).StateMachine;
+
+    public Bookmark Bookmark => new(Group, LastApplied, LastAppliedTerm, Version, _lastSkip);
+
+    public Lineage Lineage => new(Sessions.RevisionOffset, _lastSkip);
+
+    public static StateReplacement NewReplacement(ReplicaContext replica) =>
+        new(replica.Resources, failure => replica.Log.Warning(
+            "{Server} failed to stage a restore in {Directory}, and keeps it in memory: {Reason}",
+            replica.Settings.PersistenceId, replica.Resources.Directory, failure.Message));
+
+    public void AdvanceTo(long index, long term)
+    {
+        LastApplied = index;
+        LastAppliedTerm = term;
+    }
+
+    public void MoveTo(Bookmark bookmark)
+    {
+        AdvanceTo(bookmark.Index, bookmark.Term);
+        Group = bookmark.Group;
+        Version = bookmark.Version;
+        _lastSkip = bookmark.LastSkip;
+    }
+
+    public void AddApplyTime(TimeSpan elapsed) => _applyTime += elapsed;
+
+    public void SetVersion(int version) => Version = version;
+
+    public void RecordSkip(long index) => _lastSkip = Math.Max(_lastSkip, index);
+
+    public void ReplaceSessions(SessionTable sessions) => Sessions = sessions;
+
+    public void AdoptReplacement(StateReplacement replacement)
+    {
+        Replacement.Dispose();
+        Replacement = replacement;
+    }
+
+    /// <summary>
+    /// Binds the on-disk state to a group, and throws if the state belongs to another group. Such a state is never replaced,
+    /// because it may be the last copy of that group's data.
+    /// </summary>
+    public void BindToGroup(GroupIdentity group)
+    {
+        if (!Group.IsNone && Group != group)
+        {
+            throw new InvalidOperationException(
+                $"the state in {replica.Directory()} belongs to group {Group}, but the journal belongs to group {group}; "
+                + "restore the state's own journal, or move the state elsewhere "
+                + "(docs/guide/low-level-state-machines.md, Failures)");
+        }
+
+        Group = group;
+    }
+
+    public void UseDisk(IDurableStateMachine disk) => Disk = disk;
+
+    public void CloseDisk()
+    {
+        Disk!.Dispose();
+        Disk = null;
+    }
+
+    public void RecreateMachine() => Machine = NewMachine(replica);
+
+    /// <summary>
+    /// Schedules a commit of the on-disk state. One delayed commit covers many commands, because most of its cost is
+    /// independent of their number.
+    /// </summary>
+    public void ScheduleCommit()
+    {
+        if (Disk is not null && !_isCommitDue)
+        {
+            _isCommitDue = true;
+            if (!replica.Timers.IsTimerActive(ReplicaTick.Commit))
+            {
+                replica.Timers.StartSingleTimer(
+                    ReplicaTick.Commit, ReplicaTick.Commit, replica.Settings.StateMachineCommitInterval);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Commits the pending changes to the on-disk state. Does nothing after a fault, because the state machine may hold a
+    /// partially applied command.
+    /// </summary>
+    public void Commit()
+    {
+        if (_isCommitDue && condition.Fault is null)
+        {
+            _isCommitDue = false;
+            Disk!.Commit(Bookmark.Write(Sessions));
+        }
+    }
+
+    public void CancelCommit() => _isCommitDue = false;
+
+    public bool CanExport(ReadOnlyMemory<byte> selection) => selection.IsEmpty ? Disk is null : Machine is IBackupSource;
+
+    public IStateMachineSnapshot TakeView(ReadOnlyMemory<byte> selection) => selection.IsEmpty
+        ? Machine.TakeSnapshot()
+        : ((IBackupSource)Machine).TakeBackup(selection, LastApplied, Sessions.Time);
+
+    public void ReportApplied(long index, long term)
+    {
+        Reported = (index, term);
+        var removalCheck = (Machine as IRemovalGuard)?.CreateRemovalCheck();
+        replica.Node.Tell(new AppliedUpTo(index, Replacement.Status)
+        {
+            RemovalCheck = removalCheck,
+            FullOutbox = FullOutbox,
+            ApplyTime = _applyTime,
+            IsStaging = Replacement.Bytes > 0 || Machine is IStagingStateMachine { IsStaging: true },
+        });
+    }
+
+    public void CountAsReported(SnapshotDescriptor restored)
+    {
+        if (restored.Index > Reported.Index)
+        {
+            Reported = (restored.Index, restored.Term);
+        }
+    }
+
+    /// <summary>Measures how much of its quota and of its outbox the state uses.</summary>
+    public void MeasureUsage()
+    {
+        replica.Metrics.Quota = (Machine as IQuotaReporter)?.Quota;
+        FullOutbox = Outbox is { Level: var level } outbox && level.Bytes >= replica.Settings.Outbox.MaxBytes
+            ? new FullOutbox(new OutboxFull(level.Count, level.Bytes), [.. outbox.Senders])
+            : null;
+    }
+
+    /// <summary>Reports that the state was replaced. The change feed has then missed the commands up to its revision.</summary>
+    public void NotifyRestored()
+    {
+        (Machine as IRestoreObserver)?.OnRestored(Revision);
+        replica.Changes?.Restored(Revision);
+    }
+
+    public void StartEpoch(LogEntry entry, EpochCause cause)
+    {
+        var epoch = Sessions.StartEpoch(entry, cause);
+
+        // The feed comes first, because a state machine may pass the epoch on to it as a restore.
+        replica.Changes?.StartEpoch(epoch);
+        epoch.StartIn(Machine);
+    }
+
+    public void PublishDispute() => replica.Node.Tell(new DisputeChanged(Sessions.Dispute?.Check, Sessions.ConfirmedBuild));
+
+    private static IStateMachine NewMachine(ReplicaContext replica) =>
+        TypedStateMachine.Attach(replica.Factory(), replica.Changes, replica.Settings);
+}

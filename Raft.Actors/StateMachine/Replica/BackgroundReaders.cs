@@ -1,0 +1,84 @@
+using Akka.Event;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.StateMachine.Workers;
+
+namespace Raft.Actors.StateMachine.Replica;
+
+/// <summary>Opens views of the state, and tracks the child actors that read them on other threads.</summary>
+internal sealed class BackgroundReaders(ReplicaContext replica, AppliedState state)
+{
+    // The child actors that read the state in the background. Each is removed when it terminates.
+    private readonly HashSet<IActorRef> _readers = [];
+    private long _readersStarted;
+
+    public bool IsReading => _readers.Count > 0;
+
+    /// <summary>
+    /// Whether the state corresponds exactly to the applied index. A state machine that persists its own state without
+    /// implementing <see cref="IDurableStateMachine"/> may be ahead of that index.
+    /// </summary>
+    private bool IsAtAppliedIndex => state.Disk is not null || replica.Settings.Snapshots.RestoreOnStart;
+
+    /// <summary>Takes a canonical snapshot for hashing. Returns null if the state machine provides none.</summary>
+    /// <param name="isHashable">Whether the state has a canonical snapshot; null if taking a snapshot failed.</param>
+    /// <param name="selection">See <see cref="OpenExport.Selection"/>.</param>
+    public ICanonicalSnapshot? TakeCanonicalSnapshot(out bool? isHashable, ReadOnlyMemory<byte> selection = default)
+    {
+        isHashable = false;
+        if (!IsAtAppliedIndex)
+        {
+            return null;
+        }
+
+        state.Commit();
+        try
+        {
+            var snapshot = state.TakeView(selection);
+            isHashable = snapshot is ICanonicalSnapshot;
+            if (snapshot is not ICanonicalSnapshot)
+            {
+                snapshot.Dispose();
+            }
+
+            return snapshot as ICanonicalSnapshot;
+        }
+        catch (Exception exception)
+        {
+            isHashable = null;
+            OnReadFailed("hash", exception);
+            return null;
+        }
+    }
+
+    public IActorRef Start(IEnumerable<long> steps, IDisposable? resource, long bytesPerSecond)
+    {
+        var props = Props.Create(() => new PacedReader(steps, resource, bytesPerSecond)).On(DiskWorkers.Dispatcher);
+        return SpawnNumbered(props, "reader");
+    }
+
+    public IActorRef SpawnNumbered(Props props, string kind) => Spawn(props, $"{kind}-{++_readersStarted}");
+
+    public IActorRef Spawn(Props props, string name)
+    {
+        var reader = replica.Actor.Watch(replica.Actor.ActorOf(props, name));
+        _readers.Add(reader);
+        return reader;
+    }
+
+    public IEnumerable<IActorRef> Named(string prefix) =>
+        _readers.Where(reader => reader.Path.Name.StartsWith(prefix, StringComparison.Ordinal));
+
+    public bool TryForget(IActorRef ended) => _readers.Remove(ended);
+
+    public void OnReadFailed(string verb, Exception? failure)
+    {
+        if (failure is StateDamagedException damage)
+        {
+            replica.Control.ReportDamage(damage);
+        }
+        else if (failure is not null)
+        {
+            replica.Log.Warning(failure, "{Server} failed to {Verb} its state", replica.Settings.PersistenceId, verb);
+        }
+    }
+}

@@ -1,0 +1,158 @@
+using Akka.Event;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Common.Logging;
+using Raft.Actors.StateMachine.Replica;
+
+namespace Raft.Actors.StateMachine.Timers;
+
+/// <summary>
+/// To the state machine actor: the node's response to the last of the timed commands that were proposed together.
+/// </summary>
+internal sealed record TimedCommandEnded(Apply Command, object Response) : IDeadLetterSuppression;
+
+/// <summary>Proposes the commands that the state machine has scheduled for itself, while this server leads.</summary>
+internal sealed class TimedCommands(ReplicaContext replica, StateCondition condition, AppliedState state)
+{
+    // Timers that are due together share journal writes, but must leave room for the clients' commands.
+    private const int MaxInFlight = 128;
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+
+    private readonly LogRateLimiter _logLimiter = new();
+
+    // The last proposal, until it has taken effect or the retry interval has passed. Nothing else is proposed meanwhile.
+    private (Apply Command, long Due, bool WasOverdue)? _proposed;
+
+    private long ClockOffset => state.Sessions.Timestamp - state.Sessions.Time;
+
+    // A timer's command may send messages, so timers wait while the outbox is full.
+    private ITimerQueue? Timers => state.IsLeader && condition is { Fault: null, IsFetching: false, Isolation: null }
+        && state.FullOutbox is null
+            ? ITimerQueue.Of(state.Machine)
+            : null;
+
+    /// <summary>Proposes the timed commands that are overdue, or else waits for the next one.</summary>
+    public void Schedule()
+    {
+        if (Timers is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
+        {
+            _proposed = null;
+            replica.Metrics.TimerFailure = null;
+            replica.Timers.Cancel(ReplicaTick.CommandDue);
+            return;
+        }
+
+        if (_proposed is not null)
+        {
+            return;
+        }
+
+        // Each batch restarts the wait, so in a busy group it never ends. There the entries advance the log time instead.
+        if (due <= state.Sessions.Time)
+        {
+            Propose(timers, due);
+            return;
+        }
+
+        replica.Metrics.TimerFailure = null;
+
+        // Log time advances only when an entry is applied, so the wait is measured from the last applied entry.
+        Wait(IsWithinInterval(due) ? TimeSpan.FromMilliseconds(due - state.Sessions.Time) : replica.Settings.LogTimeInterval);
+    }
+
+    /// <summary>
+    /// Proposes the timed commands that are due. If none is, proposes a barrier instead to record the elapsed log time, because a
+    /// new leader continues from the last entry's log time.
+    /// </summary>
+    public void OnCommandDue()
+    {
+        _proposed = null;
+        if (Timers is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
+        {
+            return;
+        }
+
+        if (IsWithinInterval(due))
+        {
+            Propose(timers, due);
+            return;
+        }
+
+        replica.Node.Tell(new CommandDue(new ApplyBarrier { EnqueueTimeout = TimeSpan.Zero }), ActorRefs.Nobody);
+        Wait(RetryInterval);
+    }
+
+    public void OnEnded(TimedCommandEnded ended)
+    {
+        if (_proposed is not var (command, due, wasOverdue) || !ReferenceEquals(command, ended.Command))
+        {
+            return;
+        }
+
+        switch (ended.Response)
+        {
+            case RaftFailure { IsPermanent: true } failure:
+                ReportFailure(failure.Message);
+                break;
+            case Applied when wasOverdue && IsNext(command, due):
+                ReportFailure("it was applied, but is still the next one; handle it in Apply, and then change Next");
+                break;
+            case Applied:
+                _proposed = null;
+                replica.Metrics.TimerFailure = null;
+                Schedule();
+                break;
+        }
+    }
+
+    private bool IsNext(Apply command, long due)
+    {
+        if (Timers is not { } timers || timers.GetNextDue(ClockOffset) != due)
+        {
+            return false;
+        }
+
+        try
+        {
+            return timers.GetDue(due, ClockOffset).Take(MaxInFlight).Any(next => AreEqual(next, command));
+        }
+        catch (PayloadException)
+        {
+            // The applied command was serializable, so this is another one. Its proposal reports the problem.
+            return false;
+        }
+    }
+
+    private bool AreEqual(Apply one, Apply other) => one.Extensions.Span.SequenceEqual(other.Extensions.Span)
+        && replica.Codec.Encode(one.Command).Bytes.Span.SequenceEqual(replica.Codec.Encode(other.Command).Bytes.Span);
+
+    private bool IsWithinInterval(long due) =>
+        due <= state.Sessions.Time + (long)replica.Settings.LogTimeInterval.TotalMilliseconds;
+
+    private void Propose(ITimerQueue timers, long due)
+    {
+        var commands = timers.GetDue(Math.Max(due, state.Sessions.Time), ClockOffset).Take(MaxInFlight).ToList();
+        if (commands is [.., var last])
+        {
+            var replyTo = new WrappingRef(replica.Self, "timers", response => new TimedCommandEnded(last, response));
+            CommandDue.SendAll(replica.Node, commands, replyTo);
+            _proposed = (last, due, due <= state.Sessions.Time);
+        }
+
+        // The leader may be overloaded, or may be transferring its leadership.
+        Wait(RetryInterval);
+    }
+
+    private void Wait(TimeSpan time) => replica.Timers.StartSingleTimer(ReplicaTick.CommandDue, ReplicaTick.CommandDue, time);
+
+    private void ReportFailure(string reason)
+    {
+        replica.Metrics.TimerFailure = reason;
+        if (_logLimiter.ShouldLog(replica.Clock.HighResMonotonicClock, out _))
+        {
+            replica.Log.Warning(
+                "{Server} failed to fire a timed command, and repeats it every second: {Reason}",
+                replica.Settings.PersistenceId, reason);
+        }
+    }
+}

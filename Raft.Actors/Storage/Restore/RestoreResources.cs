@@ -1,0 +1,36 @@
+namespace Raft.Actors.Storage.Restore;
+
+/// <summary>The disk and the memory that a replica uses for a manual restore.</summary>
+/// <param name="Directory">The directory for the upload; null to keep it in memory.</param>
+/// <param name="FindHeapShortage">Returns why the heap has no room for this many more bytes, or null if it has.</param>
+internal sealed record RestoreResources(string? Directory, Func<long, string?> FindHeapShortage)
+{
+    // The rest of the heap is for the logs, for requests, and for the garbage collector's work.
+    private const int MaxHeapPercent = 85;
+
+    // Garbage counts as used until it is collected. The gap between the two limits keeps forced collections rare.
+    private const int CollectAtPercent = 90;
+
+    /// <summary>Resources that do not depend on the machine, for tests and simulations.</summary>
+    public static RestoreResources Unlimited { get; } = new(null, static _ => null);
+
+    /// <summary>Returns the resources of a real server: its directory, and this process's heap.</summary>
+    public static RestoreResources In(string directory) => new(directory, FindProcessHeapShortage);
+
+    private static string? FindProcessHeapShortage(long bytes)
+    {
+        var limit = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        if (bytes <= (limit / 100 * CollectAtPercent) - GC.GetTotalMemory(forceFullCollection: false))
+        {
+            return null;
+        }
+
+        GC.Collect();
+        var needed = GC.GetTotalMemory(forceFullCollection: false) + bytes;
+        return needed <= limit / 100 * MaxHeapPercent
+            ? null
+            : $"the restored state does not fit into memory beside the current one: they need at least {needed} bytes, which is "
+                + $"over {MaxHeapPercent}% of the heap limit of {limit}. Raise the limit, restore fewer groups or partitions at "
+                + "a time, or restore into empty servers";
+    }
+}

@@ -1,0 +1,362 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Actors.Storage.Restore;
+
+/// <summary>
+/// Accumulates the committed chunks of a manual restore. Like the session table, it is replicated state: only log entries
+/// change it, and it is identical on every server. Snapshots include it, so the log can be compacted during a restore of any
+/// size.
+/// </summary>
+/// <remarks>
+/// A replica prepares the new state while the chunks arrive, which shows that it is readable and fits. The prepared state is not
+/// replicated: a replica without one reads the upload when it is asked or applies the completion entry, with the same result.
+/// </remarks>
+/// <param name="resources">The disk and the memory to use.</param>
+/// <param name="onWriteFailed">Reports that an upload cannot be written to disk.</param>
+internal sealed class StateReplacement(RestoreResources resources, Action<Exception> onWriteFailed) : IDisposable
+{
+    /// <summary>The reason given when a manual restore is refused for a durable state machine.</summary>
+    public const string DurableStateUnsupported =
+        "a durable state machine does not support a manual restore, which builds a second state; import the data with "
+            + "commands instead";
+
+    /// <summary>The log time, in milliseconds, after which a restore without progress gives way to another.</summary>
+    public const long IdleTimeoutMilliseconds = 60_000;
+
+    /// <summary>
+    /// The log time, in milliseconds, after which a restore without progress is abandoned. It is long, because a complete upload
+    /// waits until all other groups of its archive are prepared.
+    /// </summary>
+    public const long ExpiryMilliseconds = 30 * 60_000;
+
+    private const byte Version = 1;
+
+    private BeginRestore? _target;
+    private StagedUpload? _upload;
+    private PreparedState? _prepared;
+    private RestoreRefused? _refusal;
+    private long _id;
+    private long _touchedAt;
+
+    // The last completed restore, retained so that a retry receives the same response.
+    private long _completedId;
+    private SnapshotRestored? _completed;
+
+    /// <summary>The number of bytes received.</summary>
+    public long Bytes => _upload?.Length ?? 0;
+
+    /// <inheritdoc cref="BeginRestore.LogTime"/>
+    public long LogTime => _target?.LogTime ?? 0;
+
+    /// <summary>The status of the restore in progress, or null if there is none.</summary>
+    public RestoreStatus? Status => _target is { } target ? new RestoreStatus(_id, Bytes, target.Bytes) : null;
+
+    /// <summary>Abandons the restore if it has been idle for too long. Call it for every entry.</summary>
+    /// <param name="time">The current log time, in milliseconds.</param>
+    public void Advance(long time)
+    {
+        if (_target is not null && time - _touchedAt > ExpiryMilliseconds)
+        {
+            Reset();
+        }
+        else if (IsReceiving(_id) && time - _touchedAt > IdleTimeoutMilliseconds)
+        {
+            DiscardPrepared();
+        }
+    }
+
+    /// <summary>
+    /// Applies an entry that starts a restore, adds a chunk to it, or cancels it. None of them affects the state.
+    /// </summary>
+    /// <param name="entry">The committed entry.</param>
+    /// <param name="time">The current log time, in milliseconds.</param>
+    /// <param name="beginRestore">Starts a restore in the state machine; null to prepare nothing yet.</param>
+    public IRaftReply ApplyStep(LogEntry entry, long time, Func<IStateMachineRestore>? beginRestore = null) =>
+        RestoreFormat.Decode(entry.Kind, entry.Data) switch
+        {
+            BeginRestore begin => Begin(entry.Index, begin, time),
+            RestoreBlock block => Add(block, time, beginRestore),
+            CancelRestore cancel => Cancel(cancel.RestoreId),
+            var step => throw new InvalidOperationException($"unexpected restore step {step}"),
+        };
+
+    /// <summary>Returns how far this replica is from being able to complete a restore, or why it never will be.</summary>
+    public IRaftReply GetReadiness(long id)
+    {
+        if (IsReceiving(id))
+        {
+            return new RestorePreparing(id + Bytes);
+        }
+
+        if ((GetEarlyResponse(id) ?? _refusal) is { } response)
+        {
+            return response as RestoreRefused ?? new RestoreRefused($"another client completed restore {id}", Outcome.Unknown);
+        }
+
+        return _prepared is { IsReady: true }
+            ? new RestorePrepared()
+            : new RestorePreparing(id + Bytes + (_prepared?.BytesRead ?? 0));
+    }
+
+    /// <summary>Performs the next step of preparing a complete upload's state. It never changes the current state.</summary>
+    /// <param name="id">The id of the restore.</param>
+    /// <param name="begin">Starts a restore in the state machine.</param>
+    /// <returns>Whether more steps remain.</returns>
+    public bool Prepare(long id, Func<IStateMachineRestore> begin)
+    {
+        if (IsReceiving(id) || GetReadiness(id) is not RestorePreparing)
+        {
+            return false;
+        }
+
+        ContinuePreparing(begin, prepared => prepared.Step(_upload!));
+        return _prepared is { IsReady: false };
+    }
+
+    /// <summary>
+    /// Decides, after <see cref="Prepare"/>, whether the leader proposes completion. Only this replica's own findings prevent it.
+    /// All other decisions are left to the log, because a deposed leader may have a stale view of the restore.
+    /// </summary>
+    public ReplacementChecked Check(long id)
+    {
+        if (IsReceiving(id))
+        {
+            var missing = new Unavailable("this server is missing chunks of the snapshot; they may still be in flight");
+            return new ReplacementChecked(id, missing, IsValidated: false);
+        }
+
+        return new ReplacementChecked(id, id == _id ? _refusal : null, GetReadiness(id) is RestorePrepared);
+    }
+
+    /// <summary>Releases the prepared state, and keeps the upload.</summary>
+    public void DiscardPrepared()
+    {
+        using var prepared = _prepared;
+        _prepared = null;
+        _refusal = null;
+    }
+
+    /// <summary>Ends the restore in progress, and releases its disk space and memory.</summary>
+    public void Reset()
+    {
+        using var upload = _upload;
+        _upload = null;
+        _target = null;
+        _id = 0;
+        DiscardPrepared();
+    }
+
+    public void Dispose() => Reset();
+
+    /// <summary>
+    /// Completes a restore by replacing the state machine's state. An exception from the state machine propagates, and the
+    /// replica's state can then no longer be trusted.
+    /// </summary>
+    /// <param name="entry">The committed completion entry.</param>
+    /// <param name="begin">Starts a restore in the state machine.</param>
+    public IRaftReply Complete(LogEntry entry, Func<IStateMachineRestore> begin)
+    {
+        var step = (CompleteRestore)RestoreFormat.Decode(entry.Kind, entry.Data);
+        if (GetEarlyResponse(step.RestoreId) is { } earlyResponse)
+        {
+            return earlyResponse;
+        }
+
+        if (!step.IsChecked)
+        {
+            return new RestoreRefused(
+                "the upload was incomplete when completion was requested; retry the request", Outcome.NotDone);
+        }
+
+        if (_prepared is { IsOutdated: true })
+        {
+            DiscardPrepared();
+        }
+
+        _prepared ??= new PreparedState(begin());
+        _prepared.Install(_upload!);
+        _completedId = _id;
+        _completed = new SnapshotRestored(entry.Index, entry.Term, Bytes);
+        Reset();
+        return _completed;
+    }
+
+    /// <summary>
+    /// Serializes the progress of the manual restore as snapshot blocks, which later log entries do not modify. Returns
+    /// null if no restore is in progress and none has completed.
+    /// </summary>
+    public IStateMachineSnapshot? Write()
+    {
+        if (_target is null && _completed is null)
+        {
+            return null;
+        }
+
+        var writer = new WireWriter(64);
+        writer.Byte(Version);
+        writer.Index(_completedId);
+        RestoreFormat.Write(ref writer, _completed ?? new SnapshotRestored(0, 0, 0));
+        writer.Index(_id);
+        RestoreFormat.Write(ref writer, _target ?? new BeginRestore(0, 0));
+        writer.Index(_touchedAt);
+        return new View(writer.ToArray(), _upload?.TakeSnapshot());
+    }
+
+    /// <summary>Reads the next block produced by <see cref="Write"/>. The caller may reuse the buffer afterwards.</summary>
+    /// <exception cref="MalformedMessageException">The block is malformed.</exception>
+    public void Read(ReadOnlyMemory<byte> block)
+    {
+        if (_target is not null)
+        {
+            Append(block);
+            return;
+        }
+
+        var reader = new WireReader(block);
+        JournalFormat.CheckVersion(reader.Byte(), Version, "a restore");
+        _completedId = reader.Index();
+        _completed = RestoreFormat.ReadRestored(ref reader);
+        _completed = _completedId == 0 ? null : _completed;
+        _id = reader.Index();
+        _target = RestoreFormat.ReadBegin(ref reader);
+        _target = _id == 0 ? null : _target;
+        _touchedAt = reader.Index();
+        reader.End();
+    }
+
+    private IRaftReply Begin(long id, BeginRestore begin, long time)
+    {
+        if (_target == begin)
+        {
+            _touchedAt = time;
+            _refusal = null;
+            return new RestoreBegun(_id, Bytes);
+        }
+
+        if (_target is not null && time - _touchedAt <= IdleTimeoutMilliseconds)
+        {
+            return new RestoreRefused(
+                $"restore {_id} is already in progress; "
+                    + $"it gives way after {IdleTimeoutMilliseconds / 1000} s without progress",
+                Outcome.NotDone)
+            {
+                IsBusy = true,
+            };
+        }
+
+        Reset();
+        _id = id;
+        _target = begin;
+        _touchedAt = time;
+        return new RestoreBegun(id, 0);
+    }
+
+    private IRaftReply Add(RestoreBlock block, long time, Func<IStateMachineRestore>? begin)
+    {
+        if (_target is not { } target || block.RestoreId != _id)
+        {
+            return NotInProgress(block.RestoreId);
+        }
+
+        _touchedAt = time;
+        if (block.Offset == Bytes && block.Bytes.Length <= target.Bytes - Bytes)
+        {
+            Append(block.Bytes);
+            if (begin is not null && block.Offset == (_prepared?.BytesRead ?? 0))
+            {
+                ContinuePreparing(begin, prepared => prepared.Add(block.Bytes));
+            }
+        }
+
+        return new RestoreBlockAccepted(_id, Bytes);
+    }
+
+    private RestoreCancelled Cancel(long id)
+    {
+        if (id == _id)
+        {
+            Reset();
+        }
+
+        return new RestoreCancelled();
+    }
+
+    private void Append(ReadOnlyMemory<byte> chunk)
+    {
+        _upload ??= new StagedUpload(resources.Directory, onWriteFailed);
+        _upload.Append(chunk.Span);
+    }
+
+    private bool IsReceiving(long id) => id == _id && Bytes < _target?.Bytes;
+
+    private void ContinuePreparing(Func<IStateMachineRestore> begin, Action<PreparedState> step)
+    {
+        if (TryStep(begin, step) is { } problem)
+        {
+            DiscardPrepared();
+            _refusal = new RestoreRefused(problem, Outcome.NotDone);
+        }
+    }
+
+    /// <summary>Reads more of the upload, and returns why its state cannot be used, or null.</summary>
+    private string? TryStep(Func<IStateMachineRestore> begin, Action<PreparedState> step)
+    {
+        try
+        {
+            _prepared ??= new PreparedState(begin());
+            step(_prepared);
+            return resources.FindHeapShortage(0);
+        }
+        catch (MalformedMessageException exception)
+        {
+            return $"the data is not a valid snapshot: {exception.Message}";
+        }
+        catch (OutOfMemoryException)
+        {
+            return "the restored state does not fit into memory beside the current one; raise the heap limit";
+        }
+        catch (Exception exception)
+        {
+            // Any exception is safe to catch, because only Complete changes the state.
+            return $"the state machine cannot read the snapshot: {exception.Message}";
+        }
+    }
+
+    /// <summary>
+    /// Returns the response for a restore that cannot be completed or is already complete, or null if completion should
+    /// proceed. The result is the same on every server.
+    /// </summary>
+    private IRaftReply? GetEarlyResponse(long id)
+    {
+        if (_completed is not null && id == _completedId)
+        {
+            return _completed;
+        }
+
+        if (_target is not { } target || id != _id)
+        {
+            return NotInProgress(id);
+        }
+
+        if (Bytes < target.Bytes)
+        {
+            return new RestoreRefused($"only {Bytes} of {target.Bytes} bytes were received", Outcome.NotDone);
+        }
+
+        return _upload?.Checksum == target.Checksum
+            ? null
+            : new RestoreRefused(
+                $"the snapshot's checksum is {_upload?.Checksum:X8}, expected {target.Checksum:X8}", Outcome.NotDone);
+    }
+
+    private RestoreRefused NotInProgress(long id) =>
+        new($"restore {id} is not in progress", id < _completedId ? Outcome.Unknown : Outcome.NotDone);
+
+    private sealed class View(byte[] header, IStateMachineSnapshot? upload) : IStateMachineSnapshot
+    {
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => (upload?.Blocks() ?? []).Prepend(header);
+
+        public void Dispose() => upload?.Dispose();
+    }
+}
