@@ -4,7 +4,7 @@ using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
 using Raft.Backups;
 using Raft.Settings;
-using Raft.Tests.Backups;
+using Raft.Tests.Hosting.Backups;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Fuzz;

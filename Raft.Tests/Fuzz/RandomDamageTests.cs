@@ -10,7 +10,7 @@ using Raft.Persistence.Messages;
 using Raft.Persistence.Store.Sqlite;
 using Raft.Settings;
 using Raft.TestKit.World;
-using Raft.Tests.Backups;
+using Raft.Tests.Hosting.Backups;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Store;
 using Raft.Tests.Processes;

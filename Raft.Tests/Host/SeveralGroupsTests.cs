@@ -3,6 +3,7 @@ using System.Text.Json;
 using Akka.Configuration;
 using Raft.Commands;
 using Raft.Host.Settings;
+using Raft.Tests.Host.Http;
 
 namespace Raft.Tests.Host;
 

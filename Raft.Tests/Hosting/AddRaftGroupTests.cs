@@ -10,6 +10,7 @@ using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using Raft.Actors.Transport.Tls;
 using Raft.Hosting;
+using Raft.Tests.Hosting.Configuration;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

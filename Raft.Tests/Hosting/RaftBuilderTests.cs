@@ -11,7 +11,7 @@ using Raft.Partitions;
 using Raft.Persistence;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Persistence.Plugin;
+using Raft.Tests.Persistence;
 using Raft.Tests.Processes;
 using Counter = Raft.Tests.Hosting.BinaryCounter;
 

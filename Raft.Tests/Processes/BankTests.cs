@@ -5,7 +5,7 @@ using Akka.Persistence.Query;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Persistence.Plugin;
+using Raft.Tests.Persistence;
 using ShardedBank;
 
 namespace Raft.Tests.Processes;

@@ -1,6 +1,6 @@
 using System.Globalization;
+using Raft.Tests.Actors.Transport.Filtering;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Remoting.Filtering;
 
 namespace Raft.Tests.Processes;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Raft.Settings;
+using Raft.Tests.Actors.Storage;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Storage;
 
 namespace Raft.Tests.Processes;
 

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Hosting;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Persistence;
 using Raft.Tests.Persistence.Migration;
-using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Processes;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Tests.Actors.Protocol.Serialization;
 using Raft.Tests.Documentation;
-using Raft.Tests.Serialization;
 
 namespace Raft.Tests.Processes;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Fuzz.Inputs;
+using Raft.Tests.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Serialization;
 
 namespace Raft.Tests.Processes;
 

@@ -3,7 +3,6 @@ using Akka.Persistence.Query;
 using Akka.Streams.Dsl;
 using Raft.Persistence;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Persistence.Migration;
 

@@ -9,7 +9,6 @@ using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Settings;
-using Raft.Tests.Persistence.Plugin;
 using Raft.Tests.Persistence.Store;
 
 namespace Raft.Tests.Persistence.Migration;

@@ -3,7 +3,6 @@ using Raft.Actors.Client;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Query;
-using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Persistence.Migration;
 

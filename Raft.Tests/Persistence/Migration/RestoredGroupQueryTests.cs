@@ -5,7 +5,6 @@ using Akka.Streams;
 using Akka.Streams.Dsl;
 using Raft.Persistence;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Persistence.Migration;
 

@@ -1,7 +1,6 @@
 using Raft.Persistence.Messages;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Persistence.Plugin;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Persistence.Migration;

@@ -3,7 +3,6 @@ using Akka.Persistence.Query;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
-using Raft.Tests.Persistence.Plugin;
 using static Raft.Tests.Persistence.Migration.SqlJournals;
 
 namespace Raft.Tests.Persistence.Migration;

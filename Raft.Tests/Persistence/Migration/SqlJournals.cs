@@ -6,7 +6,6 @@ using Microsoft.Data.Sqlite;
 using Raft.Persistence;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Persistence.Migration;
 

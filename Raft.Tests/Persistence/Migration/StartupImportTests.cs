@@ -11,7 +11,6 @@ using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Persistence.Plugin;
 using Raft.Tests.Processes;
 using static Raft.Tests.Persistence.Migration.SqlJournals;
 

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting;
-using Raft.Tests.Persistence.Plugin;
+using Raft.Tests.Persistence;
 
 namespace Raft.Tests.Processes.Applications;
 

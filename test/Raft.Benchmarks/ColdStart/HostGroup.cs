@@ -1,6 +1,6 @@
 using Raft.Benchmarks.Processes;
 using Raft.Settings;
-using Raft.Tests.Remoting;
+using Raft.Tests.Actors.Transport;
 
 namespace Raft.Benchmarks.ColdStart;
 

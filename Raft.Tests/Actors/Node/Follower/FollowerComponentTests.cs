@@ -1,0 +1,114 @@
+using Raft.Actors.Node.Follower;
+using Raft.Actors.Node.State;
+using Raft.Actors.StateMachine.Messages;
+using static Raft.Tests.Infrastructure.LogBuilder;
+
+namespace Raft.Tests.Actors.Node.Follower;
+
+/// <summary>Tests the components of a follower whose leader is n2.</summary>
+public sealed class FollowerComponentTests
+{
+    private readonly NodeComponentFixture _fixture = new("apply-on-follower = forward");
+    private readonly AppendEntriesHandler _appendHandler;
+    private readonly FollowerReadHandler _readHandler;
+
+    public FollowerComponentTests()
+    {
+        State.Leader.Set(Server2);
+        var quiescence = new FollowerQuiescence(State, Effects, _fixture.Serving, _fixture.Snapshots);
+        _appendHandler = new AppendEntriesHandler(
+            State, Effects, _fixture.Machine, _fixture.Serving, _fixture.Retained, _fixture.Snapshots, quiescence, static () => 0);
+        _readHandler = new FollowerReadHandler(State, Effects, _fixture.Machine, _fixture.Serving, firstSequence: 100);
+    }
+
+    private NodeState State => _fixture.State;
+
+    private RecordingEffects Effects => _fixture.Effects;
+
+    private PeerHeader Leader => _fixture.HeaderFrom(Server2);
+
+    [Fact]
+    public void Entries_are_committed_and_acknowledged_in_one_response_after_the_flush()
+    {
+        _appendHandler.OnAppendEntries(new AppendEntries(Leader, 1, 1, 1, Entries(2, 2), 9));
+        _appendHandler.OnAppendEntries(new AppendEntries(Leader, 2, 2, 2, Entries(3, 2), 9));
+        Assert.Equal((0, 0), (Effects.Take<AppendEntriesResponse>().Length, State.CommitIndex));
+        _fixture.FlushJournal();
+        Assert.Equal((3, 3), (Effects.TakeSingle<AppendEntriesResponse>().MatchIndex, State.CommitIndex));
+    }
+
+    [Fact]
+    public void Log_conflict_is_rejected_and_the_retry_overwrites_the_conflicting_entries()
+    {
+        _fixture.AppendUpTo(4);
+        State.SetTermAndVote(3, default);
+        Effects.RecordInfo();
+        _appendHandler.OnAppendEntries(new AppendEntries(Leader, 1, 3, 3, [], 0));
+        Assert.True(Effects.TakeSingle<AppendEntriesResponse>() is { Success: false, ConflictTerm: 2, ConflictIndex: 2 });
+        Assert.Contains(Effects.Logged, static line => line.Contains("rejected entries after 3/3 from n2"));
+        _appendHandler.OnAppendEntries(new AppendEntries(Leader, 2, 1, 1, Entries(2, 2, 3), 0));
+        Assert.Equal([1, 2, 3], TermsOf(State.Log.View));
+    }
+
+    /// <summary>Product seed 5433: the group was recovered by force from a server that lagged behind this one.</summary>
+    [Fact]
+    public void Leader_of_another_history_is_detected_before_the_start_of_the_log()
+    {
+        _fixture.AppendUpTo(9);
+        _fixture.ApplyUpTo(9);
+        State.Log.CompactTo(8);
+        State.SetTermAndVote(7, default);
+
+        Assert.Throws<SafetyBrokenException>(() => _appendHandler.OnAppendEntries(new AppendEntries(Leader, 1, 4, 7, [], 4)));
+        Assert.Throws<SafetyBrokenException>(
+            () => _appendHandler.OnAppendEntries(new AppendEntries(Leader, 2, 3, 2, Entries(4, 7), 4)));
+        _readHandler.OnRead(new Read("q", ReadConsistency.Follower));
+        Assert.Throws<SafetyBrokenException>(() => _readHandler.Handle(new ReadIndexResponse(Leader, 100, 4)));
+    }
+
+    [Fact]
+    public void Heartbeat_response_waits_for_a_new_term_to_be_durable_but_not_for_entries()
+    {
+        State.Append(Entry(2, 2));
+        _appendHandler.OnHeartbeat(new Heartbeat(Leader, 1));
+        State.SetTermAndVote(3, default);
+        _appendHandler.OnHeartbeat(new Heartbeat(Leader, 2));
+        Assert.Equal(1, Effects.TakeSingle<HeartbeatResponse>().Sequence);
+        _fixture.FlushJournal();
+        Assert.Equal(2, Effects.TakeSingle<HeartbeatResponse>().Sequence);
+    }
+
+    [Fact]
+    public void Follower_read_waits_for_the_read_index_and_then_for_its_commit()
+    {
+        _readHandler.OnRead(new Read("q", ReadConsistency.Follower));
+        _readHandler.ProcessWaiting();
+        _readHandler.ProcessWaiting();
+        _readHandler.Handle(new ReadIndexResponse(Leader, Effects.TakeSingle<RequestReadIndex>("n2").Sequence, 3));
+        _fixture.ApplyUpTo(2);
+        _readHandler.ProcessWaiting();
+        Assert.Empty(Effects.Take<RunQueries>());
+        _fixture.ApplyUpTo(3);
+        _readHandler.ProcessWaiting();
+        Effects.TakeSingle<RunQueries>("machine");
+    }
+
+    [Fact]
+    public void Pending_read_is_rejected_when_a_snapshot_starts_loading()
+    {
+        _readHandler.OnRead(new Read("q", ReadConsistency.Follower));
+        _fixture.Machine.Load(NodeComponentFixture.Snapshot(1, 9), libraryOnly: false);
+        _readHandler.ProcessWaiting();
+        Assert.Matches("snapshot at index 9", Effects.TakeSingle<Unavailable>().Message);
+    }
+
+    [Fact]
+    public void Request_is_forwarded_only_if_its_rules_allow_it()
+    {
+        var forwarder = new RequestForwarder(State, Effects);
+        Assert.False(forwarder.TryForward(new BeginRestore(1, 1)));
+        Assert.True(forwarder.TryForward(new TransferLeadership()));
+        Assert.IsType<TransferLeadership>(Effects.TakeSingle<ForwardedRequest>("n2").Request);
+        Assert.Equal(0, forwarder.Count);
+    }
+}

@@ -1,0 +1,322 @@
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Membership;
+using Raft.Actors.Node.State;
+using Raft.Actors.Replication;
+using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.Storage.Log;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
+using static Raft.Tests.Infrastructure.LogBuilder;
+
+namespace Raft.Tests.Actors.Node.Leader;
+
+/// <summary>Tests the components of a leader that has committed entry 2, the first entry of its term.</summary>
+public sealed class LeaderComponentTests
+{
+    private readonly NodeComponentFixture _fixture = new();
+    private readonly ProposalQueue _proposals = new(new AdmissionSettings { MaxCommandsInFlight = 1 });
+    private readonly LeadershipTransferTracker _transfer;
+    private readonly RestoreRequests _restores;
+    private readonly LeaderRole _leader;
+
+    public LeaderComponentTests()
+    {
+        State.Role = RaftRole.Leader;
+        _transfer = new LeadershipTransferTracker(State, Effects);
+        _restores = new RestoreRequests(State, Effects, _fixture.Machine, _fixture.Snapshots, _transfer);
+        _leader = new LeaderRole(
+            State, Effects, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Retained, _fixture.Snapshots,
+            _fixture.Compactor, _fixture.Observations, DateTimeOffset.UnixEpoch);
+        _leader.Start([]);
+        AcknowledgeHeartbeat(Server2);
+        AcknowledgeHeartbeat(Server3);
+        CommitAll();
+    }
+
+    private NodeState State => _fixture.State;
+
+    private RecordingEffects Effects => _fixture.Effects;
+
+    private Capabilities OwnCapabilities => _fixture.Machine.Version.Capabilities;
+
+    private static Apply Command => new(new byte[1]) { EnqueueTimeout = TimeSpan.FromSeconds(1) };
+
+    [Fact]
+    public void Leader_replicates_before_its_own_flush_but_counts_itself_only_after_it()
+    {
+        _leader.Handle(Command);
+        _leader.SendPending();
+        Assert.Equal((3, false), (Effects.TakeSingle<LogAdvanced>("replicator-n2").Log.LastIndex, _leader.HasPendingSends));
+        AcknowledgeEntries(Server2);
+        _leader.CommitIfDue();
+        Assert.Equal(2, State.CommitIndex);
+        _leader.OnLogDurable(3);
+        _leader.CommitIfDue();
+        Assert.Equal((3, true), (State.CommitIndex, _leader.HasPendingSends));
+    }
+
+    [Fact]
+    public void Command_over_the_in_flight_limit_waits_until_the_previous_one_is_applied()
+    {
+        _leader.Handle(Command);
+        _leader.Handle(Command);
+        _proposals.Commit(3);
+        _leader.Admission.AcceptWaiting();
+        Assert.Equal(3, State.Log.LastIndex);
+        _proposals.OnApplied(3);
+        _leader.Admission.AcceptWaiting();
+        Assert.Equal(4, State.Log.LastIndex);
+    }
+
+    [Fact]
+    public void Leader_without_a_quorum_steps_down_and_reports_each_commands_outcome()
+    {
+        _leader.Handle(Command);
+        _leader.Handle(Command);
+        _fixture.Now += TimeSpan.FromMinutes(1);
+        _leader.Handle(NodeTick.Leadership);
+        Assert.Null(_leader.StepDownTerm);
+        Assert.Equal(2, Effects.Take<HeartbeatFailed>().Length);
+        _leader.Handle(NodeTick.Leadership);
+        Assert.Equal(2, _leader.StepDownTerm);
+
+        _leader.End();
+        Assert.Equal([Outcome.Unknown, Outcome.NotDone], Effects.Take<RaftFailure>().Select(static failure => failure.Outcome));
+        Assert.Equal(Effects.Started.Except(["snapshots"]), Effects.Stopped);
+    }
+
+    [Fact]
+    public void Read_is_confirmed_only_by_a_heartbeat_round_started_after_it()
+    {
+        _leader.Handle(new VerifyLeader());
+        _leader.SendPending();
+        _leader.Handle(new Read(new byte[1]));
+        AcknowledgeHeartbeat(Server2, round: 1);
+        _leader.Reads.ServeConfirmed();
+        Effects.TakeSingle<LeaderVerified>();
+        Assert.Empty(Effects.Take<RunQueries>());
+
+        _leader.SendPending();
+        AcknowledgeHeartbeat(Server3, round: 2);
+        _leader.Reads.ServeConfirmed();
+        Effects.TakeSingle<RunQueries>();
+    }
+
+    [Fact]
+    public void Unserializable_query_is_rejected_even_from_a_local_sender()
+    {
+        _leader.Handle(new Read(new Version()));
+        Effects.TakeSingle<InvalidRequest>();
+        Assert.Equal(0, _leader.Reads.Count);
+    }
+
+    [Fact]
+    public void Command_latency_statistics_cover_the_latest_hundred_commands()
+    {
+        for (var time = 200; time > 0; time--)
+        {
+            _proposals.Latencies.Add(Milliseconds(time));
+        }
+
+        Assert.Equal(new CommandTimes(Milliseconds(51), Milliseconds(100)), _proposals.Latencies.Times);
+    }
+
+    [Fact]
+    public void New_voter_is_probed_then_catches_up_as_a_nonvoter_and_is_then_promoted()
+    {
+        var added = new ServerId("n4");
+        _leader.Handle(new AddVoter(added, "akka.tcp://raft@n4:1"));
+        Assert.False(State.Configuration.Contains(added));
+        Effects.SenderName = Effects.Started[^1];
+        _leader.Handle(new ServerProbed(2, HasResponded: true));
+        CommitAll();
+        AcknowledgeHeartbeat(added);
+        _leader.Changes.PromoteIfCaughtUp();
+        Assert.Equal(Suffrage.Nonvoter, State.Configuration.Find(added)!.Suffrage);
+
+        AcknowledgeEntries(added);
+        _leader.Changes.PromoteIfCaughtUp();
+        Assert.Empty(Effects.Take<ConfigurationChanged>());
+        CommitAll();
+        Assert.True(Effects.TakeSingle<ConfigurationChanged>("sender").Configuration.IsVoter(added));
+    }
+
+    [Fact]
+    public void Leader_that_removes_itself_steps_down_once_the_change_is_committed()
+    {
+        _leader.Handle(new RemoveServer(Server1));
+        _leader.StepDownIfRemoved();
+        Assert.Null(_leader.StepDownTerm);
+        CommitAll();
+        _leader.StepDownIfRemoved();
+        Assert.Equal(2, _leader.StepDownTerm);
+        Effects.TakeSingle<TimeoutNow>();
+    }
+
+    [Fact]
+    public void TimeoutNow_is_sent_once_all_entries_are_committed_and_resent_on_each_tick()
+    {
+        _leader.Handle(Command);
+        _leader.Handle(new TransferLeadership(Server2));
+        _leader.Handle(Command);
+        Effects.TakeSingle<LeadershipTransferInProgress>();
+        Assert.Equal(0, CountTimeoutNow());
+        CommitAll();
+        Assert.Equal((1, 0), (CountTimeoutNow(), CountTimeoutNow()));
+        _leader.Handle(NodeTick.Leadership);
+        Assert.Equal(1, CountTimeoutNow());
+        _transfer.OnTimeout();
+        Assert.Equal(Outcome.Unknown, Effects.TakeSingle<LeadershipTransferFailed>().Outcome);
+
+        int CountTimeoutNow()
+        {
+            _leader.TransferInitiator.SendTimeoutNowIfReady();
+            return Effects.Take<TimeoutNow>("n2").Length;
+        }
+    }
+
+    [Fact]
+    public void Leadership_transfer_from_an_earlier_term_fails_when_a_new_one_starts()
+    {
+        _transfer.Begin(Server2, Effects.Address("first"));
+        State.SetTermAndVote(3, Server1);
+        _transfer.Begin(Server3, Effects.Address("second"));
+        Effects.TakeSingle<LeadershipTransferFailed>("first");
+    }
+
+    [Fact]
+    public void Voter_with_a_changed_journal_identity_is_demoted()
+    {
+        _leader.Handle(
+            new HeartbeatAcknowledged(_fixture.HeaderFrom(Server3, new(9)), 2, 0, _fixture.Now, OwnCapabilities, null, null));
+        _leader.Handle(NodeTick.Leadership);
+        Assert.True(State.Configuration.Find(Server3) is { Suffrage: Suffrage.Nonvoter, AwaitsPromotion: true });
+    }
+
+    [Theory]
+    [InlineData(0, 1, 6, false)]
+    [InlineData(0, 1, 4, true)]
+    [InlineData(0, 2, 4, false)]
+    [InlineData(-1, 1, 6, true)]
+    public void Forwarded_command_is_refused_if_a_later_one_may_have_overtaken_it(
+        int termOffset, long incarnation, long number, bool isRefused)
+    {
+        var header = State.HeaderTo(State.Self) with { From = Server2 };
+        _leader.Handle(new ForwardedRequest(header, Command) { Position = new(1, 5) });
+        var second = header with { Term = State.Term + termOffset };
+        _leader.Handle(new ForwardedRequest(second, Command) { Position = new(incarnation, number) });
+
+        Assert.Equal(isRefused ? 0 : 1, _proposals.WaitingCount);
+        if (isRefused)
+        {
+            Effects.TakeSingle<CommandOutOfOrder>();
+        }
+    }
+
+    [Fact]
+    public void State_machine_version_is_raised_once_all_members_support_it()
+    {
+        _fixture.Machine.OnVersionReported(1);
+        AcknowledgeHeartbeat(Server2);
+        _leader.Handle(NodeTick.Leadership);
+        _leader.Handle(Command with { MinimumVersion = 1 });
+        Assert.Matches("n3 supports 0", Effects.TakeSingle<CommandNotSupported>().Message);
+        AcknowledgeHeartbeat(Server3);
+        _leader.Handle(NodeTick.Leadership);
+        Assert.Equal(1, State.Configuration.StateMachineVersion);
+    }
+
+    [Fact]
+    public void Long_log_is_checked_against_a_servers_supported_types_in_throttled_batches()
+    {
+        State.Append(Entry(3, 2, bytes: 16 * 1024 * 1024));
+        State.Append(Entry(4, 2));
+        var reader = new LogReader(State.Settings, ActorRefs.Nobody, _fixture.Effects.Spawn);
+        var types = new CommandTypeValidator(State, _fixture.Machine, _leader.Followers, reader);
+        var other = OwnCapabilities.With(stateMachineVersion: 9);
+        var change = new PendingChange(new DemoteVoter(Server2), ActorRefs.Nobody);
+        Assert.Matches("3 of 4", types.CheckLogTypes(other, change));
+        Assert.Matches("3 of 4", types.CheckLogTypes(other, change));
+        _fixture.Now += State.Settings.HeartbeatInterval;
+        Assert.Null(types.CheckLogTypes(other, change));
+    }
+
+    [Fact]
+    public void Entry_can_be_skipped_only_if_every_voters_state_machine_has_stopped_at_it()
+    {
+        _leader.Handle(Command);
+        CommitAll();
+        _fixture.Machine.StopAt(NodeComponentFixture.FaultAt(3));
+        AcknowledgeHeartbeat(Server2, stoppedAt: 3);
+        _leader.Handle(new SkipEntry(3, 2));
+        Assert.Matches("n3", Effects.TakeSingle<SkipRefused>().Reason);
+        AcknowledgeHeartbeat(Server3, stoppedAt: 3);
+        _leader.Handle(new SkipEntry(3, 2));
+        Assert.Equal(EntryKind.SkipEntry, State.Log[4].Kind);
+    }
+
+    [Fact]
+    public void Duplicate_CompleteRestore_requests_share_one_validation_and_get_NotLeader_after_a_step_down()
+    {
+        _leader.Handle(new CompleteRestore(7));
+        _leader.Handle(new CompleteRestore(7));
+        Effects.TakeSingle<CheckReplacement>();
+        _restores.OnReplacementChecked(new ReplacementChecked(7, null, IsValidated: true), admission: null);
+        Assert.Equal((2, 2), (Effects.Take<NotLeader>().Length, State.Log.LastIndex));
+    }
+
+    [Fact]
+    public void Snapshot_transfer_switches_to_a_newer_snapshot_only_if_it_has_made_no_progress()
+    {
+        _fixture.TakeSnapshotAt(3);
+        _leader.Handle(new SnapshotNeeded(Server2, 2));
+        _leader.Handle(new SnapshotNeeded(Server3, 2));
+        _leader.Handle(new TransferProgress(Server3, 2, new SnapshotTransfer(3, 5, 10)));
+        _fixture.TakeSnapshotAt(4);
+        _leader.SnapshotTransfers.RestartIfOutdated();
+        Assert.Equal([4, 3], _leader.Monitor.Statuses().Select(static follower => follower.Transfer!.Index));
+    }
+
+    /// <summary>As in hashicorp/raft's TestRaft_LeadershipTransferPickServer.</summary>
+    [Fact]
+    public void Transfer_target_among_otherwise_equal_followers_has_the_longest_log_or_else_is_the_first()
+    {
+        Assert.Equal(Server2, _leader.TransferInitiator.SelectTarget());
+
+        _leader.Handle(Command);
+        AcknowledgeEntries(Server3);
+
+        Assert.Equal(Server3, _leader.TransferInitiator.SelectTarget());
+    }
+
+    [Fact]
+    public void Transfer_has_no_target_while_no_follower_responds()
+    {
+        _fixture.Now += 2 * State.Settings.LeaderLeaseTimeout;
+
+        Assert.Equal(default, _leader.TransferInitiator.SelectTarget());
+    }
+
+    private void AcknowledgeHeartbeat(ServerId server, long round = 0, long stoppedAt = 0) =>
+        _leader.Handle(new HeartbeatAcknowledged(
+            _fixture.HeaderFrom(server), 2, round, _fixture.Now, OwnCapabilities, null, new(2, stoppedAt)));
+
+    private void AcknowledgeEntries(ServerId server) =>
+        _leader.Handle(new FollowerProgress(
+            server, 2, ProgressState.Probe, State.Log.LastIndex, State.Log.LastIndex + 1,
+            NodeComponentFixture.JournalOf(server), false));
+
+    private void CommitAll()
+    {
+        _fixture.FlushJournal();
+        _leader.OnLogDurable(State.Journal.DurableIndex);
+        AcknowledgeEntries(Server2);
+        AcknowledgeEntries(Server3);
+        _leader.CommitIfDue();
+        foreach (var (index, configuration) in State.Configurations.Commit(State.CommitIndex))
+        {
+            _leader.Changes.OnCommitted(index, configuration);
+        }
+    }
+}

@@ -1,0 +1,137 @@
+using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Node.Applying;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Identity;
+using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Settings;
+using static Raft.Tests.Infrastructure.LogBuilder;
+
+namespace Raft.Tests.Actors.Node;
+
+/// <summary>
+/// The state of server n1 and the shared components of its node, without actors. The test takes the place of the clock, the
+/// journal and the node actor.
+/// </summary>
+internal sealed class NodeComponentFixture
+{
+    private long _sequenceNr;
+
+    /// <summary>Creates the state and the shared components of server n1.</summary>
+    /// <param name="settings">HOCON settings, relative to <c>raft</c>.</param>
+    /// <param name="isEmpty">If false, the server is in term 2 of a group of three, and has the group's first entry.</param>
+    public NodeComponentFixture(string settings = "", bool isEmpty = false)
+    {
+        var raftSettings = RaftSettings.Create($"raft {{ group = g, server-id = n1, snapshots.plugin = store\n{settings} }}");
+        var codec = new PayloadCodec([]);
+        State = new NodeState(raftSettings, new ServerMetrics("g", Server1), () => Now, new Random(1))
+        {
+            Role = RaftRole.Follower,
+        };
+        Effects = new RecordingEffects(State);
+        Observations = new ObservationPublisher(State, Effects);
+        var integrity = new ReplicaIntegrity(State, Effects, IntegrityHistory.Empty);
+        Machine = new StateMachineProxy(
+            State, Effects, new VersionSupport(State, codec.GetCapabilities("test")), integrity, codec);
+        Bootstrapper = new GroupBootstrapper(State, Effects);
+        Serving = new ServingStatus(State, Bootstrapper, Machine);
+        Retained = new RetainedSnapshots(State, Effects);
+        Snapshots = new SnapshotCoordinator(State, Effects, Machine, Retained, Observations);
+        Compactor = new LogCompactor(State, Effects, Retained, Machine);
+        Machine.Start(Effects.Address("machine"));
+        Retained.Start(Effects.Address("store"));
+        if (!isEmpty)
+        {
+            State.Identity.Recover(JournalOf(Server1), ThreeVoters.Identity);
+            State.SetTermAndVote(2, default);
+            State.Append(ConfigurationEntry(1, 1, ThreeVoters));
+            FlushJournal();
+        }
+    }
+
+    public static Configuration ThreeVoters { get; } = new(
+        [.. Voters(3).Select(static id => new Server(id, $"akka.tcp://raft@{id}:1") { Journal = JournalOf(id) })],
+        new GroupIdentity(7));
+
+    public TimeSpan Now { get; set; } = TimeSpan.FromHours(1);
+
+    public NodeState State { get; }
+
+    public RecordingEffects Effects { get; }
+
+    public ObservationPublisher Observations { get; }
+
+    public StateMachineProxy Machine { get; }
+
+    public GroupBootstrapper Bootstrapper { get; }
+
+    public ServingStatus Serving { get; }
+
+    public RetainedSnapshots Retained { get; }
+
+    public SnapshotCoordinator Snapshots { get; }
+
+    public LogCompactor Compactor { get; }
+
+    public static JournalIdentity JournalOf(ServerId server) => new(server.Value[1]);
+
+    public static StoredSnapshot Snapshot(long number, long index) =>
+        new(new SnapshotDescriptor(index, 2, ThreeVoters, 1, 10, 0), number, 1, 10);
+
+    public static StateMachineFault FaultAt(long index) => new(index, 2, index, new InvalidOperationException("no"));
+
+    public PeerHeader HeaderFrom(ServerId server, JournalIdentity? journal = null) =>
+        new(ProtocolVersion.Current, "g", server, Server1, State.Term)
+        {
+            Identity = new PeerIdentity(ThreeVoters.Identity, journal ?? JournalOf(server), default),
+        };
+
+    public StateMachineFaultHandler CreateFaultHandler(FailedEntries? before = null) =>
+        new(State, Effects, Machine, new NodeTermination(Effects), before);
+
+    /// <summary>Makes all pending journal events durable, and returns them.</summary>
+    public ImmutableArray<IJournalEvent> FlushJournal()
+    {
+        if (State.Journal.TryBeginWrite(Now, out var events))
+        {
+            foreach (var written in events)
+            {
+                Compactor.Add(++_sequenceNr, written);
+            }
+
+            State.Journal.Complete();
+        }
+
+        return events;
+    }
+
+    /// <summary>Appends commands until the log reaches the given index, and makes them durable.</summary>
+    public void AppendUpTo(long index)
+    {
+        while (State.Log.LastIndex < index)
+        {
+            State.Append(Entry(State.Log.LastIndex + 1, State.Term));
+        }
+
+        FlushJournal();
+    }
+
+    public void ApplyUpTo(long index)
+    {
+        AppendUpTo(index);
+        State.CommitUpTo(index);
+        Machine.OnApplied(new AppliedUpTo(index, null));
+    }
+
+    public StoredSnapshot TakeSnapshotAt(long index)
+    {
+        ApplyUpTo(index);
+        Snapshots.TakeIfPossible();
+        Snapshots.Handle(new SnapshotStored(Snapshot(Retained.HighestNumber, index)));
+        FlushJournal();
+        return Retained.Newest!;
+    }
+}

@@ -1,0 +1,128 @@
+using Raft.Settings;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Actors.Node;
+
+/// <summary>
+/// Tests that every request receives exactly one accurate response, whatever happens to the node while thousands are in
+/// flight.
+/// </summary>
+public sealed class ResponseTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
+{
+    private const int RequestCount = 3000;
+
+    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    {
+        Admission = new AdmissionSettings { MaxCommandsInFlight = 500, MaxCommandsWaiting = 500 },
+    };
+
+    [Fact]
+    public async Task Every_request_gets_one_response_when_leadership_is_lost()
+    {
+        StartGroup(3);
+        var leader = await Leader();
+        var requests = await FloodWith(leader, () => Network.Isolate(leader.Id));
+        await LeaderAmong([.. Servers.Where(server => server != leader)]);
+        Network.Heal();
+        await AssertOneAccurateResponseEach(requests);
+        Assert.Contains(requests, static request => request.Response.Result is LeadershipLost);
+    }
+
+    [Theory]
+    [InlineData(JournalFault.Fail)]
+    [InlineData(JournalFault.FailAfterWrite)]
+    [InlineData(JournalFault.Reject)]
+    [InlineData(JournalFault.Hang)]
+    [Trait("Category", LongTest.Category)]
+    public async Task Every_request_gets_one_response_when_the_leaders_journal_fails(JournalFault fault)
+    {
+        StartGroup(3);
+        var leader = await Leader();
+        var requests = await FloodWith(leader, () => leader.Journal.Break(fault));
+        await LeaderAmong([.. Servers.Where(server => server != leader)]);
+        leader.Journal.Heal();
+        await AssertOneAccurateResponseEach(requests);
+    }
+
+    [Fact]
+    public async Task Every_request_gets_one_response_when_the_state_machine_throws()
+    {
+        StartGroup(1);
+        var leader = await Leader();
+        var requests = await FloodWith(
+            leader, () => Send(leader, "throw", new Apply(Bytes("throw")) { EnqueueTimeout = WaitTimeout }));
+        await WaitForAllResponses(requests);
+
+        // Wait until the restarted node has written its vote for itself (its state machine then throws again). By then, the
+        // previous incarnation has sent all its responses.
+        var writes = leader.Journal.Writes;
+        await Eventually(() =>
+        {
+            Assert.True(leader.Journal.Writes > writes, "the node has not restarted");
+            return Task.CompletedTask;
+        });
+        Assert.DoesNotContain(requests, static request => request.Responses.Length != 1);
+        Assert.Contains(requests, static request => request.Response.Result is StateMachineFailed);
+    }
+
+    [Fact]
+    public async Task Every_request_gets_one_response_when_the_node_shuts_down()
+    {
+        StartGroup(3);
+        var leader = await Leader();
+        var shutdown = Task.CompletedTask;
+        var requests = await FloodWith(leader, () => shutdown = Ask<ShutdownComplete>(leader, new Shutdown()), injectAtEnd: true);
+        await WaitForAllResponses(requests);
+        await shutdown;
+        await AwaitServerTerminated(leader);
+        StartServer(leader.Settings);
+        await AssertOneAccurateResponseEach(requests);
+    }
+
+    /// <summary>
+    /// Sends a flood of commands, linearizable and stale reads, barriers and leader verifications, and injects a fault
+    /// halfway through or at the end.
+    /// </summary>
+    private async Task<ImmutableArray<TrackedRequest>> FloodWith(TestServer leader, Action injectFault, bool injectAtEnd = false)
+    {
+        var requests = ImmutableArray.CreateBuilder<TrackedRequest>(RequestCount);
+        for (var number = 0; number < RequestCount; number++)
+        {
+            if (!injectAtEnd && number == RequestCount / 2)
+            {
+                // Inject the fault after the first response, so that there are requests in every stage of the pipeline.
+                await ResponseTo(requests[0]);
+                injectFault();
+            }
+
+            requests.Add(Send(leader, $"c{number}", (number % 10) switch
+            {
+                7 => new Read(Bytes("all")),
+                8 => new Read(Bytes("all"), ReadConsistency.Stale),
+                9 => number % 20 == 9 ? new VerifyLeader() : new ApplyBarrier(),
+                _ => new Apply(Bytes($"c{number}")) { EnqueueTimeout = number % 2 == 0 ? WaitTimeout : null },
+            }));
+        }
+
+        if (injectAtEnd)
+        {
+            injectFault();
+        }
+
+        return requests.MoveToImmutable();
+    }
+
+    private Task WaitForAllResponses(ImmutableArray<TrackedRequest> requests) => Eventually(() =>
+    {
+        Assert.DoesNotContain(requests, static request => request.Responses.IsEmpty);
+        return Task.CompletedTask;
+    });
+
+    private async Task AssertOneAccurateResponseEach(ImmutableArray<TrackedRequest> requests)
+    {
+        await WaitForAllResponses(requests);
+        var commands = requests.Where(static (_, number) => number % 10 < 7).ToArray();
+        await AssertResponsesMatchState(commands);
+        Assert.DoesNotContain(requests, static request => request.Responses.Length != 1);
+    }
+}

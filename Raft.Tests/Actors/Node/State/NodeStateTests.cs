@@ -1,0 +1,190 @@
+using Raft.Actors.Node;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Identity;
+using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.State;
+using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.Storage.Log;
+using static Raft.Tests.Infrastructure.LogBuilder;
+
+namespace Raft.Tests.Actors.Node.State;
+
+/// <summary>
+/// Tests the node's Raft state (dissertation figure 3.1), its recovery from the journal, and the components that validate and
+/// report it.
+/// </summary>
+public sealed class NodeStateTests
+{
+    private readonly NodeComponentFixture _fixture = new("shutdown-on-remove = on");
+
+    private NodeState State => _fixture.State;
+
+    private RecordingEffects Effects => _fixture.Effects;
+
+    [Fact]
+    public void Term_is_durable_only_after_the_journal_flush()
+    {
+        State.SetTermAndVote(3, Server2);
+        Assert.Equal(2, State.HardState.DurableTerm);
+        Assert.Equal(new HardStateChanged(3, Server2), Assert.Single(_fixture.FlushJournal()));
+        Assert.Equal(3, State.HardState.DurableTerm);
+    }
+
+    [Fact]
+    public void Configuration_is_in_effect_from_its_append_until_it_is_truncated()
+    {
+        State.Append(ConfigurationEntry(2, 2, NodeComponentFixture.ThreeVoters.Without(Server1)));
+        Assert.False(State.IsVoter);
+        State.Truncate(2);
+        Assert.True(State.IsVoter);
+    }
+
+    [Fact]
+    public void Consecutive_commit_index_advances_are_coalesced_and_reported_once()
+    {
+        _fixture.AppendUpTo(5);
+        Array.ForEach([2L, 4, 3], State.CommitUpTo);
+        Assert.Equal((true, 0, 4), (State.TryTakeCommitted(out var before), before, State.CommitIndex));
+        Assert.False(State.TryTakeCommitted(out _));
+        Assert.Throws<SafetyBrokenException>(() => State.Truncate(4));
+    }
+
+    [Fact]
+    public void Recovery_rejects_entries_without_a_group_identity_and_sequence_gaps()
+    {
+        var empty = new NodeComponentFixture(isEmpty: true);
+        var recovery = new JournalRecovery(empty.State, empty.Effects, empty.Retained, empty.Compactor);
+        recovery.Replay(1, new EntriesAppended(Entries(1, 1, 1)));
+        Assert.Matches("no group identity", Assert.Throws<InvalidOperationException>(recovery.Validate).Message);
+        recovery.Replay(2, new JournalIdentified(new JournalIdentity(1), new GroupIdentity(1)));
+        recovery.Validate();
+        Assert.Throws<InvalidOperationException>(() => recovery.Replay(4, new HardStateChanged(2, default)));
+    }
+
+    [Fact]
+    public void Bootstrap_writes_the_identity_and_first_entry_after_all_bootstrap_votes()
+    {
+        var empty = new NodeComponentFixture(isEmpty: true);
+        empty.State.Identity.InitializeJournal(static () => 5);
+        empty.Bootstrapper.OnBootstrap(new Bootstrap(NodeComponentFixture.ThreeVoters));
+        empty.FlushJournal();
+        empty.Bootstrapper.Handle(new BootstrapVoteResponse(empty.HeaderFrom(Server2), null));
+        Assert.Matches("^n3 has not responded", empty.Serving.NotServingReason);
+
+        empty.Bootstrapper.Handle(new BootstrapVoteResponse(empty.HeaderFrom(Server3), null));
+        empty.Bootstrapper.CompleteIfBootstrapped();
+        Assert.Empty(empty.Effects.Take<ConfigurationChanged>());
+        Assert.True(empty.FlushJournal() is [JournalIdentified { Group.IsNone: false }, EntriesAppended]);
+        Assert.Equal(1, empty.Effects.TakeSingle<ConfigurationChanged>().Index);
+        Assert.Equal(2, empty.Effects.Take<BootstrapEntryWritten>().Length);
+    }
+
+    [Fact]
+    public void Bootstrap_is_refused_when_a_different_configuration_is_replicated_to_the_server()
+    {
+        var empty = new NodeComponentFixture(isEmpty: true);
+        empty.Bootstrapper.OnBootstrap(new Bootstrap(NodeComponentFixture.ThreeVoters.Without(Server3)));
+        empty.State.Append(ConfigurationEntry(1, 1, NodeComponentFixture.ThreeVoters));
+        empty.Bootstrapper.CompleteIfBootstrapped();
+        empty.FlushJournal();
+        empty.Effects.TakeSingle<ConfigurationRefused>();
+    }
+
+    [Fact]
+    public void Campaign_ignores_a_vote_from_another_journal_and_stops_its_response_endpoint()
+    {
+        var campaign = new Campaign(State, Effects);
+        campaign.Start(State.Configuration.Voters);
+        campaign.Broadcast("votes", to => new RequestVote(State.HeaderTo(to), 1, 1, false));
+        Assert.Equal([Server2, Server3], Effects.Take<RequestVote>().Select(static request => request.Header.To));
+        Assert.False(campaign.RecordOwnVote());
+        Assert.False(campaign.RecordVote(_fixture.HeaderFrom(Server2, new JournalIdentity(9)), granted: true));
+        Assert.True(campaign.RecordVote(_fixture.HeaderFrom(Server3), granted: true));
+        campaign.End();
+        Assert.Equal(["votes-0000000000000001"], Effects.Stopped);
+    }
+
+    [Fact]
+    public void Campaign_reports_how_late_its_election_timer_is()
+    {
+        var campaign = new Campaign(State, Effects);
+        campaign.StartElectionTimer(TimeSpan.FromSeconds(1));
+        _fixture.Now += TimeSpan.FromSeconds(5);
+        Assert.InRange(campaign.TimerLag.TotalSeconds, 3, 4);
+    }
+
+    [Fact]
+    public void Unsolicited_response_is_rejected_and_logged_once()
+    {
+        var (validator, vote) = (new PeerValidator(State, Effects), new VoteResponse(_fixture.HeaderFrom(Server2), true));
+        Assert.False(validator.TryReject(vote, wasSolicited: true));
+        Assert.True(validator.TryReject(vote, wasSolicited: false));
+        Assert.True(validator.TryReject(vote, wasSolicited: false));
+        Assert.Single(Effects.Logged);
+    }
+
+    [Fact]
+    public void Removed_member_shuts_down_only_once_its_removal_is_committed()
+    {
+        var membership = new LocalMembership(State, Effects);
+        membership.OnCommitted(1, NodeComponentFixture.ThreeVoters);
+        State.Append(ConfigurationEntry(2, 2, NodeComponentFixture.ThreeVoters.Without(Server1)));
+        Assert.False(membership.ShouldShutDown);
+        State.Configurations.Commit(2);
+        Assert.True(membership.ShouldShutDown);
+    }
+
+    [Fact]
+    public void Observers_are_notified_once_per_change()
+    {
+        _fixture.Observations.PublishChanges();
+        State.SetTermAndVote(3, default);
+        _fixture.Observations.PublishChanges();
+        _fixture.Observations.PublishChanges();
+        Assert.Equal([2, 3], Effects.Take<RoleChanged>().Select(static changed => changed.Term));
+    }
+
+    [Fact]
+    public void Status_reports_the_most_severe_reason_for_not_serving()
+    {
+        var reports = new NodeStatusReporter(
+            State, _fixture.Machine, _fixture.Serving, _fixture.Retained, new ProposalQueue(new()),
+            new PeerLinks(State, new Campaign(State, _fixture.Effects)));
+        Assert.Null(reports.Status(null).NotServing);
+        _fixture.Machine.MarkStateMissing();
+        Assert.Matches("it has no state", reports.Status(null).NotServing);
+        State.Safety.RecordViolation("two leaders");
+        Assert.Matches("two leaders", reports.Status(null).NotServing);
+    }
+
+    [Fact]
+    public void State_machine_receives_no_entries_of_an_unsupported_version()
+    {
+        State.Append(ConfigurationEntry(2, 2, NodeComponentFixture.ThreeVoters.WithStateMachineVersion(1)));
+        _fixture.AppendUpTo(4);
+        State.CommitUpTo(4);
+        _fixture.Machine.DispatchCommitted([]);
+        _fixture.Machine.QueryVersionIfUnsupported();
+        _fixture.Machine.QueryVersionIfUnsupported();
+        Effects.TakeSingle<GetSupportedVersion>();
+        _fixture.Machine.OnVersionReported(1);
+        Assert.Equal([1, 4], Effects.Take<ApplyCommitted>().Select(static message => message.CommitIndex));
+    }
+
+    [Fact]
+    public void First_state_machine_fault_restarts_the_node_and_a_second_waits_for_a_committed_SkipEntry()
+    {
+        _fixture.AppendUpTo(2);
+        _fixture.CreateFaultHandler().OnFault(NodeComponentFixture.FaultAt(2));
+        var faults = _fixture.CreateFaultHandler(Effects.TakeSingle<NodeFailed>("supervisor").Entries);
+        faults.OnFault(NodeComponentFixture.FaultAt(2));
+        State.Append(new LogEntry(3, 2, EntryKind.SkipEntry, SkippedEntry.Encode(2, 2), default, 0));
+        _fixture.FlushJournal();
+        faults.RebuildIfSkipped();
+        Assert.Empty(Effects.Take<NodeFailed>());
+
+        State.CommitUpTo(3);
+        faults.RebuildIfSkipped();
+        Assert.True(Effects.TakeSingle<NodeFailed>().IsIntentional);
+    }
+}

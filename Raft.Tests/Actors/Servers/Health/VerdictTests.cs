@@ -1,0 +1,67 @@
+using Raft.Actors.Servers.Health;
+using Raft.Tests.Actors.Client;
+
+namespace Raft.Tests.Actors.Servers.Health;
+
+public sealed class VerdictTests
+{
+    [Theory]
+    [InlineData(5, "recover from n2 ")]
+    [InlineData(6, "no survivor is the newest in all: a from n1, b from n2 ")]
+    public void Lost_quorum_names_a_survivor_that_is_the_newest_in_every_group(long lastIndex, string advice)
+    {
+        var cluster = new ClusterHealth([Survivors("a", lastIndex, 5), Survivors("b", 5, 9)]);
+
+        Assert.Contains(advice, cluster.Verdict, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Election_advises_to_wait_and_needs_every_running_voter()
+    {
+        var health = Survivors("a", 5, 5, 5);
+
+        Assert.Contains("Wait for the election", health.Problem, StringComparison.Ordinal);
+        Assert.True(health.Needs(new ServerId("n1")));
+    }
+
+    [Fact]
+    public void Server_is_needed_while_others_stall_but_not_if_they_have_lost_their_data()
+    {
+        var stalled = Survivors("a", 5, 5);
+        var lost = Survivors("a", 5, 5, 0, 0, 0);
+
+        Assert.True(stalled.Needs(new ServerId("n1")));
+        Assert.False(lost.Needs(new ServerId("n1")));
+    }
+
+    [Fact]
+    public void Dispute_in_any_group_replaces_the_advice_to_wait_or_to_replace_a_server()
+    {
+        var dispute = new ConsistencyCheck(7, CheckOutcome.NoMajority, []);
+
+        var cluster = new ClusterHealth([WithoutThird("a", null), WithoutThird("b", dispute)]);
+
+        Assert.Contains("In b, n3 is unreachable. Start n3. Do not empty or replace", cluster.Verdict, StringComparison.Ordinal);
+        Assert.Contains("--source", cluster.Verdict, StringComparison.Ordinal);
+    }
+
+    private static GroupHealth WithoutThird(string group, ConsistencyCheck? lastCheck)
+    {
+        Server[] members = [.. Enumerable.Range(1, 3).Select(static n => new Server(new($"n{n}"), $"akka.tcp://raft@n{n}:1"))];
+        var leader = Statuses.Of("n1", RaftRole.Leader, 2, members) with { Integrity = new() { LastCheck = lastCheck } };
+        var follower = Statuses.Of("n2", RaftRole.Follower, 2, members);
+        return new GroupHealth(group, leader,
+        [
+            new(members[0], MemberState.Leader, leader), new(members[1], MemberState.Follower, follower),
+            new(members[2], MemberState.Unreachable, null),
+        ]);
+    }
+
+    private static GroupHealth Survivors(string group, params long[] lastIndexes)
+    {
+        Server[] members = [.. Enumerable.Range(1, 5).Select(static n => new Server(new($"n{n}"), $"akka.tcp://raft@n{n}:1"))];
+        var statuses = lastIndexes.Select(
+            (last, position) => Statuses.Of($"n{position + 1}", RaftRole.PreCandidate, 2, members) with { LastLogIndex = last });
+        return GroupHealth.Of(group, [.. statuses]);
+    }
+}

@@ -1,0 +1,77 @@
+using CsCheck;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Actors.StateMachine.Sessions;
+
+/// <summary>
+/// Checks on random logs that no command is applied twice, that the limits hold, and that batching and snapshots do not
+/// affect the outcome.
+/// </summary>
+public sealed class SessionTableModelTests
+{
+    private static readonly Gen<Step> GenStep = Gen.Select(
+        Gen.Frequency(
+            (2, Gen.Const(EntryKind.RegisterSession)),
+            (20, Gen.Const(EntryKind.Command)),
+            (2, Gen.Const(EntryKind.KeepSessionAlive)),
+            (1, Gen.Const(EntryKind.CloseSession)),
+            (1, Gen.Const(EntryKind.Noop))),
+        Gen.Int[0, 5], Gen.Int[1, 12], Gen.Int[0, 6], Gen.Int[1, 120], Gen.Int[-100, 300], Gen.Bool,
+        Gen.Frequency((9, Gen.Const(0)), (1, Gen.Const(1))),
+        static (kind, session, sequence, behind, bytes, time, endsBatch, term) => new Step(
+            kind, session, sequence, behind, bytes, time, endsBatch, term));
+
+    [Fact]
+    [Trait("Category", TestSeed.Category)]
+    public void Commands_apply_at_most_once_with_equal_results_despite_batching_and_snapshots() =>
+        GenStep.List[1, 120].TryEach(
+            steps =>
+            {
+                var oneByOne = Play(steps, static (harness, _) => harness.Flush());
+                var batches = Play(steps, static (harness, step) => { if (step.EndsBatch) { harness.Flush(); } });
+                var restored = Play(steps, static (harness, step) => { if (step.EndsBatch) { harness.Restore(); } });
+                Assert.Equal(oneByOne.Applied.Count, oneByOne.Applied.Distinct().Count());
+                foreach (var other in new[] { batches, restored })
+                {
+                    Assert.Equal(oneByOne.Responses.AsEnumerable(), other.Responses);
+                    Assert.Equal(oneByOne.Applied, other.Applied);
+                    Assert.Equal(Convert.ToHexString(oneByOne.Serialize()), Convert.ToHexString(other.Serialize()));
+                }
+
+                return oneByOne.Table.Count <= oneByOne.Limits.MaxSessions
+                    && oneByOne.Table.RetainedBytes < oneByOne.Limits.MaxRetainedBytes + oneByOne.Limits.MaxResultBytes;
+            },
+            inputs: 3000);
+
+    private static SessionTableHarness Play(List<Step> steps, Action<SessionTableHarness, Step> after)
+    {
+        var harness = new SessionTableHarness();
+        List<long> sessions = [1];
+        foreach (var step in steps)
+        {
+            harness.Now += step.Time;
+            harness.Term += step.Term;
+            var session = sessions[step.Session % sessions.Count];
+            var commandSession = step.Kind switch
+            {
+                EntryKind.Command => new CommandSession(session, step.Sequence, Math.Max(1, step.Sequence - step.Behind)),
+                EntryKind.KeepSessionAlive => new CommandSession(session, step.Sequence, step.Sequence),
+                EntryKind.CloseSession => new CommandSession(session, 1, 1),
+                _ => null,
+            };
+            var index = harness.Commit(step.Kind, commandSession, step.Bytes);
+            if (step.Kind == EntryKind.RegisterSession)
+            {
+                sessions.Add(index);
+            }
+
+            after(harness, step);
+        }
+
+        harness.Flush();
+        return harness;
+    }
+
+    private sealed record Step(
+        EntryKind Kind, int Session, int Sequence, int Behind, int Bytes, int Time, bool EndsBatch, int Term);
+}

@@ -1,0 +1,234 @@
+using System.Collections.Concurrent;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Node.Leader;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Transport.FastPath;
+using Raft.Tests.Actors.Protocol.Serialization;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Actors.Transport.FastPath;
+
+/// <summary>
+/// Tests the fast path: when a connection is open, messages between servers bypass Akka.Remote's actors, and arrive as they
+/// would have through Akka.Remote.
+/// </summary>
+public sealed class FastPathTests : IAsyncLifetime
+{
+    private const string Types = """
+        raft.types = ["Raft.Tests.Actors.Protocol.Serialization.Deposit, Raft.Tests", "Raft.Tests.Actors.Protocol.Serialization.Account, Raft.Tests"]
+        """;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
+
+    private readonly List<ActorSystem> _systems = [];
+    private readonly BlockingCollection<(object Message, IActorRef Sender)> _received = [];
+
+    public static TheoryData<string, bool> Receivers => new()
+    {
+        { "", true },
+        { "raft.remoting.transport = dot-netty", false },
+
+        // With the inbound filter disabled, Akka.Remote reads every message itself.
+        { "raft.inbound-filter.enabled = off", false },
+    };
+
+    [Theory]
+    [MemberData(nameof(Receivers))]
+    public async Task Every_peer_message_arrives_unchanged_and_its_sender_can_be_replied_to(string receiver, bool hasFastPath)
+    {
+        var (here, there) = (Start(""), Start(receiver));
+        var sender = here.ActorOf(Props.Create(() => new Collector(_received)));
+        var server = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "server"));
+        var messages = Samples.All.Select(static sample => sample.Message).OfType<IPeerMessage>().ToArray();
+        Assert.True(messages.Length > 20, $"only {messages.Length} samples");
+
+        await OpenAsync(here, server, sender);
+        foreach (var message in messages)
+        {
+            server.Tell(message, sender);
+            var (received, from) = Next();
+            Assert.Equal(Bytes(here, message), Bytes(there, received));
+            Assert.Equal(sender.Path.ToSerializationFormatWithAddress(AddressOf(here)), from.Path.ToSerializationFormat());
+            Assert.Equal(hasFastPath, from is FastPathActorRef);
+
+            from.Tell(message, ActorRefs.NoSender);
+            Assert.Equal(Bytes(here, message), Bytes(here, Next().Message));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Receivers))]
+    public async Task Every_request_and_response_of_a_client_arrives_unchanged(string receiver, bool hasFastPath)
+    {
+        var (here, there) = (Start(""), Start(receiver));
+        var requester = here.ActorOf(Props.Create(() => new Collector(_received)));
+        var server = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "server"));
+        var replyTo = new ResponseRef(requester, "request", ResponseRef.GetClientPath(requester, "orders"));
+        var samples = Samples.All.Select(static sample => sample.Message).ToArray();
+        await OpenAsync(here, server, requester);
+
+        IActorRef client = ActorRefs.Nobody;
+        foreach (var request in samples.OfType<IRaftRequest>())
+        {
+            server.Tell(request, replyTo);
+            (var received, client) = Next();
+            Assert.Equal(Bytes(here, request), Bytes(there, received));
+        }
+
+        Assert.Equal(hasFastPath, client is RemoteResponseRef);
+        Assert.Equal(replyTo.Path.ToStringWithAddress(AddressOf(here)), client.Path.ToString());
+        Assert.Equal($"{AddressOf(here)}/temp/~orders", ProposalSender.Of(client).ToString());
+        foreach (var response in samples.OfType<IRaftReply>())
+        {
+            client.Tell(response, ActorRefs.NoSender);
+            Assert.Equal(Bytes(there, response), Bytes(here, Assert.IsType<ReplyReceived>(Next().Message).Response));
+        }
+    }
+
+    [Fact]
+    public async Task Requests_of_an_applications_actor_stay_with_Akka_Remote_which_keeps_their_order()
+    {
+        var (here, there) = (Start(""), Start(""));
+        var sender = here.ActorOf(Props.Create(() => new Collector(_received)));
+        var server = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "server"));
+        await OpenAsync(here, server, sender);
+
+        server.Tell(new Apply(1), sender);
+
+        Assert.IsType<Akka.Remote.RemoteActorRef>(Next().Sender);
+    }
+
+    [Fact]
+    public async Task Message_refused_by_a_full_connection_falls_back_to_Akka_Remote()
+    {
+        var (here, there) = (Start(""), Start(""));
+        var server = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "server"));
+        var full = new FullConnection(AddressOf(there));
+        await OpenAsync(here, server, ActorRefs.Nobody);
+        FastPathConnections.Of(here).Register(full);
+
+        var other = Reference(here, there, "server");
+        other.Tell(Beat(7), ActorRefs.NoSender);
+
+        Assert.Equal(7, Assert.IsType<Heartbeat>(Next().Message).Sequence);
+        Assert.Equal(1, full.SendAttempts);
+    }
+
+    [Fact]
+    public async Task Fast_path_reopens_after_the_remote_system_restarts()
+    {
+        var (here, there) = (Start(""), Start(""));
+        var address = AddressOf(there);
+        there.ActorOf(Props.Create(() => new Collector(_received)), "server");
+        var server = Reference(here, there, "server");
+        await OpenAsync(here, server, ActorRefs.Nobody);
+
+        await there.Terminate();
+        await UntilAsync(
+            () => FastPathConnections.Of(here).Find(address) is null, () => server.Tell(Beat(0), ActorRefs.NoSender));
+        var restarted = Start($"akka.remote.dot-netty.tcp.port = {address.Port}");
+        restarted.ActorOf(Props.Create(() => new Collector(_received)), "server");
+
+        await OpenAsync(here, server, ActorRefs.Nobody);
+    }
+
+    [Fact]
+    public async Task Actor_recreated_under_the_same_name_receives_peer_messages()
+    {
+        var (here, there) = (Start(""), Start(""));
+        var props = Props.Create(() => new Collector(_received));
+        var first = there.ActorOf(props, "server");
+        var server = Reference(here, there, "server");
+        await OpenAsync(here, server, ActorRefs.Nobody);
+
+        await first.GracefulStop(Timeout);
+        await UntilAsync(() => ((ExtendedActorSystem)there).Guardian.GetChild(["server"]).IsNobody(), static () => { });
+        there.ActorOf(props, "server");
+        server.Tell(Beat(7), ActorRefs.NoSender);
+
+        Assert.Equal(7, Assert.IsType<Heartbeat>(Next().Message).Sequence);
+    }
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await Task.WhenAll(_systems.Select(static system => system.Terminate()));
+        _received.Dispose();
+    }
+
+    private static Heartbeat Beat(long sequence) =>
+        new(new PeerHeader(ProtocolVersion.Current, "g", new ServerId("n1"), new ServerId("n2"), 1), sequence);
+
+    private static byte[] Bytes(ActorSystem system, object message) =>
+        system.Serialization.FindSerializerFor(message).ToBinary(message);
+
+    private static Address AddressOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;
+
+    private static FastPathActorRef Reference(ActorSystem here, ActorSystem there, IActorRef actor) =>
+        Reference(here, there, actor.Path.Name);
+
+    private static FastPathActorRef Reference(ActorSystem here, ActorSystem there, string name) => new(
+        ((ExtendedActorSystem)here).Provider.ResolveActorRef($"{AddressOf(there)}/user/{name}"),
+        FastPathConnections.Of(here),
+        RaftSerialization.CodecOf(here));
+
+    private static async Task UntilAsync(Func<bool> condition, Action attempt)
+    {
+        var end = DateTime.UtcNow + Timeout;
+        while (!condition())
+        {
+            Assert.True(DateTime.UtcNow < end, "the condition was not met in time");
+            attempt();
+            await Task.Delay(TimeSpan.FromMilliseconds(20));
+        }
+    }
+
+    private ActorSystem Start(string hocon)
+    {
+        var system = ExternalActorSystem.Start($"{hocon}\n{Types}", RaftRemoting.Defaults, "raft");
+        _systems.Add(system);
+        return system;
+    }
+
+    /// <summary>Opens the fast path. The first messages go through Akka.Remote, which establishes the connection.</summary>
+    private async Task OpenAsync(ActorSystem here, FastPathActorRef server, IActorRef sender)
+    {
+        await UntilAsync(
+            () => FastPathConnections.Of(here).Find(server.Path.Address) is { IsOpen: true } && _received.Count > 0,
+            () => server.Tell(Beat(0), sender));
+        server.Tell(Beat(long.MaxValue), sender);
+        while (Next().Message is not Heartbeat { Sequence: long.MaxValue })
+        {
+            // Discard the messages sent before the marker.
+        }
+    }
+
+    private (object Message, IActorRef Sender) Next()
+    {
+        Assert.True(_received.TryTake(out var next, Timeout), "no message was received");
+        return next;
+    }
+
+    private sealed class Collector(BlockingCollection<(object Message, IActorRef Sender)> received) : UntypedActor
+    {
+        protected override void OnReceive(object message) => received.Add((message, Sender));
+    }
+
+    private sealed class FullConnection(Address system) : IFastPathConnection
+    {
+        public int SendAttempts { get; private set; }
+
+        public Address System => system;
+
+        public Address Self => system;
+
+        public bool IsOpen => true;
+
+        public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message, bool isUrgent)
+        {
+            SendAttempts++;
+            return false;
+        }
+    }
+}

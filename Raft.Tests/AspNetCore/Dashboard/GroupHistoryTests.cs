@@ -1,0 +1,76 @@
+using Microsoft.Extensions.Time.Testing;
+using Raft.AspNetCore.Dashboard;
+using Raft.Tests.Host.Http;
+
+namespace Raft.Tests.AspNetCore.Dashboard;
+
+/// <summary>Tests the recent history of a group that the dashboard shows.</summary>
+public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
+{
+    private static readonly DateTimeOffset StartTime = DateTimeOffset.UnixEpoch;
+
+    [Fact]
+    public void History_discards_samples_older_than_ten_minutes()
+    {
+        var history = GroupHistory.Empty;
+        for (var i = 0; i <= 200; i++)
+        {
+            history = history.Record(StartTime + (i * GroupHistory.Interval));
+        }
+
+        Assert.Equal(TimeSpan.FromMinutes(10), history.Samples[^1].Time - history.Samples[0].Time);
+    }
+
+    [Fact]
+    public void Command_latencies_are_sampled_only_while_the_commit_index_advances()
+    {
+        var times = new CommandTimes(TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(9));
+        var leading = HttpApiFixture.Status with { Role = RaftRole.Leader, CommandTimes = times };
+        var history = (GroupHistory.Empty with { Leader = leading }).Record(StartTime);
+        history = history with { Leader = leading with { CommitIndex = leading.CommitIndex + 1 } };
+        history = history.Record(StartTime).Record(StartTime);
+        Assert.Equal([null, times, null], history.Samples.Select(static moment => moment.Times));
+    }
+
+    [Fact]
+    public void Quiescent_follower_records_the_leader_without_querying_it()
+    {
+        var quiescent = HttpApiFixture.Status with
+        {
+            Role = RaftRole.Follower,
+            LeaderId = new ServerId("n2"),
+            IsQuiescent = true,
+        };
+
+        Assert.Equal("n2", (GroupHistory.Empty with { Own = quiescent }).Record(StartTime).Samples[0].Leader);
+        Assert.Null(
+            (GroupHistory.Empty with { Own = quiescent with { IsQuiescent = false } }).Record(StartTime).Samples[0].Leader);
+    }
+
+    [Fact]
+    public void History_actor_tracks_local_status_leader_status_and_events()
+    {
+        var (raft, leader) = (CreateTestProbe("own"), CreateTestProbe("raft-kv"));
+        var time = new FakeTimeProvider();
+        var history = Sys.ActorOf(Props.Create(() => new HistoryActor("kv", new ServerId("n1"), raft, time)));
+        raft.ExpectMsg<Observe>();
+        raft.ExpectMsg<GetStatus>();
+
+        history.Tell(new LeaderChanged("kv", new ServerId("n1"), 3, new ServerId("n2"), null), raft);
+        history.Tell(new HeartbeatFailed("kv", new ServerId("n1"), new ServerId("n3"), TimeSpan.FromSeconds(1)), raft);
+        history.Tell(HttpApiFixture.Status with { LeaderAddress = null }, raft);
+        history.Tell(
+            HttpApiFixture.Status with { ServerId = new ServerId("n2"), Role = RaftRole.Leader, CommitIndex = 9 }, leader);
+        history.Tell(GetHistory.Instance, TestActor);
+        var recorded = ExpectMsg<GroupHistory>();
+        Assert.Equal(("n1", "n2"), (recorded.Own!.ServerId.Value, recorded.Leader!.ServerId.Value));
+        Assert.Equal(
+            ["n3 stopped responding", "n2 became leader in term 3"],
+            recorded.Events.Select(static groupEvent => groupEvent.Text));
+
+        // The leader's status is dropped once the leader stops responding.
+        time.Advance(GroupHistory.Interval * 2);
+        history.Tell(GetHistory.Instance, TestActor);
+        Assert.Null(ExpectMsg<GroupHistory>().Leader);
+    }
+}

@@ -1,0 +1,118 @@
+using Microsoft.Extensions.Time.Testing;
+using Raft.Locks;
+using Raft.Locks.Client;
+using Raft.Locks.Messages;
+
+namespace Raft.Tests.Hosting.Locks;
+
+/// <summary>Base class for tests in which several simulated processes share one coordinator and a fake clock.</summary>
+public abstract class CoordinationTest
+{
+    private readonly Coordinator _coordinator = new();
+    private readonly Lock _log = new();
+    private long _index;
+
+    protected static CoordinationSettings Settings { get; } = new() { TimeToLive = TimeSpan.FromSeconds(10) };
+
+    protected FakeTimeProvider Time { get; } = new();
+
+    /// <summary>The number of commands that the group has applied.</summary>
+    protected long Commands => Interlocked.Read(ref _index);
+
+    private protected Connection Connect() => new(this);
+
+    private protected CoordinationClient ClientOf(Connection connection, string name)
+    {
+        var incarnations = 0;
+        return new CoordinationClient(connection, Settings, Time, () => $"{name}{++incarnations}");
+    }
+
+    /// <summary>Advances the clock in small steps, and lets waiting tasks run between them.</summary>
+    protected async Task AdvanceAsync(TimeSpan time)
+    {
+        for (var passed = TimeSpan.Zero; passed < time; passed += Settings.PollInterval)
+        {
+            Time.Advance(Settings.PollInterval);
+            for (var turn = 0; turn < 10; turn++)
+            {
+                await Task.Yield();
+            }
+        }
+    }
+
+    /// <summary>
+    /// Awaits a task, advancing the clock while it is incomplete. On a busy machine, time may also pass for a task that does
+    /// not need it.
+    /// </summary>
+    protected async Task<T> AdvanceUntil<T>(Task<T> task)
+    {
+        while (await Task.WhenAny(task, Task.Delay(20)) != task)
+        {
+            await AdvanceAsync(Settings.PollInterval);
+        }
+
+        return await task;
+    }
+
+    private protected sealed class Connection(CoordinationTest test) : ICoordinationGroup
+    {
+        public bool IsDisconnected { get; set; }
+
+        public int ResponsesToLose { get; set; }
+
+        /// <summary>Whether commands complete asynchronously, and releases more slowly, so that others overtake them.</summary>
+        public bool IsSlow { get; init; }
+
+        public async Task<CoordinationResult> ApplyAsync(
+            CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            await WaitForConnectionAsync(timeout, cancellationToken);
+            for (var turn = command is Release ? 20 : 1; IsSlow && turn > 0; turn--)
+            {
+                await Task.Yield();
+            }
+
+            object? result;
+            lock (test._log)
+            {
+                var now = test.Time.GetUtcNow().ToUnixTimeMilliseconds();
+                var bytes = CoordinationJson.Write(command);
+                result = test._coordinator.Apply(new Command(++test._index, 1, bytes, null, default, 0) { LogTime = now });
+            }
+
+            if (ResponsesToLose > 0)
+            {
+                ResponsesToLose--;
+                throw NoResponse();
+            }
+
+            return CoordinationJson.ReadResult((byte[])result!);
+        }
+
+        public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
+        {
+            await WaitForConnectionAsync(Settings.PollInterval, cancellationToken);
+            lock (test._log)
+            {
+                ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
+                return CoordinationJson.ReadResource((byte[])test._coordinator.Query(query)!);
+            }
+        }
+
+        private async Task WaitForConnectionAsync(TimeSpan timeout, CancellationToken cancellationToken)
+        {
+            // Retry until the timeout expires, as RaftClient does.
+            for (var waited = TimeSpan.Zero; IsDisconnected; waited += Settings.PollInterval)
+            {
+                await Task.Delay(Settings.PollInterval, test.Time, cancellationToken);
+                if (waited >= timeout)
+                {
+                    throw NoResponse();
+                }
+            }
+        }
+
+        private static RaftRequestException NoResponse() => new(new DeadlineExceeded(Outcome.Unknown, 1, "cut"));
+    }
+}

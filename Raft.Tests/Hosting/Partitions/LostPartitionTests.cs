@@ -1,0 +1,109 @@
+using Raft.Partitions.Planning;
+using Raft.Simulation.Product;
+using static Raft.Tests.Infrastructure.ScriptedCluster;
+
+namespace Raft.Tests.Hosting.Partitions;
+
+/// <summary>Tests when a partition counts as lost.</summary>
+public sealed class LostPartitionTests
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Merge_ends_after_its_source_has_lost_its_majority_and_its_last_slots(bool isReset) =>
+        Run("sharded", 2, async (cluster, service) =>
+        {
+            var source = service.GroupOf(1);
+            var merging = service.Partitions!.MergeAsync(1, 2);
+            while (service.DataGroups.Contains(source))
+            {
+                await cluster.DelayAsync(TimeSpan.Zero);
+            }
+
+            RecoveryActions.Lose(source, source[N1]);
+            await merging;
+            await cluster.DelayAsync(TimeSpan.FromSeconds(5));
+            Assert.NotNull(service.State.Map.Move);
+
+            await (isReset ? service.Partitions.ResetAsync(1) : service.Partitions.RecoverAsync(1));
+
+            await cluster.UntilAsync(() => service.State.Map is { Move: null, Partitions: [{ Id: 2, UnfinishedMove: null }] });
+            service.IsRecovering = false;
+        });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void One_call_recovers_the_lost_partitions_and_the_map_and_leaves_the_others_alone(bool isMapLost) =>
+        Run("sharded", 3, async (cluster, service) =>
+        {
+            service.IsClosed = true;
+            await cluster.UntilAsync(() => service.PendingCalls == 0);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(2));
+            var owners = service.State.Map.Owners;
+            RecoveryActions.Lose(service.GroupOf(1), service.GroupOf(1)[N1]);
+            RecoveryActions.Lose(service.GroupOf(2), service.GroupOf(2)[N2]);
+            if (isMapLost)
+            {
+                await RecoveryActions.RecoverMapGroupAsync(service.Root[N1]);
+            }
+
+            await cluster.DelayAsync(TimeSpan.FromSeconds(5));
+
+            var map = await service.Partitions!.RecoverAllAsync();
+
+            Assert.False(map.NeedsRebuild);
+            Assert.Equal(owners.AsEnumerable(), map.Owners);
+            await cluster.UntilAsync(() => service.DataGroups.TrueForAll(static group => group.Leader is not null));
+            Assert.Equal([true, true, false], Enumerable.Range(1, 3).Select(id => WasRecovered(service.GroupOf(id))));
+            service.IsRecovering = false;
+
+            static bool WasRecovered(ReplicaGroup group) => group.Leader!.Node!.Value.Term >> TermLimits.ElectionBits > 0;
+        });
+
+    [Fact]
+    public void Recovery_of_all_fails_while_a_partition_has_a_majority_but_no_leader() =>
+        Run("sharded", 3, async (cluster, service) =>
+        {
+            service.IsClosed = true;
+            await cluster.UntilAsync(() => service.PendingCalls == 0);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(2));
+            var network = service.State.NetworkOf(1);
+            var voters = service.GroupOf(1).Voters.ConvertAll(static voter => voter.Id);
+            var links = voters.SelectMany((from, index) => voters.Skip(index + 1).Select(to => (From: from, To: to))).ToList();
+            RecoveryActions.Lose(service.GroupOf(2), service.GroupOf(2)[N2]);
+            links.ForEach(link => network.Cut(link.From, link.To));
+            await cluster.DelayAsync(TimeSpan.FromSeconds(10));
+
+            var error = await Assert.ThrowsAsync<RaftRequestException>(() => service.Partitions!.RecoverAllAsync());
+
+            // Partition 2 was recovered, so the caller must not be told that nothing was done.
+            Assert.Equal(Outcome.Unknown, error.Outcome);
+            Assert.Contains("have no leader: 1.", error.Message, StringComparison.Ordinal);
+            links.ForEach(link => network.Heal(link.From, link.To));
+            service.IsRecovering = false;
+        });
+
+    [Fact]
+    public void Replica_that_lost_its_disk_and_caught_up_does_not_count_toward_a_majority() =>
+        Run("sharded", 1, seconds: 20, script: async (_, service) =>
+        {
+            var map = service.State.Map;
+            using var partition = service.Partitions!.Connect(map, 1);
+            var status = await partition.Client.RequestAsync<RaftStatus>(new GetStatus());
+
+            Assert.Null(FindWithSecondReplica(JournalOf(N2)));
+            Assert.NotNull(FindWithSecondReplica(new JournalIdentity(7)));
+
+            JournalIdentity JournalOf(ServerId server) => status.Configuration.Find(server)!.Journal;
+
+            LostPartition? FindWithSecondReplica(JournalIdentity journal)
+            {
+                var survey = new Survey(TimeSpan.Zero);
+                survey.Record(1, status with { Role = RaftRole.Follower, ServerId = N1, Journal = JournalOf(N1) });
+                survey.Record(1, status with { Role = RaftRole.Follower, ServerId = N2, Journal = journal });
+                survey.EndRound(map, TimeSpan.Zero);
+                return LostPartition.Find(map, survey, 1, out var _);
+            }
+        });
+}

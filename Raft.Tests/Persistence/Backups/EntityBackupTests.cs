@@ -1,0 +1,110 @@
+using Raft.Actors.StateMachine.Files;
+using Raft.Actors.StateMachine.Messages;
+using Raft.Backups;
+using Raft.Persistence.Messages;
+using Raft.Simulation.Entities;
+using Raft.Tests.Persistence.Migration;
+using Raft.Tests.Persistence.Store;
+using static Raft.Tests.Persistence.Store.Replica;
+
+namespace Raft.Tests.Persistence.Backups;
+
+/// <summary>Tests backup archives of an unpartitioned group of entities.</summary>
+public sealed class EntityBackupTests
+{
+    [Fact]
+    public async Task Backup_of_a_state_that_diverged_from_the_majority_is_refused()
+    {
+        await using SingleEntityServer server = new();
+        await server.ApplyAsync(Append("a", 0, 1));
+        var outvoted = ReplicaMarks.None with { Outvoted = new StateIsolated("it differed", 3) };
+
+        await server.RestartAsync(() => new ReplicaFiles(Path.GetDirectoryName(server.StateDirectory)!).WriteMarks(outvoted));
+
+        await AssertBackupRefusedAsync(server, "it differed");
+    }
+
+    [Fact]
+    public async Task Backup_of_a_damaged_state_is_refused()
+    {
+        await using SingleEntityServer server = new();
+        var payload = Enumerable.Repeat((byte)'x', 30_000).ToArray();
+        await server.ApplyAsync(new AppendEvents([new("a", "w", 0, [Event(1) with { Payload = payload }])]));
+        await server.System.CommitAsync();
+
+        await server.RestartAsync(() => StateFiles.Flip(server.DatabaseFile, payload.AsSpan(0, 100)));
+
+        await AssertBackupRefusedAsync(server, "fails its checksum");
+    }
+
+    [Fact]
+    public async Task State_of_an_interrupted_restore_is_not_backed_up()
+    {
+        await using SingleEntityServer interrupted = new();
+        await interrupted.ApplyAsync(new RestoreItems(Guid.NewGuid(), 0, [new RestoredEntity("a", 0, 0)], [], [], -1));
+
+        await AssertBackupRefusedAsync(interrupted, "a restore of the entities is unfinished");
+    }
+
+    [Fact]
+    public async Task Backup_contains_all_acknowledged_events_and_restores_only_into_a_new_group()
+    {
+        await using SingleEntityServer old = new(), fresh = new();
+        var (file, damaged) = (old.Directory["backup.raftbackup"], old.Directory["damaged.raftbackup"]);
+        await WriteEntitiesAsync(old);
+
+        var written = await old.System.Runtime.Backups.WriteAsync(file);
+        var bytes = await File.ReadAllBytesAsync(file);
+        bytes[bytes.Length / 2] ^= 1;
+        await File.WriteAllBytesAsync(damaged, bytes);
+
+        var part = Assert.Single(Assert.Single(written.Groups).Parts);
+        var firstOffset = (await old.EventsAsync())[0].Position;
+        Assert.Equal<(long?, long?)>((200, firstOffset + 204), (part.Events, part.LastOffset));
+        await Assert.ThrowsAsync<IOException>(() => old.System.Runtime.Backups.WriteAsync(file));
+        await AssertRestoreRefusedAsync(old, "not of this backup");
+        await Assert.ThrowsAsync<InvalidDataException>(() => fresh.System.RestoreAsync(damaged));
+        var restored = await fresh.System.RestoreAsync(file);
+        Assert.Equal(part, Assert.Single(Assert.Single(restored.Groups).Parts));
+        await AssertSameEntitiesAsync(old, fresh);
+
+        // A second restore does not roll anything back.
+        await fresh.ApplyAsync(Append("gone", 5, 1));
+        await AssertRestoreRefusedAsync(fresh, "already been restored");
+        Assert.Equal(6, await fresh.HighestAsync("gone"));
+
+
+        async Task AssertRestoreRefusedAsync(SingleEntityServer target, string expectedMessage)
+        {
+            var refusal = await Assert.ThrowsAsync<BackupException>(() => target.System.RestoreAsync(file));
+            Assert.Contains(expectedMessage, refusal.Message, StringComparison.Ordinal);
+            Assert.Equal(Outcome.NotDone, refusal.Outcome);
+        }
+    }
+
+    private static async Task WriteEntitiesAsync(SingleEntityServer server)
+    {
+        await server.ApplyAsync(new ImportEvents("imported", 0, [], 9));
+        await server.ApplyAsync(Append("a", 0, 100));
+        await server.ApplyAsync(Append("a", 100, 100));
+        await server.ApplyAsync(Append("gone", 0, 5));
+        await server.ApplyAsync(new DeleteEvents("gone", 5));
+    }
+
+    private static async Task AssertSameEntitiesAsync(SingleEntityServer old, SingleEntityServer fresh)
+    {
+        Assert.True(EntityModel.AreEqual(await old.EventsAsync(), await fresh.EventsAsync()));
+        Assert.Equal((9, 5), (await fresh.HighestAsync("imported"), await fresh.HighestAsync("gone")));
+    }
+
+    private static async Task AssertBackupRefusedAsync(SingleEntityServer server, string expectedMessage)
+    {
+        var options = new BackupOptions { RetryTimeout = TimeSpan.Zero };
+
+        var refusal = await Assert.ThrowsAsync<BackupException>(
+            () => server.System.Runtime.Backups.WriteAsync(server.Directory["backup.raftbackup"], options));
+
+        Assert.Contains(expectedMessage, refusal.Message, StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFiles(server.Directory.Path, "*backup*"));
+    }
+}
