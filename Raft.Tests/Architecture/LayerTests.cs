@@ -52,6 +52,23 @@ public sealed class LayerTests
     }
 
     [Fact]
+    public void Test_folders_mirror_the_product_folders()
+    {
+        string[] ownFolders =
+            ["Architecture", "Documentation", "Fuzz", "Infrastructure", "Packages", "Processes", "Simulation"];
+        var product = Projects.Cast<string>()
+            .SelectMany(static project => SourceFiles.Of(project).Select(file => $"{project["Raft.".Length..]}/{file.Path}"))
+            .ToList();
+
+        var unmatched = SourceFiles.Of("Raft.Tests")
+            .Where(file => file.Path.EndsWith("Tests.cs", StringComparison.Ordinal) && !ownFolders.Contains(LayerOf(file.Path)))
+            .Select(static file => file.Path[..(file.Path.LastIndexOf('/') + 1)])
+            .Where(folder => !product.Exists(path => path.StartsWith(folder, StringComparison.Ordinal)));
+
+        Assert.Empty(unmatched);
+    }
+
+    [Fact]
     public void Public_types_are_in_the_public_namespaces()
     {
         var types = Libraries.SelectMany(static library => Assembly.Load(library).ExportedTypes);

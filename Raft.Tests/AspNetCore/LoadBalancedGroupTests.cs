@@ -9,7 +9,6 @@ using Raft.Collections;
 using Raft.Hosting;
 using Raft.Partitions;
 using Raft.Tests.Hosting;
-using Raft.Tests.Hosting.Configuration;
 using Raft.Tests.Hosting.Partitions;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;

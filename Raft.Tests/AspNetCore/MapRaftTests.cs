@@ -14,7 +14,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Raft.Hosting;
 using Raft.Locks;
 using Raft.Tests.Hosting;
-using Raft.Tests.Hosting.Configuration;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

@@ -10,7 +10,6 @@ using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using Raft.Actors.Transport.Tls;
 using Raft.Hosting;
-using Raft.Tests.Hosting.Configuration;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

@@ -60,14 +60,14 @@ public sealed class ChildProcess : IDisposable
             return 0;
         }
 
-        if (arguments is [Backups.DisasterDrillTests.Command, ..])
+        if (arguments is [Hosting.Backups.DisasterDrillTests.Command, ..])
         {
-            return Backups.DisasterDrillTests.RunServer();
+            return Hosting.Backups.DisasterDrillTests.RunServer();
         }
 
         if (arguments is ["notes", ..])
         {
-            return Partitions.PartitionKillTests.RunServer();
+            return Hosting.Partitions.PartitionKillTests.RunServer();
         }
 
         if (arguments is not ["hold-storage", var provider, var directory, var connectionString, var group, var server])

@@ -7,8 +7,8 @@ public sealed class SlowestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Slowest =
     [
-        nameof(Persistence.Migration.SqlImportTests), nameof(Persistence.Migration.EntityBackupTests),
-        nameof(Partitions.PartitionHostingTests), nameof(Storage.ErasureTests),
+        nameof(Persistence.Migration.SqlImportTests), nameof(Persistence.Backups.EntityBackupTests),
+        nameof(Hosting.Partitions.PartitionHostingTests), nameof(Actors.StateMachine.Quarantine.ErasureTests),
     ];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) => testCollections

@@ -98,7 +98,7 @@ public sealed class AkkaTimeoutTests
 
         RaftPersistence.Get(application.System);
         application.System.Log.Info("started");
-        await EntityGroup.EventuallyAsync(() => log.Events.Any(static logged => $"{logged.Message}" == "started"));
+        await Poll.UntilAsync(() => log.Events.Any(static logged => $"{logged.Message}" == "started"));
 
         Assert.Equal(
             key is null ? [] : [key], log.Events.OfType<Warning>().Select(static warning => $"{warning.Message}".Split(' ')[0]));

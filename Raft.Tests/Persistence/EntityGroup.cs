@@ -62,15 +62,6 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
 
     public EntityProcess this[int server] => _servers[server];
 
-    public static async Task EventuallyAsync(Func<bool> condition)
-    {
-        using var deadline = new CancellationTokenSource(WaitTimeout);
-        while (!condition())
-        {
-            await Task.Delay(10, deadline.Token);
-        }
-    }
-
     public Config ConfigOf(int server) => $$"""
         {{_settings}}
         raft {

@@ -29,13 +29,13 @@ public sealed class FailoverTests(EntityGroup group) : IClassFixture<EntityGroup
         var leader = leaderInfo.LeaderId.Value[0] - '0';
         await Task.WhenAll(WriteAsync(), group[leader].DisposeAsync().AsTask());
         await WriteAsync();
-        await EntityGroup.EventuallyAsync(() => seen.Count >= 3 * 8 * 20 || projection.IsCompleted);
+        await Poll.UntilAsync(() => seen.Count >= 3 * 8 * 20 || projection.IsCompleted);
 
         await Task.WhenAll(Enumerable.Range(0, 3).Select(server => group[server].DisposeAsync().AsTask()));
         var waiting = WriteAsync();
         Array.ForEach([0, 1, 2], group.Start);
         await waiting;
-        await EntityGroup.EventuallyAsync(() => seen.Count >= 4 * 8 * 20 || projection.IsCompleted);
+        await Poll.UntilAsync(() => seen.Count >= 4 * 8 * 20 || projection.IsCompleted);
 
         Assert.Null(projection.Exception);
         var offsets = seen.Select(static envelope => ((Sequence)envelope.Offset).Value).ToList();

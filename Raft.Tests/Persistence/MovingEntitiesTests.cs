@@ -56,7 +56,7 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
         await _group[2].DisposeAsync();
         var last = rounds + 5;
         await WriteUntilAsync(_ => rounds >= last);
-        await EntityGroup.EventuallyAsync(() => seen.Count >= 16 * rounds || projection.IsCompleted);
+        await Poll.UntilAsync(() => seen.Count >= 16 * rounds || projection.IsCompleted);
 
         Assert.Null(projection.Exception);
         Assert.Equal(16 * rounds, seen.Count);

@@ -74,7 +74,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         var query = _application.Queries.EventsByTag(tag, Offset.NoOffset());
         _ = query.RunForeach(seen.Enqueue, _application.System);
         var ids = await WriteAsync(_application, tag);
-        await EntityGroup.EventuallyAsync(() => seen.Count >= 3 * ids.Length);
+        await Poll.UntilAsync(() => seen.Count >= 3 * ids.Length);
 
         var all = seen.ToArray();
         Assert.Equal(ids.Order(), all.Select(static one => one.PersistenceId).Distinct().Order());

@@ -132,7 +132,7 @@ public sealed class BankTests : IDisposable
         Assert.Equal(Accounts * Customers.FirstDeposit, (await check).Sum);
 
         var stored = await auditor.ToListAsync(auditor.Queries.CurrentAllEvents(Offset.NoOffset()));
-        await EntityGroup.EventuallyAsync(() => seen.Count >= stored.Count || projection.IsCompleted);
+        await Poll.UntilAsync(() => seen.Count >= stored.Count || projection.IsCompleted);
         Assert.Null(projection.Exception);
         Assert.Equal(Bookings(stored), Bookings(seen));
         Assert.Distinct(Bookings(stored).Select(static booking => (booking.Account, booking.Event)));

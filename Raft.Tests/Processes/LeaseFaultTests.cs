@@ -150,15 +150,14 @@ public sealed class LeaseFaultTests : IDisposable
         return UntilAsync(() => _ledger.CountSince(start) == Leases, "Not every lease has an active holder");
     }
 
-    private async Task UntilAsync(Func<bool> condition, string problem)
-    {
-        for (var clock = Stopwatch.StartNew(); !condition();)
+    private Task UntilAsync(Func<bool> condition, string problem) => Poll.UntilAsync(
+        () =>
         {
             Assert.Empty(_ledger.Violations());
-            Assert.True(clock.Elapsed < Timeout, $"{problem} after {Timeout}");
-            await Task.Delay(TimeSpan.FromMilliseconds(100));
-        }
-    }
+            return condition();
+        },
+        Timeout,
+        problem);
 
     private string Configuration(int number, bool formsCluster) => new MemberConfiguration
     {

@@ -82,16 +82,14 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
 
     private async Task UntilAsync(ImmutableArray<HostProcess> members, Func<bool> condition)
     {
-        var clock = Stopwatch.StartNew();
-        while (!condition())
+        try
         {
-            if (clock.Elapsed > Timeout)
-            {
-                Array.ForEach([.. members], member => output.WriteLine($"{member.Id}:\n{member.Output}\n{member.Error}"));
-                Assert.Fail($"The condition was not met within {Timeout}");
-            }
-
-            await Task.Delay(TimeSpan.FromMilliseconds(100));
+            await Poll.UntilAsync(condition, Timeout);
+        }
+        catch (Xunit.Sdk.XunitException)
+        {
+            Array.ForEach([.. members], member => output.WriteLine($"{member.Id}:\n{member.Output}\n{member.Error}"));
+            throw;
         }
     }
 

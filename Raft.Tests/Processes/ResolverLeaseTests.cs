@@ -78,18 +78,15 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
 
     private async Task UntilAsync(List<HostProcess> members, Func<bool> condition)
     {
-        var clock = Stopwatch.StartNew();
-        while (!condition())
+        try
         {
-            if (clock.Elapsed > Timeout || members.Exists(static member => !member.IsRunning))
-            {
-                members.ForEach(member => output.WriteLine($"{member.Id}:\n{member.Output}\n{member.Error}"));
-                Assert.Fail($"The condition was not met after {clock.Elapsed}, or a member exited");
-            }
-
-            await Task.Delay(TimeSpan.FromMilliseconds(100));
+            await Poll.UntilAsync(() => condition() || members.Exists(static member => !member.IsRunning), Timeout);
+            Assert.True(condition(), "A member has exited");
         }
-
-        output.WriteLine($"after {clock.Elapsed}");
+        catch (Xunit.Sdk.XunitException)
+        {
+            Array.ForEach([.. members], member => output.WriteLine($"{member.Id}:\n{member.Output}\n{member.Error}"));
+            throw;
+        }
     }
 }

@@ -82,7 +82,7 @@ internal static class SnapshotContract
             Assert.InRange(taken.Index, 50, 60);
             if (settings.Provider != StorageProvider.Files)
             {
-                await WaitUntil(() => first.Query<int>(RaftStorage.JournalPlugin(group), rows) <= 1);
+                await Poll.UntilAsync(() => first.Query<int>(RaftStorage.JournalPlugin(group), rows) <= 1);
             }
 
             await Apply(raft, "after");
@@ -116,23 +116,12 @@ internal static class SnapshotContract
     private static async Task Apply(IActorRef raft, string command)
     {
         object? response = null;
-        await WaitUntil(async () =>
+        await Poll.UntilAsync(async () =>
         {
             response = await raft.Ask<object>(new Apply(GroupTest.Bytes(command)), Timeout);
             return response is not RaftFailure { Outcome: Outcome.NotDone };
         });
         Assert.IsType<Applied>(response);
-    }
-
-    private static Task WaitUntil(Func<bool> condition) => WaitUntil(() => Task.FromResult(condition()));
-
-    private static async Task WaitUntil(Func<Task<bool>> condition)
-    {
-        using var deadline = new CancellationTokenSource(Timeout);
-        while (!await condition())
-        {
-            await Task.Delay(20, deadline.Token);
-        }
     }
 
     private static SnapshotChunk Chunk(long number, int chunk) =>

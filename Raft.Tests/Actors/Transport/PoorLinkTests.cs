@@ -67,7 +67,7 @@ public sealed class PoorLinkTests : IAsyncLifetime, IDisposable
         if (isResponseLost)
         {
             // The leader needs the follower to confirm the read, so the link must work until the query runs.
-            await UntilAsync(() => Task.FromResult(_leader.Machine.Queries > 0));
+            await Poll.UntilAsync(() => Task.FromResult(_leader.Machine.Queries > 0));
             proxy.Drop();
         }
 
@@ -130,7 +130,7 @@ public sealed class PoorLinkTests : IAsyncLifetime, IDisposable
         _leader.Machine.Gate.Reset();
         Task read = isForwarded ? _follower.AskAsync(new Read(new byte[1])) : client.ReadAsync(new byte[1], timeout: Timeout);
 
-        await UntilAsync(async () => await _follower.AskAsync(new GetStatus()) is RaftStatus { Role: RaftRole.Leader });
+        await Poll.UntilAsync(async () => await _follower.AskAsync(new GetStatus()) is RaftStatus { Role: RaftRole.Leader });
 
         // The client's attempt timeout elapses meanwhile, and must not cause a resend.
         await Task.Delay(TimeSpan.FromSeconds(2));
@@ -152,15 +152,6 @@ public sealed class PoorLinkTests : IAsyncLifetime, IDisposable
         await _leader.System.Terminate();
 
         Assert.Equal(_leader.Address, (await hints.Reader.ReadAsync().AsTask().WaitAsync(Timeout)).Address);
-    }
-
-    private static async Task UntilAsync(Func<Task<bool>> condition)
-    {
-        using var timeout = new CancellationTokenSource(Timeout);
-        while (!await condition())
-        {
-            await Task.Delay(50, timeout.Token);
-        }
     }
 
     private async Task StartAsync(string transport, string settings = "")
@@ -197,7 +188,7 @@ public sealed class PoorLinkTests : IAsyncLifetime, IDisposable
             _members.Add(new Member(system, system.StartRaft(() => machine), proxy, addresses[index], machine));
         }
 
-        await UntilAsync(async () => await _members[0].AskAsync(new Apply(new byte[1])) is Applied);
+        await Poll.UntilAsync(async () => await _members[0].AskAsync(new Apply(new byte[1])) is Applied);
         var status = (RaftStatus)await _members[0].AskAsync(new GetStatus());
         _leader = _members[status.Role == RaftRole.Leader ? 0 : 1];
         _follower = _members.Single(member => member != _leader);

@@ -152,7 +152,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
         var member = cluster.SelfAddress;
 
         // The listener reads the cluster's state, which another subscriber updates, possibly after the join has completed.
-        await EntityGroup.EventuallyAsync(() => cluster.State.Members.Count > 0);
+        await Poll.UntilAsync(() => cluster.State.Members.Count > 0);
         system.EventStream.Publish(new ThisActorSystemQuarantinedEvent(member, Address.Parse("akka.tcp://raft@127.0.0.1:1")));
 
         // The quarantine listener responds only after it has handled the event for another address, which must not have

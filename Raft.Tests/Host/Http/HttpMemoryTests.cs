@@ -68,7 +68,7 @@ public sealed class HttpMemoryTests
         await using var fixture = await StartAsync();
         await using var first = await fixture.ConnectAsync();
         await SendAsync(first, $"GET /kv/{new string('a', 200 * KiB)}");
-        await UntilAsync(() => fixture.Memory.Free <= Memory - (200 * KiB * BudgetedHeaderReader.CostPerByte));
+        await Poll.UntilAsync(() => fixture.Memory.Free <= Memory - (200 * KiB * BudgetedHeaderReader.CostPerByte));
 
         // The budget has no room for a second long request line. A short one needs no reservation.
         await using var second = await fixture.ConnectAsync();
@@ -77,10 +77,10 @@ public sealed class HttpMemoryTests
 
         // The first request keeps its reservation until the response is sent. The next one can then use the memory.
         Assert.StartsWith("HTTP/1.1 404 ", await SendAndReadAsync(first, EndOfHeaders), StringComparison.Ordinal);
-        await UntilAsync(() => fixture.Memory.Free == Memory);
+        await Poll.UntilAsync(() => fixture.Memory.Free == Memory);
         using var third = await fixture.Client.GetAsync($"/kv/{new string('a', 200 * KiB)}");
         Assert.Equal(HttpStatusCode.NotFound, third.StatusCode);
-        await UntilAsync(() => fixture.Memory.Free == Memory);
+        await Poll.UntilAsync(() => fixture.Memory.Free == Memory);
     }
 
     [Fact]
@@ -89,16 +89,16 @@ public sealed class HttpMemoryTests
         await using var fixture = await StartAsync();
         Assert.Equal(HttpStatusCode.OK, (await PutAsync(fixture, "large", 300 * KiB)).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await PutAsync(fixture, "small", KiB)).StatusCode);
-        await UntilAsync(() => fixture.Memory.Free == Memory);
+        await Poll.UntilAsync(() => fixture.Memory.Free == Memory);
 
         // The upload declares a megabyte, but reserves memory only as its bytes arrive.
         await using var upload = await fixture.ConnectAsync();
         await SendAsync(
             upload, $"PUT /kv/slow HTTP/1.1\r\nContent-Length: {MiB - 1}\r\nHost: [::1]\r\nConnection: close\r\n\r\n");
         await SendAsync(upload, new string('a', 300 * KiB));
-        await UntilAsync(() => fixture.Memory.Free == MiB);
+        await Poll.UntilAsync(() => fixture.Memory.Free == MiB);
         await SendAsync(upload, new string('a', 600 * KiB));
-        await UntilAsync(() => fixture.Memory.Free == 0);
+        await Poll.UntilAsync(() => fixture.Memory.Free == 0);
 
         using var write = await PutAsync(fixture, "other", 300 * KiB);
         using var read = await fixture.Client.GetAsync("/kv/large");
@@ -110,10 +110,10 @@ public sealed class HttpMemoryTests
 
         var remainder = new string('a', MiB - 1 - (900 * KiB));
         Assert.StartsWith("HTTP/1.1 200 ", await SendAndReadAsync(upload, remainder), StringComparison.Ordinal);
-        await UntilAsync(() => fixture.Memory.Free == Memory);
+        await Poll.UntilAsync(() => fixture.Memory.Free == Memory);
         Assert.Equal(300 * KiB, (await fixture.Client.GetByteArrayAsync("/kv/large")).Length);
         Assert.Equal(MiB - 1, (await fixture.Client.GetByteArrayAsync("/kv/slow")).Length);
-        await UntilAsync(() => fixture.Memory.Free == Memory);
+        await Poll.UntilAsync(() => fixture.Memory.Free == Memory);
     }
 
     [Fact]
@@ -134,7 +134,7 @@ public sealed class HttpMemoryTests
             Assert.Matches("(?s)^HTTP/1.1 503 .*Connection: close.*max-connections.*notDone", refusal);
         }
 
-        await UntilAsync(async () =>
+        await Poll.UntilAsync(async () =>
             (await GetOnNewConnectionAsync(fixture, "/kv/a")).StartsWith("HTTP/1.1 404 ", StringComparison.Ordinal));
     }
 
@@ -211,7 +211,7 @@ public sealed class HttpMemoryTests
         // Compacted changes are garbage collected even though a connected watcher has not read them, well before that watcher
         // is disconnected.
         feed.Restored(50);
-        await UntilAsync(
+        await Poll.UntilAsync(
             () =>
             {
                 GC.Collect();
@@ -275,17 +275,6 @@ public sealed class HttpMemoryTests
         catch (IOException)
         {
             return string.Empty;
-        }
-    }
-
-    private static Task UntilAsync(Func<bool> condition) => UntilAsync(() => Task.FromResult(condition()));
-
-    private static async Task UntilAsync(Func<Task<bool>> condition, TimeSpan? within = null)
-    {
-        using var timeout = new CancellationTokenSource(within ?? Timeout);
-        while (!await condition())
-        {
-            await Task.Delay(10, timeout.Token);
         }
     }
 }

@@ -22,15 +22,6 @@ public sealed class CollectionsGroup : IAsyncLifetime, IDisposable
 
     public IServiceProvider this[int server] => _hosts[server].Services;
 
-    public static async Task EventuallyAsync(Func<bool> condition)
-    {
-        using var timeout = new CancellationTokenSource(Timeout);
-        while (!condition())
-        {
-            await Task.Delay(10, timeout.Token);
-        }
-    }
-
     public static async Task<List<T>> TakeAsync<T>(IAsyncEnumerable<T> source, int count)
     {
         using var timeout = new CancellationTokenSource(Timeout);

@@ -9,6 +9,7 @@ using Microsoft.Extensions.Options;
 using Raft.AspNetCore.DataProtection;
 using Raft.Collections;
 using Raft.Hosting;
+using Raft.Tests.Infrastructure;
 using static Raft.Tests.Hosting.Collections.CollectionsGroup;
 using static Raft.Tests.Documentation.CollectionsExample;
 
@@ -75,7 +76,7 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
         await settings.RemoveAsync("Shop:Discount");
         await settings.SetAsync("SHOP:banner", "Closed");
 
-        await EventuallyAsync(() => seen.All(static changes => changes.Contains("1 Closed")));
+        await Poll.UntilAsync(() => seen.All(static changes => changes.Contains("1 Closed")));
         Assert.All(seen, static changes => Assert.Equal(["20 Sale", "1 Sale", "1 Closed"], changes));
         await group.StopAsync(2);
         await group.StartAsync(2);
@@ -89,11 +90,11 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
     {
         var protectors = Enumerable.Range(0, 3).Select(server => group[server].GetDataProtector("cookies")).ToArray();
         var cookies = protectors.Select(static protector => protector.Protect("ann")).ToArray();
-        await EventuallyAsync(() => Read().All(static text => text == "ann"));
+        await Poll.UntilAsync(() => Read().All(static text => text == "ann"));
 
         group[0].GetRequiredService<IKeyManager>().RevokeAllKeys(DateTimeOffset.UtcNow);
 
-        await EventuallyAsync(() => Read().All(static text => text.Contains("revoked", StringComparison.Ordinal)));
+        await Poll.UntilAsync(() => Read().All(static text => text.Contains("revoked", StringComparison.Ordinal)));
 
         IEnumerable<string> Read() => protectors.SelectMany(_ => cookies, static (protector, cookie) =>
         {

@@ -58,7 +58,7 @@ public sealed class ServerLoggingTests : IDisposable
     }
 
     private Task ExpectServerLogAsync() =>
-        EntityGroup.EventuallyAsync(() => _log.Events.Any(static logged => logged.LogSource.Contains("/user/raft-")));
+        Poll.UntilAsync(() => _log.Events.Any(static logged => logged.LogSource.Contains("/user/raft-")));
 
     private sealed class RecordedConsole : MinimalLogger
     {

@@ -167,18 +167,12 @@ public sealed class PartitionForwardingTests : IAsyncLifetime, IDisposable
 
     private async Task<JsonNode> AwaitAsync(string server, string path, Func<JsonNode, bool> condition)
     {
-        using var timeout = new CancellationTokenSource(WaitTimeout);
-        while (true)
+        return (await Poll.ReadUntilAsync(GetAsync, response => response.IsSuccess && condition(response.Body))).Body;
+
+        async Task<(bool IsSuccess, JsonNode Body)> GetAsync()
         {
             using var response = await _http.GetAsync($"{PartitionUrlOf(server)}/{path}");
-            var body = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
-            if (response.IsSuccessStatusCode && condition(body))
-            {
-                return body;
-            }
-
-            Assert.False(timeout.IsCancellationRequested, $"{path} on {server}: {body}");
-            await Task.Delay(100);
+            return (response.IsSuccessStatusCode, JsonNode.Parse(await response.Content.ReadAsStringAsync())!);
         }
     }
 }

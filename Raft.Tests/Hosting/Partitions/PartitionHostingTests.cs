@@ -407,14 +407,8 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     private Task CountAsync(int expected) => Task.WhenAll(Keys.Select(
         async key => Assert.Equal(expected, (await Client.For(key).ApplyAsync(new Count(key), WaitTimeout)).Result)));
 
-    private async Task AwaitAsync(Func<PartitionMap, bool> condition)
-    {
-        using var deadline = new CancellationTokenSource(WaitTimeout);
-        while (!condition(await Client.GetMapAsync(deadline.Token)))
-        {
-            await Task.Delay(100, deadline.Token);
-        }
-    }
+    private Task<PartitionMap> AwaitAsync(Func<PartitionMap, bool> condition) =>
+        Poll.ReadUntilAsync(() => Client.GetMapAsync(), condition);
 
     public sealed record Count(string Key);
 

@@ -232,20 +232,11 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
         return [.. status["partitions"]!.AsArray().Select(static partition => partition!["id"]!.ToString())];
     }
 
-    private async Task<JsonNode> AwaitAsync(string path, Func<JsonNode, bool> condition)
-    {
-        using var deadline = new CancellationTokenSource(WaitTimeout);
-        while (true)
+    private Task<JsonNode> AwaitAsync(string path, Func<JsonNode, bool> condition) => Poll.ReadUntilAsync(
+        async () =>
         {
             using var response = await _http.GetAsync($"{Url}/{path}");
-            var result = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
-            if (condition(result))
-            {
-                return result;
-            }
-
-            Assert.False(deadline.IsCancellationRequested, result.ToJsonString());
-            await Task.Delay(100);
-        }
-    }
+            return JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
+        },
+        condition);
 }

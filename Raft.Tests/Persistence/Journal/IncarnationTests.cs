@@ -1,5 +1,6 @@
 using Akka.Persistence;
 using Raft.Persistence.Messages;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Persistence.Journal;
 
@@ -123,7 +124,7 @@ public sealed class IncarnationTests(EntityGroup group)
     {
         await using var proxy = new FaultInjectingProxy(group) { LosesResponses = true };
         var write = (await proxy.Application.StartAsync(_id)).WriteAsync("a", "b");
-        await EntityGroup.EventuallyAsync(() => proxy.LostResponses.Count >= 2);
+        await Poll.UntilAsync(() => proxy.LostResponses.Count >= 2);
         await (await _application.StartAsync(_id)).WriteAsync("c");
 
         proxy.Heal();
@@ -178,7 +179,7 @@ public sealed class IncarnationTests(EntityGroup group)
         await using var proxy = new FaultInjectingProxy(group);
         proxy.DropCommands();
         var write = (await proxy.Application.StartAsync(_id)).WriteAsync("slow");
-        await EntityGroup.EventuallyAsync(() => !proxy.Commands.IsEmpty);
+        await Poll.UntilAsync(() => !proxy.Commands.IsEmpty);
         var next = new MessageInbox(proxy.Application);
 
         proxy.Application.Plugins.JournalFor(null).Tell(new ReplayMessages(1, 9, 9, _id, next.Actor));

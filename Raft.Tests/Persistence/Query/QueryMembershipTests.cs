@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Persistence.Query;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Persistence.Query;
 
@@ -21,12 +22,12 @@ public sealed class QueryMembershipTests(EntityGroup group) : IClassFixture<Enti
         var projection = reader.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, reader.System);
         var entity = await group.Application.StartAsync(Application.NewId());
         await entity.WriteAsync("first");
-        await EntityGroup.EventuallyAsync(() => seen.Count == 1 || projection.IsCompleted);
+        await Poll.UntilAsync(() => seen.Count == 1 || projection.IsCompleted);
 
         await group[2].DisposeAsync();
         await entity.WriteAsync("second");
 
-        await EntityGroup.EventuallyAsync(() => seen.Count == 2 || projection.IsCompleted);
+        await Poll.UntilAsync(() => seen.Count == 2 || projection.IsCompleted);
         Assert.Equal(["first", "second"], seen.Select(static envelope => envelope.Event));
         group.Start(2);
     }

@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes.Shop;
 
@@ -113,17 +114,11 @@ internal sealed class ShopLoad : IAsyncDisposable
     }
 
     /// <summary>Waits for a condition, and throws if a client fails first.</summary>
-    private async Task UntilAsync(Func<bool> condition)
-    {
-        using var limit = new CancellationTokenSource(Timeout);
-        while (!condition())
+    private Task UntilAsync(Func<bool> condition) => Poll.UntilAsync(
+        async () =>
         {
-            if (_customers.FirstOrDefault(static customer => customer.IsFaulted) is { } failed)
-            {
-                await failed;
-            }
-
-            await Task.Delay(20, limit.Token);
-        }
-    }
+            await Task.WhenAll(_customers.Where(static customer => customer.IsFaulted));
+            return condition();
+        },
+        Timeout);
 }

@@ -45,7 +45,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
         await Converged("n1 n2 n3 n4");
         Assert.NotEqual(before, (await StatusOf(2)).Configuration.Find(new ServerId("n2"))!.Address);
         await Apply(9);
-        await Eventually(async () =>
+        await Poll.UntilPassedAsync(async () =>
         {
             foreach (var server in _servers.Values)
             {
@@ -139,7 +139,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
     private Task<RaftStatus> StatusOf(int number) => _servers[number].Raft.Ask<RaftStatus>(new GetStatus(), WaitTimeout);
 
     /// <summary>Waits until all servers agree on the leader and have these voters, each at its current address.</summary>
-    private Task Converged(string voters) => Eventually(async () =>
+    private Task Converged(string voters) => Poll.UntilPassedAsync(async () =>
     {
         var leaders = new HashSet<ServerId>();
         foreach (var (number, server) in _servers)
@@ -158,7 +158,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
         Assert.Single(leaders);
     });
 
-    private Task Apply(long amount) => Eventually(async () =>
+    private Task Apply(long amount) => Poll.UntilPassedAsync(async () =>
     {
         var responses = await Task.WhenAll(
             _servers.Values.Select(static server => server.Raft.Ask<object>(new VerifyLeader(), WaitTimeout)));
@@ -168,22 +168,6 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
                 : throw new Xunit.Sdk.XunitException("no leader"));
         Assert.IsType<Applied>(await leader.Raft.Ask<object>(new Apply(BitConverter.GetBytes(amount)), WaitTimeout));
     });
-
-    private static async Task Eventually(Func<Task> assertion)
-    {
-        for (var deadline = Task.Delay(WaitTimeout); ;)
-        {
-            try
-            {
-                await assertion();
-                return;
-            }
-            catch (Exception failure) when (failure is Xunit.Sdk.XunitException && !deadline.IsCompleted)
-            {
-                await Task.Delay(TimeSpan.FromMilliseconds(100));
-            }
-        }
-    }
 
     private sealed class Sum : IStateMachine
     {

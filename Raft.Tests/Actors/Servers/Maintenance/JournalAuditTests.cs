@@ -1,6 +1,7 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Maintenance;
 using Raft.Actors.Storage.Files;
+using Raft.Tests.Actors.Protocol.Serialization;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Actors.Servers.Maintenance;
@@ -70,9 +71,9 @@ public sealed class JournalAuditTests
     [Fact]
     public void Report_shows_human_readable_commands_and_truncates_long_ones()
     {
-        var codec = new PayloadCodec([typeof(Serialization.Deposit)]);
+        var codec = new PayloadCodec([typeof(Deposit)]);
         var report = Audit(Term(1), Appended(
-            Entry(1, 1) with { Data = codec.Encode(new Serialization.Deposit("ann", 5)) },
+            Entry(1, 1) with { Data = codec.Encode(new Deposit("ann", 5)) },
             Entry(2, 1) with { Data = codec.Encode(new string('x', 200)) },
             Entry(3, 1)));
 

@@ -112,21 +112,13 @@ public sealed class StateOnDiskTests : IDisposable
     private static Task<RaftStatus> UntilNotServingAsync(IActorRef server, string reason) =>
         UntilAsync<RaftStatus>(server, new GetStatus(), status => status.NotServing?.Contains(reason) == true);
 
-    private static async Task<T> UntilAsync<T>(IActorRef server, IRaftRequest request, Func<T, bool>? condition = null)
-    {
-        using var timeout = new CancellationTokenSource(Timeout);
-        while (true)
+    private static async Task<T> UntilAsync<T>(IActorRef server, IRaftRequest request, Func<T, bool>? condition = null) =>
+        (T)await Poll.ReadUntilAsync(() => server.Ask<object>(request, Timeout), response =>
         {
-            var response = await server.Ask<object>(request, Timeout);
-            if (response is T typed && condition?.Invoke(typed) != false)
-            {
-                return typed;
-            }
-
-            Assert.False(timeout.IsCancellationRequested || response is RaftFailure { Outcome: Outcome.Unknown }, $"{response}");
-            await Task.Delay(20);
-        }
-    }
+            var isMet = response is T typed && condition?.Invoke(typed) != false;
+            Assert.True(isMet || response is not RaftFailure { Outcome: Outcome.Unknown }, $"{response}");
+            return isMet;
+        });
 
     private async Task RecoverAsync()
     {

@@ -120,19 +120,13 @@ public sealed class DamagedJournalTests : IAsyncLifetime, IDisposable
 
     private async Task<T> UntilAsync<T>(int server, IRaftRequest request, Func<T, bool> condition)
     {
-        using var timeout = new CancellationTokenSource(WaitTimeout);
         var supervisor = _servers[server].ActorSystem.ActorSelection($"/user/raft-{Group}");
-        while (true)
+        return (T)(await Poll.ReadUntilAsync(AskAsync, response => response is T typed && condition(typed)))!;
+
+        async Task<object?> AskAsync()
         {
             var found = await supervisor.Ask<ActorIdentity>(new Identify(0), WaitTimeout);
-            var response = found.Subject is null ? null : await found.Subject.Ask<object>(request, WaitTimeout);
-            if (response is T typed && condition(typed))
-            {
-                return typed;
-            }
-
-            Assert.False(timeout.IsCancellationRequested, $"n{server}: {response}");
-            await Task.Delay(20);
+            return found.Subject is null ? null : await found.Subject.Ask<object>(request, WaitTimeout);
         }
     }
 

@@ -18,36 +18,36 @@ public sealed class SnapshotComponentTests
     public SnapshotComponentTests()
     {
         _installer = new SnapshotInstaller(
-            State, Outbox, _fixture.Machine, _fixture.CreateFaultHandler(), _fixture.Retained, _fixture.Snapshots,
-            new LocalMembership(State, Outbox), _fixture.Observations);
-        _cleaner = new SnapshotCleaner(State, Outbox, _fixture.Retained, _fixture.Snapshots);
+            State, Effects, _fixture.Machine, _fixture.CreateFaultHandler(), _fixture.Retained, _fixture.Snapshots,
+            new LocalMembership(State, Effects), _fixture.Observations);
+        _cleaner = new SnapshotCleaner(State, Effects, _fixture.Retained, _fixture.Snapshots);
     }
 
     private NodeState State => _fixture.State;
 
-    private RecordingEffects Outbox => _fixture.Outbox;
+    private RecordingEffects Effects => _fixture.Effects;
 
     [Fact]
     public void Snapshot_starts_and_takes_effect_only_after_its_journal_events_are_durable()
     {
         _fixture.ApplyUpTo(5);
         _fixture.Snapshots.OnTakeSnapshot();
-        Assert.Empty(Outbox.Take<TakeView>());
+        Assert.Empty(Effects.Take<TakeView>());
         _fixture.FlushJournal();
-        _fixture.Snapshots.Handle(new SnapshotStored(NodeComponentFixture.Snapshot(Outbox.TakeSingle<TakeView>().Number, 5)));
+        _fixture.Snapshots.Handle(new SnapshotStored(NodeComponentFixture.Snapshot(Effects.TakeSingle<TakeView>().Number, 5)));
         Assert.Null(_fixture.Retained.Newest);
         _fixture.FlushJournal();
-        Assert.Equal((5, 5), (Outbox.TakeSingle<SnapshotTaken>().Index, _fixture.Retained.NewestIndex));
+        Assert.Equal((5, 5), (Effects.TakeSingle<SnapshotTaken>().Index, _fixture.Retained.NewestIndex));
     }
 
     [Fact]
     public void Installed_snapshot_replaces_the_log_and_is_acknowledged_after_the_flush()
     {
         _installer.OnStored(BeginReceiving());
-        Assert.Equal((9, 0, 0), (State.Log.BaseIndex, State.CommitIndex, Outbox.Take<InstallSnapshotResponse>().Length));
+        Assert.Equal((9, 0, 0), (State.Log.BaseIndex, State.CommitIndex, Effects.Take<InstallSnapshotResponse>().Length));
         _fixture.FlushJournal();
-        Assert.Equal((InstallStatus.Installed, 9), (Outbox.TakeSingle<InstallSnapshotResponse>().Status, State.CommitIndex));
-        Outbox.TakeSingle<LoadState>("machine");
+        Assert.Equal((InstallStatus.Installed, 9), (Effects.TakeSingle<InstallSnapshotResponse>().Status, State.CommitIndex));
+        Effects.TakeSingle<LoadState>("machine");
     }
 
     [Fact]
@@ -75,7 +75,7 @@ public sealed class SnapshotComponentTests
     public void Unreadable_snapshot_falls_back_to_an_older_one_and_is_kept_for_the_next_restart()
     {
         var (older, newer) = (_fixture.TakeSnapshotAt(2), _fixture.TakeSnapshotAt(3));
-        var loader = new SnapshotLoader(State, Outbox, _fixture.Retained, _fixture.Machine);
+        var loader = new SnapshotLoader(State, Effects, _fixture.Retained, _fixture.Machine);
         loader.LoadTrusted(newer);
         loader.OnLoadFailed(new StateLoadFailed(newer, "damaged"));
         Assert.Equal(older, _fixture.Machine.Loading);
@@ -95,7 +95,7 @@ public sealed class SnapshotComponentTests
         Assert.Equal(4, State.Log.BaseIndex);
         _fixture.Compactor.CompactIfDue([]);
         Assert.Equal(9, State.Log.BaseIndex);
-        Assert.NotEqual(0, Outbox.DeletedTo);
+        Assert.NotEqual(0, Effects.DeletedTo);
     }
 
     private StoredSnapshot BeginReceiving()
@@ -113,6 +113,6 @@ public sealed class SnapshotComponentTests
     private long[]? RunCleanup()
     {
         _cleaner.SweepIfDue([]);
-        return Outbox.Take<SweepSnapshots>() is [var sweep] ? [.. sweep.Retained] : null;
+        return Effects.Take<SweepSnapshots>() is [var sweep] ? [.. sweep.Retained] : null;
     }
 }

@@ -124,7 +124,7 @@ public sealed class FastPathTests : IAsyncLifetime
         await OpenAsync(here, server, ActorRefs.Nobody);
 
         await there.Terminate();
-        await UntilAsync(
+        await RepeatUntilAsync(
             () => FastPathConnections.Of(here).Find(address) is null, () => server.Tell(Beat(0), ActorRefs.NoSender));
         var restarted = Start($"akka.remote.dot-netty.tcp.port = {address.Port}");
         restarted.ActorOf(Props.Create(() => new Collector(_received)), "server");
@@ -142,7 +142,7 @@ public sealed class FastPathTests : IAsyncLifetime
         await OpenAsync(here, server, ActorRefs.Nobody);
 
         await first.GracefulStop(Timeout);
-        await UntilAsync(() => ((ExtendedActorSystem)there).Guardian.GetChild(["server"]).IsNobody(), static () => { });
+        await RepeatUntilAsync(() => ((ExtendedActorSystem)there).Guardian.GetChild(["server"]).IsNobody(), static () => { });
         there.ActorOf(props, "server");
         server.Tell(Beat(7), ActorRefs.NoSender);
 
@@ -173,16 +173,16 @@ public sealed class FastPathTests : IAsyncLifetime
         FastPathConnections.Of(here),
         RaftSerialization.CodecOf(here));
 
-    private static async Task UntilAsync(Func<bool> condition, Action attempt)
+    private static Task RepeatUntilAsync(Func<bool> condition, Action attempt) => Poll.UntilAsync(() =>
     {
-        var end = DateTime.UtcNow + Timeout;
-        while (!condition())
+        if (condition())
         {
-            Assert.True(DateTime.UtcNow < end, "the condition was not met in time");
-            attempt();
-            await Task.Delay(TimeSpan.FromMilliseconds(20));
+            return true;
         }
-    }
+
+        attempt();
+        return false;
+    });
 
     private ActorSystem Start(string hocon)
     {
@@ -194,7 +194,7 @@ public sealed class FastPathTests : IAsyncLifetime
     /// <summary>Opens the fast path. The first messages go through Akka.Remote, which establishes the connection.</summary>
     private async Task OpenAsync(ActorSystem here, FastPathActorRef server, IActorRef sender)
     {
-        await UntilAsync(
+        await RepeatUntilAsync(
             () => FastPathConnections.Of(here).Find(server.Path.Address) is { IsOpen: true } && _received.Count > 0,
             () => server.Tell(Beat(0), sender));
         server.Tell(Beat(long.MaxValue), sender);

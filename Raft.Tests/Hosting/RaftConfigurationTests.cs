@@ -6,7 +6,7 @@ using Raft.Hosting;
 using Raft.Settings;
 using Raft.Tests.Documentation;
 
-namespace Raft.Tests.Hosting.Configuration;
+namespace Raft.Tests.Hosting;
 
 /// <summary>Tests reading settings from appsettings.json and the environment.</summary>
 public sealed class RaftConfigurationTests
