@@ -21,6 +21,8 @@ public sealed class DashboardTests(ITestOutputHelper output)
 {
     private static readonly WaitForFunctionOptions WaitOptions = new() { Timeout = 60_000, PollingInterval = 50 };
 
+    private static readonly ViewPortOptions Desktop = new() { Width = 1100, Height = 980 };
+
     [BrowserFact]
     public async Task Dashboard_shows_members_a_leader_change_and_snapshot_transfer_progress()
     {
@@ -42,7 +44,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
             ExecutablePath = BrowserFactAttribute.Browser,
             Headless = true,
             Args = ["--no-sandbox", "--disable-gpu"],
-            DefaultViewport = new ViewPortOptions { Width = 1100, Height = 900 },
+            DefaultViewport = Desktop,
         });
         await using var page = await browser.NewPageAsync();
         var errors = new List<string>();
@@ -63,6 +65,8 @@ public sealed class DashboardTests(ITestOutputHelper output)
             WaitOptions, leader.Id);
 
         await AwaitVerdictAsync(page, "healthy: 1 more server may fail");
+        await WriteUntilChartsHaveLinesAsync(page, leader);
+        await SaveScreenshotAsync(page, "light");
         var clock = Stopwatch.StartNew();
         leader.Kill();
         await page.WaitForFunctionAsync(
@@ -70,8 +74,11 @@ public sealed class DashboardTests(ITestOutputHelper output)
             WaitOptions, leader.Id);
         group.Log($"the new leader was shown after {clock.ElapsedMilliseconds} ms");
         Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
-        await AwaitVerdictAsync(page, $"degraded: no more servers may fail (limited by kv). In kv, {leader.Id} is unreachable");
+        await AwaitVerdictAsync(page, $"degraded: no more servers may fail. In kv, {leader.Id} is unreachable");
         Assert.Single(await page.QuerySelectorAllAsync("#cluster .bad[data-name^=n]"));
+        var killed = await page.EvaluateExpressionAsync<string>("document.querySelector('#members .bad').parentElement.innerText");
+        Assert.Matches(@"unreachable\s+unknown\s+not since the election\s+Demote\s+Remove\s*$", killed);
+        await SaveScreenshotAsync(page, "killed-leader");
         Assert.True(await page.EvaluateExpressionAsync<bool>("document.querySelector('#members').clientWidth > innerWidth / 2"));
 
         for (var i = 0; i < 48; i++)
@@ -87,7 +94,6 @@ public sealed class DashboardTests(ITestOutputHelper output)
         leader.Start();
         await page.WaitForFunctionAsync("() => document.querySelector('#members progress')?.value > 0", WaitOptions);
         var first = await page.EvaluateExpressionAsync<double>("document.querySelector('#members progress').value");
-        await SaveScreenshotAsync(page, "light");
         await page.WaitForFunctionAsync(
             "first => !document.querySelector('#members progress') || document.querySelector('#members progress').value > first",
             WaitOptions, first);
@@ -105,8 +111,18 @@ public sealed class DashboardTests(ITestOutputHelper output)
         leader.Kill();
         others[1].Kill();
         await AwaitVerdictAsync(page, $"recover from {others[0].Id}");
+        await page.WaitForFunctionAsync("() => !document.querySelector('#members button:enabled, #add :enabled')", WaitOptions);
+        await page.SetViewportAsync(Desktop);
+        await SaveScreenshotAsync(page, "no-quorum");
         Assert.Empty(errors);
     }
+
+    private static Task WriteUntilChartsHaveLinesAsync(IPage page, HostProcess leader) => Poll.UntilAsync(async () =>
+    {
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(key => leader.Client.PutAsync($"small{key}", "value")));
+        return await page.EvaluateExpressionAsync<bool>(
+            "document.querySelector('#latencies .two')?.points.length > 3 && document.querySelectorAll('.y-axis span').length == 6");
+    });
 
     /// <summary>Saves a screenshot for the docs if <c>RAFT_TEST_PICTURES</c> names a directory.</summary>
     private static async Task SaveScreenshotAsync(IPage page, string name)

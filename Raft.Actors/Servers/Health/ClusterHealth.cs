@@ -38,16 +38,9 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
     {
         get
         {
-            var tolerance = Weakest.Tolerance switch
-            {
-                < 0 => $"{Groups.Count(static group => group.Tolerance < 0)} of {Groups.Length} groups cannot serve",
-                0 => $"no more servers may fail (limited by {Weakest.Name})",
-                1 => $"1 more server may fail (limited by {Weakest.Name})",
-                var several => $"{several} more servers may fail (limited by {Weakest.Name})",
-            };
             var verdict = Troubled is { } group
-                ? $"{State}: {tolerance}. In {group.Name}, {(group with { Recovery = ChooseRecovery() }).Problem}."
-                : $"{State}: {tolerance}.";
+                ? $"{State}: {DescribeTolerance()}. In {group.Name}, {(group with { Recovery = ChooseRecovery() }).Problem}."
+                : $"{State}: {DescribeTolerance()}.";
             return OutboxProblem is null ? verdict : $"{verdict} {OutboxProblem}";
         }
     }
@@ -70,7 +63,13 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         var process = system.HasExtension<RaftExtension>() ? RaftExtension.Get(system).Process : null;
         var main = SurveyGroupAsync(group, [self, .. process?.ContactsOf(group) ?? []]);
         var partitions = registry.Partitions.TryGetValue(group, out var list) ? await list(timeout, cancellationToken) : [];
-        return new([.. await Task.WhenAll(partitions.Select(one => SurveyGroupAsync(one.Group, one.Addresses)).Prepend(main))]);
+        if (partitions is not { } known)
+        {
+            // Partitions that cannot be listed must not count as healthy.
+            return new([await main, new GroupHealth($"{group}.p*", null, []) { IsPartition = true, IsUnlisted = true }]);
+        }
+
+        return new([.. await Task.WhenAll(known.Select(one => SurveyGroupAsync(one.Group, one.Addresses)).Prepend(main))]);
 
         async Task<GroupHealth> SurveyGroupAsync(string name, ImmutableArray<string> contacts)
         {
@@ -93,6 +92,27 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         }
     }
 
+    private string DescribeTolerance()
+    {
+        var weakest = Weakest;
+        if (weakest.Tolerance < 0)
+        {
+            var lost = Groups.Count(static group => group.Tolerance < 0);
+            return Groups.Length == 1 ? "the group cannot serve" : $"{lost} of {Groups.Length} groups cannot serve";
+        }
+
+        var isLimiting = Groups.Any(group => group.Tolerance != weakest.Tolerance);
+        var limit = isLimiting ? $" (limited by {weakest.Name})" : null;
+        return weakest.Tolerance switch
+        {
+            0 when Troubled is null && weakest.Voters == 1 => $"one server, without redundancy{limit}. Three survive a failure",
+            0 when Troubled is null => $"{weakest.Voters} voters, without redundancy{limit}. Three survive a failure",
+            0 => $"no more servers may fail{limit}",
+            1 => $"1 more server may fail{limit}",
+            var several => $"{several} more servers may fail{limit}",
+        };
+    }
+
     // A survivor that is the newest in one group may lack acknowledged writes of another. Partitions choose their own.
     private string? ChooseRecovery()
     {
@@ -104,7 +124,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
 
         var common = lost[0].NewestSurvivors.RemoveAll(server => lost.Any(group => !group.NewestSurvivors.Contains(server)));
         return common is [var survivor, ..]
-            ? $"recover from {survivor}"
+            ? $"recover from {GroupHealth.Label(survivor)}"
             : "recover each group by itself, because no survivor is the newest in all: "
                 + string.Join(", ", lost.Select(static group => $"{group.Name} from {group.NewestSurvivors[0]}"));
     }

@@ -31,6 +31,9 @@ internal enum MemberState
 /// <summary>A server's state in a group, and its own status if it responded.</summary>
 internal sealed record MemberHealth(Server Server, MemberState State, RaftStatus? Status)
 {
+    /// <inheritdoc cref="GroupHealth.Label"/>
+    public string Label => GroupHealth.Label(Server.Id);
+
     public bool CountsTowardQuorum => Server.Suffrage == Suffrage.Voter && State is MemberState.Leader or MemberState.Follower;
 }
 
@@ -48,6 +51,9 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     public int Voters => Members.Count(static member => member.Server.Suffrage == Suffrage.Voter);
 
     public bool IsPartition { get; init; }
+
+    /// <summary>Whether it stands for all partitions of a group whose map cannot be read.</summary>
+    public bool IsUnlisted { get; init; }
 
     /// <summary>The remedy for a lost quorum, if it depends on the other groups.</summary>
     public string? Recovery { get; init; }
@@ -104,7 +110,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     private string? BrokenLink => HealthyFollowers
         .SelectMany(_ => HealthyFollowers, static (from, to) => (From: from.Status!, To: to.Server.Id))
         .Where(static link => link.From.UnreachablePeers.Contains(link.To))
-        .Select(static link => $"{link.From.ServerId} cannot reach {link.To}, as an election would need. Check the network")
+        .Select(static link => $"{Label(link.From.ServerId)} cannot reach {Label(link.To)}, as an election would need. "
+            + "Check the network")
         .FirstOrDefault();
 
     private bool HasUnconfirmedLinks => HealthyFollowers.Any(
@@ -116,7 +123,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         get
         {
             var failed = Members.Where(static member => member.State >= MemberState.Full).ToList();
-            if (Name.EndsWith('*'))
+            if (IsUnlisted)
             {
                 return "the partitions are unknown. Wait for their map; if that was lost or recovered, run 'raftctl partition "
                     + "rebuild'";
@@ -134,22 +141,25 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
             if (failed.Count == 0 && Outsider is not null)
             {
-                return $"{Outsider.ServerId} is no longer a member, and is not serving: {Outsider.NotServing}";
+                return $"{Label(Outsider.ServerId)} is no longer a member, and is not serving: {Outsider.NotServing}";
             }
 
             if (failed.Count == 0)
             {
                 return Members.Where(static member => member.Status!.Integrity.Problem is not null)
-                    .Select(static member => $"{member.Server.Id} reports: {member.Status!.Integrity.Problem}")
+                    .Select(static member => $"{member.Label} reports: {member.Status!.Integrity.Problem}")
                     .FirstOrDefault() ?? BrokenLink;
             }
 
-            var states = string.Join(", ", failed.Select(static member => $"{member.Server.Id} is {NameOf(member.State)}"));
+            var states = string.Join(", ", failed.Select(static member => $"{member.Label} is {NameOf(member.State)}"));
             return $"{states}. {Advise(failed.MaxBy(static member => member.State)!)}";
         }
     }
 
     public static string NameOf(MemberState state) => state.ToString().ToLowerInvariant();
+
+    /// <summary>Names a server in a sentence, in which a bare number would read as a count.</summary>
+    public static string Label(ServerId server) => char.IsAsciiDigit(server.Value[0]) ? $"server {server}" : server.Value;
 
     public static GroupHealth Of(string name, IReadOnlyList<RaftStatus> statuses)
     {
@@ -288,12 +298,12 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
     private static string AdviceFor(MemberHealth member) => member.State switch
     {
-        MemberState.Unreachable => $"Start {member.Server.Id}, or replace it",
-        MemberState.Full => $"Delete data, or enlarge the disk of {member.Server.Id}",
-        MemberState.Faulted => $"{member.Server.Id} is not serving: {member.Status!.NotServing}",
+        MemberState.Unreachable => $"Start {member.Label}, or replace it",
+        MemberState.Full => $"Delete data, or enlarge the disk of {member.Label}",
+        MemberState.Faulted => $"{member.Label} is not serving: {member.Status!.NotServing}",
         MemberState.Lagging when member.Status!.Lagging is { } reason =>
-            $"Wait until {member.Server.Id} has caught up: {reason}",
-        _ => $"Wait until {member.Server.Id} has caught up; if it does not, check its disk and its network",
+            $"Wait until {member.Label} has caught up: {reason}",
+        _ => $"Wait until {member.Label} has caught up; if it does not, check its disk and its network",
     };
 
     private string Advise(MemberHealth worst)
@@ -310,7 +320,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             return $"{AdviceWithoutQuorum(worst)}. {warning}";
         }
 
-        return worst.State == MemberState.Unreachable ? $"Start {worst.Server.Id}. {warning}" : warning;
+        return worst.State == MemberState.Unreachable ? $"Start {worst.Label}. {warning}" : warning;
     }
 
     private string AdviceWithoutQuorum(MemberHealth worst)
@@ -332,7 +342,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
                 : "A majority has its data. Wait for the election; if it does not end, check the network between them";
         }
 
-        var remedy = Recovery ?? (NewestSurvivors is [var survivor, ..] ? $"recover from {survivor}" : "restore a backup");
+        var remedy = Recovery ?? (NewestSurvivors is [var survivor, ..] ? $"recover from {Label(survivor)}" : "restore a backup");
         return $"Start the missing servers. Only if a majority is lost for good, {remedy} (docs/operations/troubleshooting.md, "
             + "Lost quorum)";
     }

@@ -3,8 +3,8 @@ using Raft.Hosting;
 using Raft.Messages;
 using RaftApp;
 
-// dotnet run starts one local server. appsettings.Production.json lists three; select this process's server with:
-// --Raft:ServerId 1 --urls http://127.0.0.1:5001
+// dotnet run starts one local server, and the launch profiles n1, n2 and n3 start three. A deployment lists its servers in
+// appsettings.Production.json, and selects each process's own with --Raft:ServerId n1.
 var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddRaft(raft => raft.AddGroup<Counters>("counters"));
 

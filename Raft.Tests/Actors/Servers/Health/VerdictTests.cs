@@ -45,6 +45,26 @@ public sealed class VerdictTests
         Assert.Contains("--source", cluster.Verdict, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Single_server_is_healthy_without_redundancy()
+    {
+        var status = Survivors("a", 5).Members[0].Status! with { Role = RaftRole.Leader };
+        var alone = GroupHealth.Of("a", [status with { Configuration = new([status.Configuration.Servers[0]]) }]);
+
+        Assert.Equal("healthy: one server, without redundancy. Three survive a failure.", new ClusterHealth([alone]).Verdict);
+    }
+
+    [Fact]
+    public void Numeric_server_id_is_not_mistaken_for_a_count()
+    {
+        var health = WithoutThird("a", null);
+        var third = health.Members[2] with { Server = new Server(new("3"), "akka.tcp://raft@n3:1") };
+
+        var problem = (health with { Members = health.Members.SetItem(2, third) }).Problem;
+
+        Assert.Equal("server 3 is unreachable. Start server 3, or replace it", problem);
+    }
+
     private static GroupHealth WithoutThird(string group, ConsistencyCheck? lastCheck)
     {
         Server[] members = [.. Enumerable.Range(1, 3).Select(static n => new Server(new($"n{n}"), $"akka.tcp://raft@n{n}:1"))];

@@ -28,7 +28,8 @@ function bytes(count) {
   return `${count.toFixed(count < 10 && unit > 0 ? 1 : 0)} ${units[unit]}`;
 }
 
-const milliseconds = value => value < 10 ? `${value.toFixed(1)} ms` : `${Math.round(value)} ms`;
+const latency = value => value.toFixed(value < 10 ? 1 : 0);
+const age = value => value < 2000 ? `${value} ms` : value < 120000 ? `${Math.round(value / 1000)} s` : `${Math.round(value / 60000)} min`;
 const clock = time => new Date(time).toLocaleTimeString();
 
 function showError(text) {
@@ -75,21 +76,31 @@ function memberRow(member, data) {
   // Without a leader, only the survey of all servers knows who responds.
   if (member.role === 'unknown') member.role = stateOf(data.group, member.id) ?? member.role;
   const isLeader = member.role === 'leader';
-  const role = element('td', member.role,
-    { class: { leader: 'leads', unreachable: 'bad' }[member.role] ?? '' });
+  const role = element('td', member.role, { class: { leader: 'leads', follower: '', unknown: '' }[member.role] ?? 'bad' });
   if (!member.votes) role.append(element('small', 'nonvoter'));
   const checked = data.integrity?.lastCheck?.replicas.find(replica => replica.id === member.id)?.outcome;
   if (checked === 'outvoted' || checked === 'differs') role.append(element('small', 'state diverged', { class: 'bad' }));
-  const match = element('td', member.matchIndex ?? '?', { 'data-name': 'Match index' });
+  // A leader knows nothing of a server that has not responded since its election.
+  const isKnown = isLeader || member.lastContactMs != null;
+  const match = element('td', isKnown ? member.matchIndex : 'unknown', { 'data-name': 'Match index' });
   const lag = data.commitIndex - member.matchIndex;
-  if (lag > 0) match.append(element('small', `${lag} behind`));
+  if (isKnown && lag > 0) match.append(element('small', `${lag} behind`));
   if (member.snapshot) {
     match.append(element('small', `receiving snapshot: ${member.snapshot.summary}`));
     match.append(element('progress', '', { max: 100, value: member.snapshot.percent }));
   }
-  const contact = isLeader ? '' : member.lastContactMs == null ? 'none yet' : milliseconds(member.lastContactMs);
+  let contact = '';
+  if (data.leader && !isLeader) contact = isKnown ? `${age(member.lastContactMs)} ago` : 'not since the election';
   row.append(server, role, match, element('td', contact, { 'data-name': 'Last contact' }), operations(member, data));
   return row;
+}
+
+// A leader that has lost its majority still responds for a moment, so the survey counts too.
+function hasQuorum(data) {
+  const members = cluster?.groups.find(one => one.name === data.group)?.members;
+  const voters = (data.members ?? []).filter(member => member.votes);
+  const lost = voters.filter(voter => members?.find(member => member.id === voter.id)?.state === 'unreachable');
+  return Boolean(data.leader) && 2 * lost.length < voters.length;
 }
 
 function operations(member, data) {
@@ -97,54 +108,76 @@ function operations(member, data) {
   const id = encodeURIComponent(member.id);
   const add = (text, confirmation, method, path) => {
     const button = element('button', text);
+    button.disabled = !hasQuorum(data);
     button.addEventListener('click', () => operate(confirmation, method, path));
     cell.append(button, ' ');
   };
-  if (member.votes && member.role !== 'leader') {
+  if (member.votes && member.role === 'follower') {
     add('Make leader', `Transfer leadership to ${member.id}?`, 'POST', `/leader?to=${id}`);
   }
   // A partition's replicas are placed automatically.
   if (data.isPartition) return cell;
   if (member.votes) add('Demote', `Demote ${member.id} to nonvoter? It keeps its data.`, 'POST', `/members/${id}/demote`);
-  else add('Promote', `Promote ${member.id} to voter?`, 'POST', `/members/${id}/promote`);
+  else if (member.role === 'follower') add('Promote', `Promote ${member.id} to voter?`, 'POST', `/members/${id}/promote`);
   add('Remove', `Remove ${member.id} from the group?`, 'DELETE', `/members/${id}`);
   return cell;
 }
 
-// Draws time series as lines, with gaps where samples are missing. Returns the maximum of the y-axis.
-function drawLines(chart, data, series) {
-  const from = data.now - 600000;
-  const highest = Math.max(1, ...series.flatMap(line => line.points.map(point => point[1])));
+// Returns the next 1, 2 or 5 times a power of ten.
+function roundUp(value) {
+  const power = 10 ** Math.floor(Math.log10(value));
+  return [1, 2, 5, 10].map(factor => factor * power).find(step => step >= value);
+}
+
+// Draws time series as lines between two axes, with gaps where samples are missing.
+function drawLines(chart, period, series) {
+  const top = roundUp(Math.max(1, ...series.flatMap(line => line.points.map(point => point[1]))));
+  const grid = [0, 50].map(y => svgElement('polyline', { points: `0,${y} 100,${y}`, class: 'grid' }));
   const drawn = series.flatMap(line => {
-    const parts = [[]];
-    let before = null;
+    const parts = [];
+    let before = -Infinity;
     for (const [time, value] of line.points) {
-      if (before && time - before > 12000) parts.push([]);
-      parts.at(-1).push(`${((time - from) / 6000).toFixed(2)},${(100 - value / highest * 95).toFixed(1)}`);
+      const point = `${period.xOf(time).toFixed(2)},${(100 - value / top * 100).toFixed(1)}`;
+      // A line needs two points, so the first is doubled. A lone sample then shows as a dot.
+      if (time - before > 12000) parts.push([point]);
+      parts.at(-1).push(point);
       before = time;
     }
-    return parts.map(points => svgElement('polyline', { points: points.join(' '), class: line.style }));
+    return parts.map(points =>
+      svgElement('polyline', { points: points.join(' '), class: `${line.style} ${points.length === 2 ? 'dot' : ''}` }));
   });
   chart.setAttribute('viewBox', '0 0 100 100');
   chart.setAttribute('preserveAspectRatio', 'none');
-  chart.replaceChildren(...drawn);
-  return highest;
+  chart.replaceChildren(...grid, ...drawn);
+  const label = (axis, texts) => axis.replaceChildren(...texts.map(text => element('span', text)));
+  label(chart.previousElementSibling, [top, top / 2, 0].map(value => value.toLocaleString()));
+  label(chart.nextElementSibling, [period.from, (period.from + period.to) / 2, period.to].map(clock));
 }
 
 function showHistory(data) {
+  // The charts span the samples that there are, up to ten minutes, so that a new server's are readable too.
   const samples = data.samples;
+  const to = samples.at(-1)?.time ?? data.now;
+  const from = Math.min(samples[0]?.time ?? to, to - 5000);
+  const period = { from, to, xOf: time => (time - from) / (to - from) * 100 };
+  find('history-title').textContent = `Last ${age(to - from)}`;
+
   const rates = samples.slice(1).map((sample, i) =>
     [sample.time, Math.max(0, sample.commitIndex - samples[i].commitIndex) * 1000 / (sample.time - samples[i].time)]);
-  const highest = drawLines(find('rates'), data, [{ points: rates, style: '' }]);
-  find('rate').textContent = rates.length ? `${Math.round(rates.at(-1)[1])}, peak ${Math.round(highest)}` : '';
+  drawLines(find('rates'), period, [{ points: rates.length ? [[from, rates[0][1]], ...rates] : [], style: '' }]);
+  const peak = Math.max(...rates.map(point => point[1]));
+  find('rate').textContent = rates.length ? `${Math.round(rates.at(-1)[1])}, peak ${Math.round(peak)}` : '';
 
   const timed = samples.filter(sample => sample.medianMs != null);
-  drawLines(find('latencies'), data, [
+  drawLines(find('latencies'), period, [
     { points: timed.map(sample => [sample.time, sample.medianMs]), style: '' },
     { points: timed.map(sample => [sample.time, sample.slowestMs]), style: 'two' },
   ]);
   const last = timed.at(-1);
-  find('times').textContent = last ? `median ${milliseconds(last.medianMs)}, max ${milliseconds(last.slowestMs)}` : '';
+  find('times').replaceChildren(...last
+    ? [element('span', `median ${latency(last.medianMs)}`, { class: 'one' }), ', ',
+      element('span', `max ${latency(last.slowestMs)}`, { class: 'two' })]
+    : ['no commands yet']);
 
   const names = [...new Set(samples.map(sample => sample.leader).filter(Boolean))].sort();
   const color = name => colors[names.indexOf(name) % colors.length];
@@ -152,7 +185,7 @@ function showHistory(data) {
   find('leaders').setAttribute('preserveAspectRatio', 'none');
   find('leaders').replaceChildren(...samples.filter(sample => sample.leader).map(sample => {
     const part = svgElement('rect', {
-      x: (sample.time - data.now + 600000) / 6000 - 0.85, y: 0, width: 0.9, height: 1, fill: color(sample.leader),
+      x: period.xOf(sample.time - 5100), y: 0, width: period.xOf(from + 5100), height: 1, fill: color(sample.leader),
     });
     const title = svgElement('title', {});
     title.textContent = `${clock(sample.time)}: ${sample.leader}`;
@@ -178,7 +211,7 @@ function showServer(data) {
     if (data.integrity.repairs) facts.push(['Repairs', data.integrity.repairs]);
   }
   if (data.disk) facts.push(['Disk', `${bytes(data.disk.free)} free of ${bytes(data.disk.total)}`]);
-  if (data.restore) facts.push(['Import', `${bytes(data.restore.bytesReceived)} of ${bytes(data.restore.bytes)}`]);
+  if (data.restore) facts.push(['Restore', `${bytes(data.restore.bytesReceived)} of ${bytes(data.restore.bytes)}`]);
   if (data.notServing) facts.push(['Not serving', data.notServing]);
   find('server').replaceChildren(...facts.flatMap(([name, value]) => [element('dt', name), element('dd', value)]));
 }
@@ -233,6 +266,8 @@ function show(data) {
   find('summary').className = data.leader || data.wasRemoved ? '' : 'bad';
   document.body.classList.toggle('may-operate', data.mayOperate && !data.wasRemoved);
   find('add').hidden = data.isPartition;
+  [...find('add').elements].forEach(control => control.disabled = !hasQuorum(data));
+  find('needs-leader').hidden = hasQuorum(data) || !data.mayOperate || data.wasRemoved;
   find('take-snapshot').hidden = data.isForwarded;
   find('server-title').textContent = data.isForwarded ? 'Reporting replica' : 'This server';
 

@@ -135,14 +135,13 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     }
 
     /// <inheritdoc cref="PartitionLister" />
-    public async Task<ImmutableArray<(string Group, ImmutableArray<string> Addresses)>> ListPartitionsAsync(
+    public async Task<ImmutableArray<(string Group, ImmutableArray<string> Addresses)>?> ListPartitionsAsync(
         TimeSpan timeout, CancellationToken cancellationToken)
     {
         var map = await ReadOwnMapAsync(timeout, cancellationToken).ConfigureAwait(false);
         if (map is null || map.NeedsRebuild || map.Owners.IsEmpty)
         {
-            // Partitions that cannot be listed must not count as healthy.
-            return [($"{settings.Group}.p*", [])];
+            return null;
         }
 
         return
