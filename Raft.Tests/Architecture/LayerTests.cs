@@ -56,7 +56,7 @@ public sealed class LayerTests
     {
         string[] ownFolders =
             ["Architecture", "Documentation", "Fuzz", "Infrastructure", "Packages", "Processes", "Simulation"];
-        var product = Projects.Cast<string>()
+        var product = Libraries.Append("Raft.Commands").Append("Raft.Host")
             .SelectMany(static project => SourceFiles.Of(project).Select(file => $"{project["Raft.".Length..]}/{file.Path}"))
             .ToList();
 

@@ -28,5 +28,6 @@ internal sealed class AdditionalHealthChecks : IExtension
 }
 
 /// <summary>Lists the partitions that hold data, each with the addresses of its replicas, without needing a quorum.</summary>
+/// <returns>Null if the partition map is unavailable.</returns>
 internal delegate Task<ImmutableArray<(string Group, ImmutableArray<string> Addresses)>?> PartitionLister(
     TimeSpan timeout, CancellationToken cancellationToken);
