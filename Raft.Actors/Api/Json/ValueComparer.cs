@@ -68,7 +68,8 @@ internal sealed class ValueComparer
             (JsonElement one, JsonElement other) => one.ValueKind == other.ValueKind
                 && (one.ValueKind == JsonValueKind.Undefined || JsonElement.DeepEquals(one, other)),
             (JsonDocument one, JsonDocument other) => JsonElement.DeepEquals(one.RootElement, other.RootElement),
-            (JsonNode one, JsonNode other) => JsonNode.DeepEquals(one, other) && (comparesOnlyData || !IgnoresCase(one)),
+            (JsonNode one, JsonNode other) => JsonNode.DeepEquals(one, other)
+                && (comparesOnlyData || !(IgnoresCase(one) || BecomesString(one))),
             (IActorRef one, IActorRef other) => one.Path.Elements.SequenceEqual(other.Path.Elements),
             _ => written.Equals(read),
         };
@@ -78,6 +79,8 @@ internal sealed class ValueComparer
             DateTime { Kind: DateTimeKind.Local } => new(string.Empty, "is a local time", "use UTC or a DateTimeOffset"),
             JsonNode node when IgnoresCase(node) =>
                 new(string.Empty, "ignores the case of names, but is read back without that", "use default JsonNodeOptions"),
+            JsonNode node when BecomesString(node) =>
+                new(string.Empty, "holds a value, such as a Guid or a time, that is read back as a string", "store its string"),
             string text when !JsonContract.IsWellFormed(text) =>
                 new(string.Empty, "contains half of a surrogate pair", "cut strings only between characters, or use bytes"),
             _ => new(string.Empty, "is read back with another value", StoreIt),
@@ -88,6 +91,14 @@ internal sealed class ValueComparer
     {
         JsonObject members => members.Options?.PropertyNameCaseInsensitive == true || members.Any(one => IgnoresCase(one.Value)),
         JsonArray items => items.Any(IgnoresCase),
+        _ => false,
+    };
+
+    private static bool BecomesString(JsonNode? node) => node switch
+    {
+        JsonObject members => members.Any(static one => BecomesString(one.Value)),
+        JsonArray items => items.Any(BecomesString),
+        JsonValue value => value.GetValueKind() == JsonValueKind.String && !value.TryGetValue<string>(out _),
         _ => false,
     };
 

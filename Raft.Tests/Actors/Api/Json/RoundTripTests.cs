@@ -44,6 +44,7 @@ public sealed class RoundTripTests
         ["names in any case"] = (
             static () => Box(new JsonArray(new JsonObject(new JsonNodeOptions { PropertyNameCaseInsensitive = true }))),
             ".Value' ignores the case of names"),
+        ["Guid in JSON"] = (static () => Box(new JsonObject { ["id"] = Guid.Empty }), "that is read back as a string"),
         ["changed key"] = (ChangedKey, ".Value' has 2 items, but is read back with 1"),
     };
 
