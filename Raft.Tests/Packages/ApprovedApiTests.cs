@@ -63,6 +63,8 @@ public sealed class ApprovedApiTests
             .Where(static element => element.Name.LocalName is "PackageReference" or "ProjectReference")
             .Where(static element => element.Attribute("PrivateAssets") is null)
             .Select(static element => element.Attribute("Include")!.Value)
+            // This reference only raises the version of a transitive dependency.
+            .Where(static name => name != "System.Linq.Async")
             // This package's assembly has a different name than the package.
             .Select(static name => name == "SQLitePCLRaw.bundle_e_sqlite3" ? "SQLitePCLRaw.batteries_v2" : name)
             .Select(static name => name.Contains('/', StringComparison.Ordinal) ? Path.GetFileNameWithoutExtension(name) : name);
