@@ -7,17 +7,16 @@ internal static class HostProgram
 {
     /// <summary>Runs a command, and returns its <see cref="ExitCode"/>.</summary>
     public static Task<int> RunAsync(
-        string[] arguments, IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter error)
+        string[] arguments, IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter error) =>
+        CreateCommands(environment).RunAsync(arguments is [] ? ["dev"] : arguments, output, error);
+
+    public static CommandSet CreateCommands(IReadOnlyDictionary<string, string> environment) => new(
+        "A key-value store that is replicated by Raft over Akka.NET and served over HTTP. The default command is dev.",
+        environment,
+        [.. HostCommand.Create(environment), HealthCheckCommand.Create(environment)])
     {
-        var commands = new CommandSet(
-            "A key-value store that is replicated by Raft over Akka.NET and served over HTTP. The default command is dev.",
-            environment,
-            [.. HostCommand.Create(environment), HealthCheckCommand.Create(environment)])
-        {
-            MoreHelp = MoreHelp(),
-        };
-        return commands.RunAsync(arguments is [] ? ["dev"] : arguments, output, error);
-    }
+        MoreHelp = MoreHelp(),
+    };
 
     private static IEnumerable<string> MoreHelp()
     {

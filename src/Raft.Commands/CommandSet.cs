@@ -3,7 +3,6 @@ using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using System.Reflection;
 using Raft.Actors.Servers.Maintenance;
-using Raft.Commands.Settings;
 
 namespace Raft.Commands;
 
@@ -90,17 +89,8 @@ internal sealed class CommandSet
         }
     }
 
-    private static CliCommand Parent(string name, string description, IEnumerable<CliCommand> subcommands)
-    {
-        var parent = new CliCommand(name, description);
-        subcommands.ToList().ForEach(parent.Add);
-        return parent;
-    }
-
-    private static CliCommand TopLevelOf(CommandResult result) =>
-        result.Parent is CommandResult { Parent: not null } parent ? parent.Command : result.Command;
-
-    private ParseResult Parse(string[] arguments)
+    /// <exception cref="UsageException">The command line is invalid.</exception>
+    public ParseResult Parse(string[] arguments)
     {
         // Disable response files, so that a value that begins with @ is taken literally.
         var parsed = _root.Parse(arguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
@@ -126,6 +116,16 @@ internal sealed class CommandSet
 
         return unknown is null ? parsed : throw new UsageException($"the option '{unknown}' is unknown for this command");
     }
+
+    private static CliCommand Parent(string name, string description, IEnumerable<CliCommand> subcommands)
+    {
+        var parent = new CliCommand(name, description);
+        subcommands.ToList().ForEach(parent.Add);
+        return parent;
+    }
+
+    private static CliCommand TopLevelOf(CommandResult result) =>
+        result.Parent is CommandResult { Parent: not null } parent ? parent.Command : result.Command;
 
     private async Task<int> InvokeAsync(ParseResult parsed, TextWriter output, TextWriter error)
     {
