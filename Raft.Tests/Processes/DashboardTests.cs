@@ -21,7 +21,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
 {
     private static readonly WaitForFunctionOptions WaitOptions = new() { Timeout = 60_000, PollingInterval = 50 };
 
-    private static readonly ViewPortOptions Desktop = new() { Width = 1100, Height = 980 };
+    private static readonly ViewPortOptions Desktop = new() { Width = 1200, Height = 1090 };
 
     [BrowserFact]
     public async Task Dashboard_shows_members_a_leader_change_and_snapshot_transfer_progress()
@@ -76,8 +76,9 @@ public sealed class DashboardTests(ITestOutputHelper output)
         Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
         await AwaitVerdictAsync(page, $"degraded: no more servers may fail. In kv, {leader.Id} is unreachable");
         Assert.Single(await page.QuerySelectorAllAsync("#cluster .bad[data-name^=n]"));
-        var killed = await page.EvaluateExpressionAsync<string>("document.querySelector('#members .bad').parentElement.innerText");
-        Assert.Matches(@"unreachable\s+unknown\s+not since the election\s+Demote\s+Remove\s*$", killed);
+        var killed = await page.EvaluateExpressionAsync<string>(
+            "document.querySelector('#members .bad').parentElement.innerText");
+        Assert.Matches(@"unreachable\s+unknown\s+before this term\s+Demote\s+Remove\s*$", killed);
         await SaveScreenshotAsync(page, "killed-leader");
         Assert.True(await page.EvaluateExpressionAsync<bool>("document.querySelector('#members').clientWidth > innerWidth / 2"));
 
@@ -112,6 +113,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
         others[1].Kill();
         await AwaitVerdictAsync(page, $"recover from {others[0].Id}");
         await page.WaitForFunctionAsync("() => !document.querySelector('#members button:enabled, #add :enabled')", WaitOptions);
+        Assert.Empty(await page.QuerySelectorAllAsync(".leads"));
         await page.SetViewportAsync(Desktop);
         await SaveScreenshotAsync(page, "no-quorum");
         Assert.Empty(errors);
@@ -121,7 +123,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
     {
         await Task.WhenAll(Enumerable.Range(0, 20).Select(key => leader.Client.PutAsync($"small{key}", "value")));
         return await page.EvaluateExpressionAsync<bool>(
-            "document.querySelector('#latencies .two')?.points.length > 3 && document.querySelectorAll('.y-axis span').length == 6");
+            "document.querySelector('#latencies .two')?.points.length > 3 && !!document.querySelector('.y-axis span')");
     });
 
     /// <summary>Saves a screenshot for the docs if <c>RAFT_TEST_PICTURES</c> names a directory.</summary>

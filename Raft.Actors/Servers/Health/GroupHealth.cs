@@ -1,3 +1,5 @@
+using Raft.Actors.Common.Logging;
+
 namespace Raft.Actors.Servers.Health;
 
 /// <summary>The state of one server in one group. Status, dashboard and health all use these names.</summary>
@@ -114,6 +116,10 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             + "Check the network")
         .FirstOrDefault();
 
+    /// <summary>A sentence for each member that is receiving the leader's state.</summary>
+    private IEnumerable<string> Transfers => (Leader?.Followers ?? []).Where(static follower => follower.Transfer is not null)
+        .Select(static follower => $". {Label(follower.ServerId)} has received {ProgressText.Describe(follower.Transfer!)}");
+
     private bool HasUnconfirmedLinks => HealthyFollowers.Any(
         from => HealthyFollowers.Any(to => from.Status!.UnconfirmedPeers.Contains(to.Server.Id)));
 
@@ -152,7 +158,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             }
 
             var states = string.Join(", ", failed.Select(static member => $"{member.Label} is {NameOf(member.State)}"));
-            return $"{states}. {Advise(failed.MaxBy(static member => member.State)!)}";
+            return $"{states}. {Advise(failed.MaxBy(static member => member.State)!)}{string.Concat(Transfers)}";
         }
     }
 

@@ -65,6 +65,18 @@ public sealed class VerdictTests
         Assert.Equal("server 3 is unreachable. Start server 3, or replace it", problem);
     }
 
+    [Fact]
+    public void Catch_up_shows_its_progress_rate_and_time_left()
+    {
+        var health = WithoutThird("a", null);
+        var transfer = new SnapshotTransfer(9, 10 << 20, 40 << 20) { Elapsed = TimeSpan.FromSeconds(2) };
+        var third = new FollowerStatus(new("n3"), ProgressState.Snapshot, 0, 1, null) { Transfer = transfer };
+
+        var problem = (health with { Leader = health.Leader! with { Followers = [third] } }).Problem;
+
+        Assert.EndsWith(". n3 has received 10 MiB, 25 %, 5.0 MiB/s, 6 s left", problem, StringComparison.Ordinal);
+    }
+
     private static GroupHealth WithoutThird(string group, ConsistencyCheck? lastCheck)
     {
         Server[] members = [.. Enumerable.Range(1, 3).Select(static n => new Server(new($"n{n}"), $"akka.tcp://raft@n{n}:1"))];

@@ -90,7 +90,7 @@ function memberRow(member, data) {
     match.append(element('progress', '', { max: 100, value: member.snapshot.percent }));
   }
   let contact = '';
-  if (data.leader && !isLeader) contact = isKnown ? `${age(member.lastContactMs)} ago` : 'not since the election';
+  if (data.leader && !isLeader) contact = isKnown ? `${age(member.lastContactMs)} ago` : 'before this term';
   row.append(server, role, match, element('td', contact, { 'data-name': 'Last contact' }), operations(member, data));
   return row;
 }
@@ -117,6 +117,8 @@ function operations(member, data) {
   }
   // A partition's replicas are placed automatically.
   if (data.isPartition) return cell;
+  // The last voter can neither be demoted nor removed.
+  if (member.votes && data.members.filter(one => one.votes).length === 1) return cell;
   if (member.votes) add('Demote', `Demote ${member.id} to nonvoter? It keeps its data.`, 'POST', `/members/${id}/demote`);
   else if (member.role === 'follower') add('Promote', `Promote ${member.id} to voter?`, 'POST', `/members/${id}/promote`);
   add('Remove', `Remove ${member.id} from the group?`, 'DELETE', `/members/${id}`);
@@ -250,7 +252,15 @@ async function pollPartitions(group) {
   setTimeout(pollPartitions, 2000, group);
 }
 
+// The leader's last status is kept for a moment, but must not contradict a survey that has found it gone.
+function forgetLostLeader(data) {
+  if (!data.leader || stateOf(data.group, data.leader) !== 'unreachable') return;
+  data.leader = null;
+  data.members.forEach(member => Object.assign(member, { role: 'unknown', lastContactMs: null, snapshot: null }));
+}
+
 function show(data) {
+  forgetLostLeader(data);
   const state = data.leader ? `leader ${data.leader}` : data.wasRemoved ? `${data.server} was removed` : 'no leader';
   document.title = `${data.group ?? 'Raft'}: ${state}`;
   find('group').textContent = data.group ?? 'Raft';
