@@ -43,7 +43,7 @@ public sealed class HyperionPayloadTests
     public void Encoding_an_unlisted_type_fails_and_names_the_setting()
     {
         var failure = Assert.Throws<PayloadException>(() => Codec.Encode(new Unlisted("x")));
-        Assert.Contains("Raft.Tests.Actors.Protocol.Serialization.Unlisted, Raft.Tests", failure.Message, StringComparison.Ordinal);
+        Assert.Contains($"{typeof(Unlisted)}, Raft.Tests", failure.Message, StringComparison.Ordinal);
         Assert.Contains("raft.types", failure.Message, StringComparison.Ordinal);
         Assert.Throws<PayloadException>(() => Codec.Encode(Guid.Empty));
         Assert.Throws<PayloadException>(() => Codec.Encode(new object()));

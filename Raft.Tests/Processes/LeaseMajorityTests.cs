@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes.Members;

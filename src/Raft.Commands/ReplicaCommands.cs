@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Raft.AspNetCore.Endpoints;
-using Raft.Messages;
 
 namespace Raft.Commands;
 

@@ -179,7 +179,7 @@ internal sealed class ValueModel
         : field.Name.TrimStart('_').TrimEnd('@');
 
     /// <summary>The operators of times ignore the kind and the offset.</summary>
-    private static Expression AreEqual(Expression left, Expression right)
+    private static BinaryExpression AreEqual(Expression left, Expression right)
     {
         var equal = Expression.Equal(left, right);
         if (left.Type != typeof(DateTime) && left.Type != typeof(DateTimeOffset))

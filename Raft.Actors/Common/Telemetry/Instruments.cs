@@ -4,7 +4,8 @@ namespace Raft.Actors.Common.Telemetry;
 
 /// <summary>
 /// The library's metric instruments. The process has one meter, and tags identify the server. Nothing is measured without a
-/// listener. Dashboards and alerts depend on the names, which are all listed in Raft.Tests/Actors/Common/Telemetry/Golden/metrics.txt.
+/// listener. Dashboards and alerts depend on the names, which are all listed in
+/// Raft.Tests/Actors/Common/Telemetry/Golden/metrics.txt.
 /// </summary>
 internal static class Instruments
 {

@@ -11,7 +11,8 @@ namespace Raft.Actors.Node.Follower;
 /// process cover the group. It sends nothing when it wakes: its process drops the group from its own coalesced heartbeats,
 /// which wakes the leader.
 /// </summary>
-internal sealed class FollowerQuiescence(NodeState state, NodeEffects effects, ServingStatus serving, SnapshotCoordinator snapshots)
+internal sealed class FollowerQuiescence(
+    NodeState state, NodeEffects effects, ServingStatus serving, SnapshotCoordinator snapshots)
 {
     private ulong? _token;
 

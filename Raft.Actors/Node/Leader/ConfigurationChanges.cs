@@ -14,8 +14,9 @@ namespace Raft.Actors.Node.Leader;
 /// appended. The rules are in <see cref="ConfigurationRules"/>, <see cref="QuorumHealth"/> and <see cref="CatchUp"/>.
 /// </summary>
 internal sealed class ConfigurationChanges(
-    NodeState state, NodeEffects effects, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
-    AdmissionController admission, CommandTypeValidator types, StateMachineProxy machine)
+    NodeState state, NodeEffects effects, LeaderState leadership, Followers followers,
+    LeadershipTransferTracker leadershipTransfer, AdmissionController admission, CommandTypeValidator types,
+    StateMachineProxy machine)
 {
     private PendingChange? _change;
 

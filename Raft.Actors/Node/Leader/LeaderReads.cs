@@ -10,8 +10,8 @@ namespace Raft.Actors.Node.Leader;
 /// write to the log. The state machine receives all entries up to the commit index before a query, so the query sees them.
 /// </summary>
 internal sealed class LeaderReads(
-    NodeState state, NodeEffects effects, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
-    StateMachineProxy machine)
+    NodeState state, NodeEffects effects, LeaderState leadership, Followers followers,
+    LeadershipTransferTracker leadershipTransfer, StateMachineProxy machine)
 {
     private readonly ReadIndexQueue<PendingRead> _waiting = new(state.Self);
 

@@ -6,7 +6,8 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>Deletes, through the snapshotter, every snapshot that is not retained, in progress or being sent.</summary>
-internal sealed class SnapshotCleaner(NodeState state, NodeEffects effects, RetainedSnapshots retained, SnapshotCoordinator snapshots)
+internal sealed class SnapshotCleaner(
+    NodeState state, NodeEffects effects, RetainedSnapshots retained, SnapshotCoordinator snapshots)
 {
     // The state at the last sweep: the highest snapshot number that it covered, and the snapshots that it kept.
     private long _highest;

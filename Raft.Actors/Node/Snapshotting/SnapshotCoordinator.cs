@@ -13,8 +13,8 @@ namespace Raft.Actors.Node.Snapshotting;
 /// received at a time.
 /// </summary>
 internal sealed class SnapshotCoordinator(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, RetainedSnapshots retained, ObservationPublisher observations,
-    EarlySnapshotLimiter? limiter = null)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, RetainedSnapshots retained,
+    ObservationPublisher observations, EarlySnapshotLimiter? limiter = null)
 {
     // While the disk is low, snapshots are at least this far apart, and take at most about a tenth of the time.
     private const string UpToDate = "nothing is new since the last one";

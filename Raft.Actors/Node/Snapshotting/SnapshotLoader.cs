@@ -58,7 +58,7 @@ internal sealed class SnapshotLoader(NodeState state, NodeEffects effects, Retai
         if (retained.All.FirstOrDefault(older => older.Index < failedIndex && older.Index >= state.Log.BaseIndex) is { } older)
         {
             effects.Logger.Error(
-                "{Server} failed to restore its snapshot at index {Index} ({Reason}); it falls back to the snapshot at index "
+                "{Server} failed to load its snapshot at index {Index} ({Reason}); it falls back to the snapshot at index "
                     + "{OlderIndex}",
                 state.Name, failedIndex, failed.Reason, older.Index);
             machine.Load(older, libraryOnly: !state.Settings.Snapshots.RestoreOnStart);
@@ -66,7 +66,7 @@ internal sealed class SnapshotLoader(NodeState state, NodeEffects effects, Retai
         }
 
         effects.Logger.Error(
-            "{Server} failed to restore its snapshot at index {Index} ({Reason}) and has no usable older one; it waits for a "
+            "{Server} failed to load its snapshot at index {Index} ({Reason}) and has no usable older one; it waits for a "
             + "snapshot from the leader",
             state.Name, failedIndex, failed.Reason);
     }

@@ -1,6 +1,5 @@
 using System.Buffers;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine.Durable;

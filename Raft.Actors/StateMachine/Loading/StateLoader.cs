@@ -5,7 +5,6 @@ using Raft.Actors.StateMachine.Durable;
 using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.StateMachine.Sessions;
 using Raft.Actors.StateMachine.Timers;
 using Raft.Actors.Storage.Snapshots;
 

@@ -2,7 +2,6 @@ using Akka.Event;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Sessions;
 using Raft.Actors.Storage.Restore;
-using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine.Replica;
 

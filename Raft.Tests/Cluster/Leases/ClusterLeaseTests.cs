@@ -12,7 +12,6 @@ using Raft.Locks;
 using Raft.Locks.Messages;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Persistence;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Cluster.Leases;

@@ -3,7 +3,6 @@ using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Persistence;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting.Logging;

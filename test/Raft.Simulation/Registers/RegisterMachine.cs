@@ -97,7 +97,7 @@ internal sealed class RegisterMachine(
 
     private SortedDictionary<int, long> _registers = [];
     private long _lastIndex;
-    private Restore? _restore;
+    private Func<bool> _isRestoreOpen = static () => false;
     private long _restored;
 
     /// <summary>Builds the content of a snapshot for a manual restore.</summary>
@@ -203,12 +203,14 @@ internal sealed class RegisterMachine(
 
     public IStateMachineRestore BeginRestore()
     {
-        if (_restore is { IsDisposed: false })
+        if (_isRestoreOpen())
         {
             throw new InvalidOperationException("a restore began while another was in progress");
         }
 
-        return _restore = new Restore(Locks?.BeginRestore(), Install);
+        var restore = new Restore(Locks?.BeginRestore(), Install);
+        _isRestoreOpen = () => !restore.IsDisposed;
+        return restore;
     }
 
     private void Install(long lastIndex, long origin, SortedDictionary<int, long> registers, List<ReadOnlyMemory<byte>> keys)

@@ -8,6 +8,7 @@ using System.Text.Json.Serialization;
 using Raft;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Collections.Client;
+using Raft.Tests.Actors.Api.Json;
 using Raft.Tests.Actors.Api.Json.Generated;
 using Raft.Tests.Actors.StateMachine.Integrity;
 

@@ -17,7 +17,8 @@ public sealed class FollowerComponentTests
         State.Leader.Set(Server2);
         var quiescence = new FollowerQuiescence(State, Effects, _fixture.Serving, _fixture.Snapshots);
         _appendHandler = new AppendEntriesHandler(
-            State, Effects, _fixture.Machine, _fixture.Serving, _fixture.Retained, _fixture.Snapshots, quiescence, static () => 0);
+            State, Effects, _fixture.Machine, _fixture.Serving, _fixture.Retained, _fixture.Snapshots, quiescence,
+            static () => 0);
         _readHandler = new FollowerReadHandler(State, Effects, _fixture.Machine, _fixture.Serving, firstSequence: 100);
     }
 

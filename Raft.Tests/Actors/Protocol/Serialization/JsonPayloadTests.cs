@@ -40,7 +40,7 @@ public sealed class JsonPayloadTests
 
     [Fact]
     public void Payload_is_the_type_name_followed_by_plain_JSON() => Assert.Equal(
-        """Raft.Tests.Actors.Protocol.Serialization.Deposit {"Account":"ä","Amount":7}""", TextOf(Codec.Encode(new Deposit("ä", 7))));
+        $$"""{{typeof(Deposit)}} {"Account":"ä","Amount":7}""", TextOf(Codec.Encode(new Deposit("ä", 7))));
 
     [Fact]
     public void Property_added_by_a_later_release_gets_its_default_in_old_payloads()
@@ -72,7 +72,7 @@ public sealed class JsonPayloadTests
     public void Decoding_error_names_the_property_path_or_the_unknown_type()
     {
         var failure = Assert.Throws<PayloadException>(() => Read<Account>("""{"Name":"a","Deposits":[{"Amount":"much"}]}"""));
-        Assert.Contains("Raft.Tests.Actors.Protocol.Serialization.Account.Deposits[0].Amount", failure.Message, StringComparison.Ordinal);
+        Assert.Contains($"{typeof(Account)}.Deposits[0].Amount", failure.Message, StringComparison.Ordinal);
         failure = Assert.Throws<PayloadException>(() => Codec.Decode(Codec.Encode(new Deposit("a", 1)) is var payload
             ? payload with { Bytes = Encoding.UTF8.GetBytes("Bank.Gone {}") }
             : default));
@@ -88,7 +88,7 @@ public sealed class JsonPayloadTests
         Assert.Equal(new Payment("a", 7), after.Decode(before.Encode(new Deposit("a", 7))));
         Assert.Equal(new Deposit("a", 7), before.Decode(after.Encode(new Payment("a", 7))));
         var failure = Assert.Throws<RaftConfigurationException>(() => new PayloadCodec([typeof(Deposit), typeof(Payment)]));
-        Assert.Contains("have the same name, 'Raft.Tests.Actors.Protocol.Serialization.Deposit'", failure.Message, StringComparison.Ordinal);
+        Assert.Contains($"have the same name, '{typeof(Deposit)}'", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -96,7 +96,7 @@ public sealed class JsonPayloadTests
     {
         var failure = Assert.Throws<PayloadException>(() => Codec.Encode(new Unlisted("x")));
         Assert.Contains(
-            "add 'Raft.Tests.Actors.Protocol.Serialization.Unlisted, Raft.Tests' to raft.types", failure.Message, StringComparison.Ordinal);
+            $"add '{typeof(Unlisted)}, Raft.Tests' to raft.types", failure.Message, StringComparison.Ordinal);
         var other = new PayloadCodec([typeof(Unlisted)]);
         Assert.Throws<PayloadException>(() => Codec.Decode(other.Encode(new Unlisted("x"))));
         Assert.Throws<PayloadException>(() => Codec.Decode(other.Encode(new List<Unlisted> { new("x") })));
@@ -223,7 +223,7 @@ public sealed class JsonPayloadTests
         Assert.Throws<PayloadException>(() => Codec.Encode(deep));
         var failure = Assert.Throws<PayloadException>(
             () => new PayloadCodec([typeof(Deposit)], 100).Encode(new Deposit(new string('x', 200), 1)));
-        Assert.Equal(258, failure.Size);
+        Assert.Equal(274, failure.Size);
     }
 
     [Fact]

@@ -48,7 +48,7 @@ public sealed class RemoteSerializationTests : IAsyncLifetime
     {
         var (received, response) = await AskAsync(new Apply(new Unlisted("x")), new InvalidRequest("no"));
         Assert.Contains(
-            "Raft.Tests.Actors.Protocol.Serialization.Unlisted", Assert.IsType<UnreadableRequest>(received).Reason, StringComparison.Ordinal);
+            $"{typeof(Unlisted)}", Assert.IsType<UnreadableRequest>(received).Reason, StringComparison.Ordinal);
         Assert.Equal(new InvalidRequest("no"), response);
     }
 

@@ -78,7 +78,7 @@ public sealed class JournalAuditTests
             Entry(3, 1)));
 
         Assert.Equal(
-            ["""Raft.Tests.Actors.Protocol.Serialization.Deposit {"Account":"ann","Amount":5}""", new string('x', 100) + "…", null],
+            [$$"""{{typeof(Deposit)}} {"Account":"ann","Amount":5}""", new string('x', 100) + "…", null],
             report.Entries.Select(static entry => entry.Command));
     }
 

@@ -15,7 +15,10 @@ namespace Raft.Tests.Actors.Transport.FastPath;
 public sealed class FastPathTests : IAsyncLifetime
 {
     private const string Types = """
-        raft.types = ["Raft.Tests.Actors.Protocol.Serialization.Deposit, Raft.Tests", "Raft.Tests.Actors.Protocol.Serialization.Account, Raft.Tests"]
+        raft.types = [
+          "Raft.Tests.Actors.Protocol.Serialization.Deposit, Raft.Tests",
+          "Raft.Tests.Actors.Protocol.Serialization.Account, Raft.Tests"
+        ]
         """;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
