@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Client;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Hashing;
 using Raft.Settings;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Servers;

@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Hashing;
 using Raft.Actors.StateMachine.Workers;
 
 namespace Raft.Actors.StateMachine.Backups;

@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Hashing;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Quarantine;
 using Raft.Actors.StateMachine.Replica;

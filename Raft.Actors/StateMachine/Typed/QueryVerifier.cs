@@ -1,5 +1,5 @@
 using Raft.Actors.Api.Json;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Hashing;
 
 namespace Raft.Actors.StateMachine.Typed;
 

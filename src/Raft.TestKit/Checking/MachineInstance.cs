@@ -1,5 +1,5 @@
 using Raft.Actors.StateMachine.Applying;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Hashing;
 using Raft.Actors.StateMachine.Typed;
 using Raft.Settings;
 

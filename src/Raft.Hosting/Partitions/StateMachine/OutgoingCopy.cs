@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Hashing;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Partitions.Messages;
 

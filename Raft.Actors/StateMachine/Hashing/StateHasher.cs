@@ -1,7 +1,7 @@
 using System.IO.Hashing;
 using System.Text;
 
-namespace Raft.Actors.StateMachine.Integrity;
+namespace Raft.Actors.StateMachine.Hashing;
 
 /// <summary>Hashes the client sessions and a canonical snapshot, a block at a time.</summary>
 /// <remarks>The hash must find bugs and bad disks, not forgeries, so it need not be cryptographic.</remarks>
