@@ -99,6 +99,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Partition_without_a_leader_is_reported_and_can_be_backed_up_as_stale()
     {
         await deployment.AwaitAsync(0, "notes", "health", static health => (string?)health["replication"] == "ok");

@@ -126,6 +126,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Partitioned_locks_are_mutually_exclusive_between_HTTP_and_the_client()
     {
         using var partitioned = new Shop(lockPartitions: 4);

@@ -23,6 +23,7 @@ public sealed class ApplicationClusterTests(ITestOutputHelper output) : Akka.Tes
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(2);
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Cluster_features_and_own_messages_work_while_Raft_actors_stay_closed()
     {
         using var directory = new TemporaryDirectory();

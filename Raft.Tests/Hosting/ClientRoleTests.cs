@@ -16,6 +16,7 @@ namespace Raft.Tests.Hosting;
 public sealed class ClientRoleTests
 {
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Client_is_told_which_role_a_request_or_a_built_in_command_requires()
     {
         using var directory = new TemporaryDirectory();

@@ -11,6 +11,7 @@ namespace Raft.Tests.Hosting;
 public sealed class HealthCheckTests
 {
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Server_without_a_quorum_is_live_but_not_ready_and_a_stopped_server_is_not_live()
     {
         using var directory = new TemporaryDirectory();

@@ -7,7 +7,7 @@ public sealed class SlowestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Slowest =
     [
-        nameof(Persistence.Migration.SqlImportTests), nameof(Persistence.Backups.EntityBackupTests),
+        nameof(Persistence.Migration.SqlImportTests), nameof(Simulation.ScenarioFileTests),
         nameof(Hosting.Partitions.PartitionHostingTests), nameof(Actors.StateMachine.Quarantine.ErasureTests),
     ];
 

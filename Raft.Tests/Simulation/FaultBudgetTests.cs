@@ -1,6 +1,7 @@
 using Raft.Simulation.Faults;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Seeds;
+using Raft.Tests.Infrastructure;
 using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;
@@ -20,6 +21,7 @@ public sealed class FaultBudgetTests
     [InlineData(3, 2, 0)]
     [InlineData(3, 3, 1)]
     [InlineData(4, 1, 1)]
+    [Trait("Category", LongTest.Category)]
     public void Fault_during_a_removal_is_injected_only_if_a_quorum_remains(int voters, int victim, int expectedCrashes)
     {
         var server = CheckedGroup.IdOf(victim);

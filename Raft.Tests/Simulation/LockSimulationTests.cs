@@ -1,6 +1,7 @@
 using Raft.Simulation.Faults;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Seeds;
+using Raft.Tests.Infrastructure;
 using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;
@@ -14,6 +15,7 @@ public sealed class LockSimulationTests
     private const double Drift = 0.3;
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Locks_are_mutually_exclusive_while_clock_drift_is_within_the_bound()
     {
         foreach (var seed in Seeds(10))
@@ -35,6 +37,7 @@ public sealed class LockSimulationTests
     /// Covers wall clocks that jump during a leader's term, and leaders that start their term with a wrong clock.
     /// </summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Wall_clock_jumps_expire_no_lock_or_session_early()
     {
         TimeSpan[] steps =

@@ -29,6 +29,7 @@ public sealed class ReadSimulationTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Lease_reads_miss_acknowledged_writes_when_clock_drift_exceeds_the_bound()
     {
         // Run the same simulations as in the previous test, but let the servers assume that their clocks do not drift.

@@ -1,6 +1,7 @@
 using Raft.Simulation.Faults;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Seeds;
+using Raft.Tests.Infrastructure;
 using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;
@@ -50,6 +51,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Explicit_schedule_runs_identically_to_the_generated_one()
     {
         for (var seed = 1UL; seed <= 5; seed++)

@@ -22,6 +22,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public void Fixed_seeds_violate_no_invariant_and_match_the_recorded_hashes() => CheckSeeds(1, 40);
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Fixed_seeds_with_a_durable_state_machine_violate_no_invariant() => SeedThreads.Run(
         Threads,
         SeedThreads.From(1).Take(12),
@@ -42,6 +43,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Fixed_storage_seeds_violate_no_invariant_and_are_reproducible()
     {
         var options = new SimulationOptions { Kind = SimulationKind.Storage };
@@ -58,6 +60,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Fixed_seeds_with_consistency_checks_raise_no_false_alarm()
     {
         var results = SeedThreads.From(1).Take(4).Select(static seed => Run.Run(seed)).ToList();

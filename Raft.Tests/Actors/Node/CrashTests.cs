@@ -67,6 +67,7 @@ public sealed class CrashTests(ITestOutputHelper output) : GroupTest(output, Tes
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Failing_each_journal_in_turn_under_load_loses_no_acknowledged_command()
     {
         StartGroup(3);

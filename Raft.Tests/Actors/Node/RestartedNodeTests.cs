@@ -13,6 +13,7 @@ public sealed class RestartedNodeTests(ITestOutputHelper output) : Akka.TestKit.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Node_that_restarts_after_a_journal_failure_resumes_following()
     {
         var systems = Enumerable.Range(1, 3).Select(static number => ActorSystem.Create("raft", $$"""

@@ -13,6 +13,7 @@ public sealed class ThrottlerTests(ITestOutputHelper output) : Akka.TestKit.Xuni
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(40);
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Leader_behind_a_blackhole_commits_nothing_and_catches_up_afterwards()
     {
         using var directory = new TemporaryDirectory();

@@ -73,6 +73,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Singleton_runs_only_while_its_process_holds_the_lease()
     {
         const string Name = "app-singleton-akka://app/user/important";

@@ -1,5 +1,6 @@
 using Raft.Partitions.Planning;
 using Raft.Simulation.Product;
+using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
 
 namespace Raft.Tests.Hosting.Partitions;
@@ -10,6 +11,7 @@ public sealed class LostPartitionTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", LongTest.Category)]
     public void Merge_ends_after_its_source_has_lost_its_majority_and_its_last_slots(bool isReset) =>
         Run("sharded", 2, async (cluster, service) =>
         {

@@ -2,6 +2,7 @@ using Raft.Partitions;
 using Raft.Partitions.Messages;
 using Raft.Partitions.StateMachine;
 using Raft.Simulation.Product;
+using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
 
 namespace Raft.Tests.Hosting.Partitions;
@@ -59,6 +60,7 @@ public sealed class MapRecoveryTests
         });
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Source_recovered_from_before_a_split_never_serves_the_moved_slots() =>
         Run("sharded", 1, async (cluster, service) =>
         {

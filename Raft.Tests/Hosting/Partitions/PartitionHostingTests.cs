@@ -103,6 +103,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Ordinary_group_refuses_to_start_on_the_data_of_a_partition_map()
     {
         await StartAllAsync(1, AddPartitions);
@@ -238,6 +239,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Fencing_tokens_keep_increasing_across_a_reset()
     {
         await StartAllAsync(1, AddLocks);

@@ -5,6 +5,7 @@ using Raft.Partitions.Model;
 using Raft.Partitions.StateMachine;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting.Partitions;
 
@@ -71,6 +72,7 @@ public sealed class ReshapingTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Large_slot_moves_alone_so_that_its_neighbours_are_not_frozen_meanwhile()
     {
         const int Slot = FirstSlotOfSplit + 5;
@@ -90,6 +92,7 @@ public sealed class ReshapingTests
     [InlineData(1, null)]
     [InlineData(3, true)]
     [InlineData(1, true)]
+    [Trait("Category", LongTest.Category)]
     public void Reset_during_a_move_empties_only_the_lost_partition_which_never_serves_again(int lost, bool? isCommitted)
     {
         var (moving, other) = (Map.SlotsOf(3)[0], Map.SlotsOf(lost)[^1]);
@@ -119,6 +122,7 @@ public sealed class ReshapingTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Split_whose_copy_keeps_failing_is_given_up_with_the_reason()
     {
         Write(FirstSlotOfSplit, Unreadable);

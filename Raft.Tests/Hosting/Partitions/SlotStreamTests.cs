@@ -44,6 +44,7 @@ public sealed class SlotStreamTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Slot_beyond_256_MiB_moves_in_steps_that_each_take_little_time_and_memory()
     {
         const int Blocks = 2700;

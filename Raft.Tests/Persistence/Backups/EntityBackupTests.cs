@@ -3,6 +3,7 @@ using Raft.Actors.StateMachine.Messages;
 using Raft.Backups;
 using Raft.Persistence.Messages;
 using Raft.Simulation.Entities;
+using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Migration;
 using Raft.Tests.Persistence.Store;
 using static Raft.Tests.Persistence.Store.Replica;
@@ -13,6 +14,7 @@ namespace Raft.Tests.Persistence.Backups;
 public sealed class EntityBackupTests
 {
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Backup_of_a_state_that_diverged_from_the_majority_is_refused()
     {
         await using SingleEntityServer server = new();

@@ -3,6 +3,7 @@ using Akka.Persistence.Query;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
+using Raft.Tests.Infrastructure;
 using static Raft.Tests.Persistence.Migration.SqlJournals;
 
 namespace Raft.Tests.Persistence.Migration;
@@ -31,6 +32,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     public void Dispose() => _sql.Dispose();
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Interrupted_import_of_two_journals_resumes_and_finds_every_entity()
     {
         var application = Start();
@@ -113,6 +115,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     [InlineData("UPDATE tags SET tag = 'other' WHERE sequence_nr = 1", "event 1 is missing or different")]
     [InlineData("UPDATE journal SET message = (SELECT max(message) FROM journal)", "event 2 is missing or different")]
     [InlineData("UPDATE snapshot SET sequence_number = 2", "snapshot 2 is missing or different")]
+    [Trait("Category", LongTest.Category)]
     public async Task Source_that_changes_after_the_copy_fails_verification(string change, string difference)
     {
         var system = Start().System;

@@ -52,6 +52,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
     public Task Corrupt_snapshot_chunk_is_reported_as_corruption() => SnapshotContract.ReportsCorruptChunk(Settings);
 
     [PostgresFact]
+    [Trait("Category", LongTest.Category)]
     public Task Node_restarts_from_its_snapshot() => SnapshotContract.NodeRestartsFromSnapshot(Settings);
 
     [PostgresFact]

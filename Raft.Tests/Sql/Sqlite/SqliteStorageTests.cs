@@ -54,6 +54,7 @@ public sealed class SqliteStorageTests : IDisposable
     public Task Corrupt_snapshot_chunk_is_reported_as_corruption() => SnapshotContract.ReportsCorruptChunk(Settings);
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public Task Node_restarts_from_its_snapshot() => SnapshotContract.NodeRestartsFromSnapshot(Settings);
 
     [Fact]

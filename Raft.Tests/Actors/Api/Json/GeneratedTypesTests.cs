@@ -19,6 +19,7 @@ public sealed class GeneratedTypesTests(ITestOutputHelper output)
     private readonly List<string> _failures = [];
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Value_of_a_random_type_is_read_back_equal_or_refused_and_no_sound_one_is_refused() => Run(types: 60);
 
     [Fact]

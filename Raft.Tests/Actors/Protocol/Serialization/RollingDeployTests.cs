@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Raft.Backups;
 using Raft.Simulation.Product;
+using Raft.Tests.Infrastructure;
 using static Raft.Tests.Actors.Protocol.Serialization.After;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
 
@@ -65,6 +66,7 @@ public sealed class RollingDeployTests
     /// <summary>Starting from the second release, the same steps remove the property instead of adding it.</summary>
     [Theory]
     [MemberData(nameof(Matrix))]
+    [Trait("Category", LongTest.Category)]
     public void Acknowledged_value_survives_any_order_of_steps(int change, bool startsWithSecond)
     {
         var seed = (2 * change) + (startsWithSecond ? 1 : 0);

@@ -21,6 +21,7 @@ public sealed class PostgresStoppedServerTests(PostgresFixture postgres) : IDisp
     public Task Journal_of_a_stopped_server_is_readable() => AssertJournalIsReadableAsync(Settings, JournalContract.NewGroup());
 
     [PostgresFact]
+    [Trait("Category", LongTest.Category)]
     public Task Maintenance_and_a_running_server_exclude_each_other() =>
         AssertAccessIsExclusiveAsync(Settings, JournalContract.NewGroup());
 

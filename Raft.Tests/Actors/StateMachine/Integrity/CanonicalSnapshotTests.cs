@@ -6,6 +6,7 @@ using Raft.Locks;
 using Raft.Locks.Messages;
 using Raft.Partitions.Messages;
 using Raft.Partitions.StateMachine;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Integrity;
 
@@ -44,6 +45,7 @@ public sealed class CanonicalSnapshotTests
         });
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Partition_map_hashes_equally_after_replay_and_restore() => Compare(
         "partition-map/1 json/1/99168507a5759b07 f822e95b53299046",
         static () => new MapMachine(),

@@ -20,6 +20,7 @@ public sealed class ErasureTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Deleted_keys_and_retained_results_leave_all_files_and_the_rest_survives_a_restart()
     {
         await using (var first = Start(0))
@@ -52,6 +53,7 @@ public sealed class ErasureTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Erasure_fails_while_a_member_is_down() => ScriptedCluster.Run("entities", 0, static async (cluster, service) =>
     {
         var client = new BackupClient([service.Backup!]);

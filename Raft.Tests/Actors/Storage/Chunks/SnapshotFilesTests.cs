@@ -22,6 +22,7 @@ public sealed class SnapshotFilesTests : IDisposable
     public Task Snapshot_store_saves_loads_and_deletes_chunks_by_key() => SnapshotContract.StoresChunksByKey(Settings);
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public Task Node_restarts_from_its_snapshot() => SnapshotContract.NodeRestartsFromSnapshot(Settings);
 
     [Fact]

@@ -31,6 +31,7 @@ public sealed class CoveredDamageTests : IDisposable
     [InlineData(1)]
     [InlineData(200)]
     [InlineData(1 << 20)]
+    [Trait("Category", LongTest.Category)]
     public void Flipped_bit_is_skipped_before_the_first_needed_entry_and_never_loses_one(int segmentSize)
     {
         var firstNeeded = Write(segmentSize);

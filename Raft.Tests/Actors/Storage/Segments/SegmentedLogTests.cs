@@ -120,6 +120,7 @@ public sealed class SegmentedLogTests : IDisposable
 
     /// <summary>The last write is protected like any other: a flipped bit in it is corruption, not a torn write.</summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Every_flipped_bit_is_detected_unless_it_is_in_unused_space()
     {
         using (var log = Open())
