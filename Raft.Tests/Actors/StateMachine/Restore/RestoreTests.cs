@@ -222,7 +222,8 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
     [Fact]
     public async Task Chunks_beyond_the_limit_of_uploads_leave_room_in_the_log_for_commands()
     {
-        _snapshots = _snapshots with { ThresholdBytes = 4000, TrailingBytes = 0, MaxLogBytes = 20_000, MaxRestoreBytes = 100_000 };
+        _snapshots = _snapshots with { ThresholdBytes = 4000, TrailingBytes = 0, MaxLogBytes = 20_000 };
+        _snapshots = _snapshots with { MaxRestoreBytes = 100_000 };
         StartGroup(1);
         var leader = await Leader();
         TestSnapshotStore.Control.Of(Sys, "n1").OnSave = static _ => new TaskCompletionSource().Task;
