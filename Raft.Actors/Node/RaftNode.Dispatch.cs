@@ -213,7 +213,7 @@ internal sealed partial class RaftNode
                 _compaction.OnDeleteFailed(failed);
                 return true;
             case StateLoadFailed failed:
-                _snapshotLoader.OnLoadFailed(failed);
+                _snapshotSelector.OnLoadFailed(failed);
                 return true;
             case StateLoaded restored:
                 _machine.OnLoaded(restored.Snapshot);

@@ -42,7 +42,7 @@ internal sealed partial class RaftNode
         {
             _state.CommitSnapshot(newest);
             _membership.RecordMembership(newest.Content.Configuration);
-            _snapshotLoader.LoadTrusted(newest);
+            _snapshotSelector.LoadTrusted(newest);
         }
 
         Context.Parent.Tell(NodeRecovered.Instance, Self);

@@ -43,7 +43,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly RetainedSnapshots _retainedSnapshots;
     private readonly SnapshotCoordinator _snapshots;
     private readonly SnapshotInstaller _snapshotInstaller;
-    private readonly SnapshotLoader _snapshotLoader;
+    private readonly SnapshotSelector _snapshotSelector;
     private readonly LogCompactor _compaction;
     private readonly LogEviction _eviction;
     private readonly SnapshotCleaner _snapshotCleaner;
@@ -94,7 +94,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _restores = new RestoreRequests(state, effects, _machine, _snapshots, _leadershipTransfer);
         _snapshotInstaller = new SnapshotInstaller(
             state, effects, _machine, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
-        _snapshotLoader = new SnapshotLoader(state, effects, _retainedSnapshots, _machine);
+        _snapshotSelector = new SnapshotSelector(state, effects, _retainedSnapshots, _machine);
         _compaction = new LogCompactor(state, effects, _retainedSnapshots, _machine);
         _eviction = new LogEviction(state, _machine, environment.LogCache);
         _snapshotCleaner = new SnapshotCleaner(state, effects, _retainedSnapshots, _snapshots);

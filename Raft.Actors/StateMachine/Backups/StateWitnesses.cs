@@ -6,7 +6,7 @@ using Raft.Actors.StateMachine.Workers;
 
 namespace Raft.Actors.StateMachine.Backups;
 
-/// <summary>Keeps the views by which this replica confirms copies. Each is held by a <see cref="WitnessActor"/>.</summary>
+/// <summary>Keeps the views by which this replica confirms copies. Each is held by a <see cref="ConfirmationHashActor"/>.</summary>
 internal sealed class StateWitnesses(
     ReplicaContext replica, StateCondition condition, AppliedState state, StoredMarks marks, BackgroundReaders readers,
     StateExports exports)
@@ -77,7 +77,7 @@ internal sealed class StateWitnesses(
         }
 
         var report = new WitnessReport(journal, marks.Current.IsCopy, IsDisputed: state.Sessions.Dispute is not null);
-        var props = Props.Create(() => new WitnessActor(view, report)).On(DiskWorkers.Dispatcher);
+        var props = Props.Create(() => new ConfirmationHashActor(view, report)).On(DiskWorkers.Dispatcher);
         _witnesses.Add((index, readers.SpawnNumbered(props, "witness")));
     }
 }

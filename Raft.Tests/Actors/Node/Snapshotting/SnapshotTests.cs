@@ -4,23 +4,11 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Actors.Node.Snapshotting;
 
 /// <summary>
-/// Tests how a running group takes snapshots, retains them, restores them at startup and sends them to followers.
+/// Tests how a running group takes snapshots, retains them and sends them to followers.
 /// docs/internals/testing.md lists the corresponding hashicorp/raft tests.
 /// </summary>
-public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
+public sealed class SnapshotTests(ITestOutputHelper output) : SnapshotTest(output)
 {
-    private SnapshotSettings _snapshots = new() { TrailingEntries = 3, ChunkBytes = 64 };
-
-    protected override RaftSettings SettingsOf(int number, int size)
-    {
-        var settings = base.SettingsOf(number, size);
-        return settings with
-        {
-            Snapshots = _snapshots with { Plugin = $"test-snapshots.n{number}" },
-            Replication = settings.Replication with { MaxBytesPerMessage = 40 },
-        };
-    }
-
     [Fact]
     public async Task Requested_snapshot_reports_its_index_term_and_size_and_compacts_the_log()
     {
@@ -53,49 +41,17 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
     [Fact]
     public async Task Snapshot_is_taken_automatically_at_the_entry_or_byte_threshold()
     {
-        _snapshots = _snapshots with { ThresholdEntries = 20, Interval = TimeSpan.FromMilliseconds(50) };
+        SnapshotOptions = SnapshotOptions with { ThresholdEntries = 20, Interval = TimeSpan.FromMilliseconds(50) };
         StartGroup(1);
         await ApplyMany(await Leader(), 50);
         await Eventually(async () => Assert.InRange((await StatusOf(this[1])).Snapshot.Index, 20, 60));
 
         await StopAsync(this[1]);
-        _snapshots = _snapshots with { ThresholdEntries = 1000, ThresholdBytes = 500, Interval = TimeSpan.FromHours(1) };
+        SnapshotOptions = SnapshotOptions with { ThresholdEntries = 1000, ThresholdBytes = 500, Interval = TimeSpan.FromHours(1) };
         StartServer(SettingsOf(1, 1));
         var before = (await StatusOf(await Leader())).LastApplied;
         await ApplyMany(this[1], 20);
         await Eventually(async () => Assert.InRange((await StatusOf(this[1])).Snapshot.Index, before, long.MaxValue));
-    }
-
-    [Fact]
-    public async Task Restarted_server_restores_the_snapshot_and_replays_only_later_entries()
-    {
-        StartGroup(1);
-        await ApplyMany(await Leader(), 10);
-        await TakeSnapshot(this[1]);
-        await Apply(this[1], "after");
-        await StopAsync(this[1]);
-
-        StartServer(SettingsOf(1, 1));
-        await Apply(await Leader(), "later");
-
-        // Since its restart, the server has applied only the entries after the snapshot, but its state includes all commands.
-        Assert.Equal(["after", "later"], this[1].Applied.AsEnumerable());
-        await AssertState(this[1], [.. Commands(10), "after", "later"]);
-    }
-
-    [Fact]
-    public async Task Snapshot_is_not_restored_at_startup_when_RestoreOnStart_is_off()
-    {
-        _snapshots = _snapshots with { RestoreOnStart = false };
-        StartGroup(1);
-        await ApplyMany(await Leader(), 10);
-        await TakeSnapshot(this[1]);
-        await StopAsync(this[1]);
-
-        StartServer(SettingsOf(1, 1));
-        await Apply(await Leader(), "later");
-
-        await AssertState(this[1], ["later"]);
     }
 
     [Fact]
@@ -227,58 +183,6 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         await ApplyAndAwaitState([.. Commands(40), "last"], leader, "last");
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Server_falls_back_to_an_older_snapshot_if_the_newest_is_damaged(bool isLost)
-    {
-        _snapshots = _snapshots with { TrailingEntries = 100 };
-        StartGroup(1);
-        var leader = await Leader();
-        await ApplyMany(leader, 10);
-        var older = await TakeSnapshot(leader);
-        await Apply(leader, "between");
-        await TakeSnapshot(leader);
-        await Apply(leader, "after");
-        await StopAsync(this[1]);
-        Damage(leader, number: 2, isLost);
-
-        StartServer(SettingsOf(1, 1));
-        await Apply(await Leader(), "later");
-
-        Assert.Equal(["between", "after", "later"], this[1].Applied.AsEnumerable());
-        await AssertState(this[1], [.. Commands(10), "between", "after", "later"]);
-        Assert.Equal(older.Index, (await StatusOf(this[1])).Snapshot.Index);
-    }
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Server_whose_only_snapshot_is_damaged_serves_no_reads_until_the_leader_sends_one(bool isLost)
-    {
-        StartGroup(3);
-        var leader = await Leader();
-        await ApplyMany(leader, 40);
-        var damaged = Servers.First(server => server.Id != leader.Id);
-        await Eventually(async () => Assert.Equal((await StatusOf(leader)).CommitIndex, (await StatusOf(damaged)).LastApplied));
-        await TakeSnapshot(damaged);
-        await StopAsync(damaged);
-        Damage(damaged, number: 1, isLost);
-        Network.Drop(static message => message is InstallSnapshot);
-        var number = int.Parse(damaged.Id.Value[1..], System.Globalization.CultureInfo.InvariantCulture);
-        StartServer(SettingsOf(number, 3));
-
-        // The server acknowledges entries because its log is intact, but serves no queries because it has no state.
-        await Apply(leader, "meanwhile");
-        await Eventually(
-            async () => Assert.Equal((await StatusOf(leader)).LastLogIndex, (await StatusOf(this[number])).DurableIndex));
-        Assert.IsType<Unavailable>(await Ask<object>(this[number], new Read(Bytes(""), ReadConsistency.Stale)));
-        Assert.Equal(0, (await StatusOf(this[number])).LastApplied);
-
-        Network.Heal();
-        await ApplyAndAwaitState([.. Commands(40), "meanwhile", "last"], leader, "last");
-    }
-
     [Fact]
     public async Task Failure_to_store_a_snapshot_leaves_no_partial_snapshot_and_the_node_continues()
     {
@@ -341,47 +245,4 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         Assert.Equal(expected, (await StatusOf(behind)).Configuration);
         Assert.Equal(expected, (await StatusOf(other)).Configuration);
     }
-
-    private static ImmutableArray<string> Commands(int count) =>
-        [.. Enumerable.Range(0, count).Select(static i => $"command {i}")];
-
-    private async Task ApplyMany(TestServer leader, int count)
-    {
-        foreach (var command in Commands(count))
-        {
-            await Apply(leader, command);
-        }
-    }
-
-    private async Task<SnapshotTaken> TakeSnapshot(TestServer server) =>
-        Assert.IsType<SnapshotTaken>(await Ask<object>(server, new TakeSnapshot()));
-
-    private async Task AssertState(TestServer server, string[] expected) => Assert.Equal(expected, await State(server));
-
-    private async Task<string[]> State(TestServer server)
-    {
-        var result = Assert.IsType<ReadResult>(await Ask<object>(server, new Read(Bytes(""), ReadConsistency.Stale)));
-        return Text(result.Result).Split(',');
-    }
-
-    private async Task ApplyAndAwaitState(string[] expected, TestServer leader, string last)
-    {
-        await Apply(leader, last);
-        await Eventually(async () =>
-        {
-            foreach (var server in Servers)
-            {
-                Assert.Equal(expected, await State(server));
-            }
-        });
-    }
-
-    private static void Damage(TestServer server, long number, bool isLost) => server.Snapshots.Change(
-        chunk => chunk.Number == number && chunk.Chunk == 2 && isLost ? null
-            : chunk.Number == number
-                && chunk.Chunk == 2 ? chunk with
-                {
-                    Bytes = chunk.Bytes.ToArray().Select(static octet => (byte)(octet ^ 1)).ToArray(),
-                }
-            : chunk);
 }

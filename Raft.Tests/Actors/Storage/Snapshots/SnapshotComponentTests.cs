@@ -75,7 +75,7 @@ public sealed class SnapshotComponentTests
     public void Unreadable_snapshot_falls_back_to_an_older_one_and_is_kept_for_the_next_restart()
     {
         var (older, newer) = (_fixture.TakeSnapshotAt(2), _fixture.TakeSnapshotAt(3));
-        var loader = new SnapshotLoader(State, Effects, _fixture.Retained, _fixture.Machine);
+        var loader = new SnapshotSelector(State, Effects, _fixture.Retained, _fixture.Machine);
         loader.LoadTrusted(newer);
         loader.OnLoadFailed(new StateLoadFailed(newer, "damaged"));
         Assert.Equal(older, _fixture.Machine.Loading);

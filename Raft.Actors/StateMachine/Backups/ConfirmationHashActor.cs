@@ -9,7 +9,7 @@ namespace Raft.Actors.StateMachine.Backups;
 /// </summary>
 /// <param name="view">The view, which this actor disposes; null if the state cannot be hashed.</param>
 /// <param name="report">The response, without a hash.</param>
-internal sealed class WitnessActor(ICanonicalSnapshot? view, WitnessReport report) : UntypedActor
+internal sealed class ConfirmationHashActor(ICanonicalSnapshot? view, WitnessReport report) : UntypedActor
 {
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(15);
 

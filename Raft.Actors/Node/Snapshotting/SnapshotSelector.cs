@@ -7,9 +7,10 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>
-/// Selects the snapshot from which the state machine is restored, at startup and after a snapshot fails to load.
+/// Selects the snapshot that the state machine loads, at startup and after a snapshot fails to load.
 /// </summary>
-internal sealed class SnapshotLoader(NodeState state, NodeEffects effects, RetainedSnapshots retained, StateMachineProxy machine)
+internal sealed class SnapshotSelector(
+    NodeState state, NodeEffects effects, RetainedSnapshots retained, StateMachineProxy machine)
 {
     /// <summary>
     /// Loads the newest snapshot that cannot include the effects of an entry that an operator skipped. It falls back to an

@@ -3,7 +3,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Actors.Node;
 
 /// <summary>Tests how the leader replicates to a restarted server.</summary>
-public sealed class RestartTests(ITestOutputHelper output) : ScenarioTest(output)
+public sealed class LostFollowerJournalTests(ITestOutputHelper output) : ScenarioTest(output)
 {
     /// <summary>
     /// A follower that loses acknowledged entries violates Raft's assumptions. The leader stops counting its match index and

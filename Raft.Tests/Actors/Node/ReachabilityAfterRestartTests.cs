@@ -8,7 +8,8 @@ namespace Raft.Tests.Actors.Node;
 /// <summary>
 /// Tests that a node that restarts within its process is still reachable by its peers over real Akka.Remote.
 /// </summary>
-public sealed class RestartedNodeTests(ITestOutputHelper output) : Akka.TestKit.Xunit2.TestKit(Config.Empty, "watcher", output)
+public sealed class ReachabilityAfterRestartTests(ITestOutputHelper output)
+    : Akka.TestKit.Xunit2.TestKit(Config.Empty, "watcher", output)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
