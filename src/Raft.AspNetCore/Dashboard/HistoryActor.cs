@@ -36,9 +36,10 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
         _raft = raft;
         Receive<Tick>(_ =>
         {
-            _history = _history.Record(time.GetUtcNow());
             RefreshStatus(time.GetUtcNow());
+            Timers.StartSingleTimer(SampleDue.Instance, SampleDue.Instance, RefreshTimeout);
         });
+        Receive<SampleDue>(_ => _history = _history.Record(time.GetUtcNow()));
         Receive<GetHistory>(_ =>
         {
             // Refresh the status before responding, but do not wait long for an unresponsive leader.
@@ -112,6 +113,11 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
     private sealed record RefreshTimedOut
     {
         public static RefreshTimedOut Instance { get; } = new();
+    }
+
+    private sealed record SampleDue
+    {
+        public static SampleDue Instance { get; } = new();
     }
 
     private sealed record Tick

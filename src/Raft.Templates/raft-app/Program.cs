@@ -21,7 +21,11 @@ app.MapPost("/counters/{name}", (string name, IRaftGroup counters) => counters.A
 app.MapGet("/counters/{name}", (string name, IRaftGroup counters) => counters.ReadAsync(new GetCount(name)));
 
 // Returns the ID of the current leader.
-app.MapGet("/leader", async (RaftClient client) => (await client.RequestAsync<LeaderInfo>(new GetLeader())).LeaderId.Value);
+app.MapGet("/leader", async (RaftClient client) =>
+{
+    var leader = (await client.RequestAsync<LeaderInfo>(new GetLeader())).LeaderId;
+    return leader.IsNone ? Results.Text("no leader yet", statusCode: 503) : Results.Text(leader.Value);
+});
 
 Console.WriteLine($"Server {builder.Configuration["Raft:ServerId"] ?? "local"} is process {Environment.ProcessId}.");
 app.Run();

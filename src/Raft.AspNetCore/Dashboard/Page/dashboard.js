@@ -28,7 +28,7 @@ function bytes(count) {
   return `${count.toFixed(count < 10 && unit > 0 ? 1 : 0)} ${units[unit]}`;
 }
 
-const latency = value => value.toFixed(value < 10 ? 1 : 0);
+const rounded = value => value.toFixed(value < 10 ? 1 : 0);
 const age = value => value < 2000 ? `${value} ms` : value < 120000 ? `${Math.round(value / 1000)} s` : `${Math.round(value / 60000)} min`;
 const clock = time => new Date(time).toLocaleTimeString();
 
@@ -168,7 +168,7 @@ function showHistory(data) {
     [sample.time, Math.max(0, sample.commitIndex - samples[i].commitIndex) * 1000 / (sample.time - samples[i].time)]);
   drawLines(find('rates'), period, [{ points: rates.length ? [[from, rates[0][1]], ...rates] : [], style: '' }]);
   const peak = Math.max(...rates.map(point => point[1]));
-  find('rate').textContent = rates.length ? `${Math.round(rates.at(-1)[1])}, peak ${Math.round(peak)}` : '';
+  find('rate').textContent = rates.length ? `${rounded(rates.at(-1)[1])}, peak ${rounded(peak)}` : '';
 
   const timed = samples.filter(sample => sample.medianMs != null);
   drawLines(find('latencies'), period, [
@@ -177,8 +177,8 @@ function showHistory(data) {
   ]);
   const last = timed.at(-1);
   find('times').replaceChildren(...last
-    ? [element('span', `median ${latency(last.medianMs)}`, { class: 'one' }), ', ',
-      element('span', `max ${latency(last.slowestMs)}`, { class: 'two' })]
+    ? [element('span', `median ${rounded(last.medianMs)}`, { class: 'one' }), ', ',
+      element('span', `max ${rounded(last.slowestMs)}`, { class: 'two' })]
     : ['no commands yet']);
 
   const names = [...new Set(samples.map(sample => sample.leader).filter(Boolean))].sort();
@@ -198,7 +198,7 @@ function showHistory(data) {
     const swatch = svgElement('svg', { viewBox: '0 0 1 1' });
     swatch.append(svgElement('rect', { width: 1, height: 1, fill: color(name) }));
     return [swatch, name];
-  }));
+  }), ...samples.slice(1).some(sample => !sample.leader) ? [' (grey: no leader)'] : []);
 }
 
 function showServer(data) {
