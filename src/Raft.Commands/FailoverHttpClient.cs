@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.CommandLine;
+using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
@@ -48,7 +49,7 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
             }
         }
 
-        throw new HttpRequestException(string.Join("; ", reasons));
+        throw new HttpRequestException($"{string.Join("; ", reasons)}. Name a running server with --url or RAFT_URL");
     }
 
     /// <summary>Sends a request, and returns its JSON response. A failure has the property <c>error</c>.</summary>
@@ -95,7 +96,7 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
         if (!response.IsSuccessStatusCode)
         {
             await error.WriteAsync(text);
-            return ExitCode.Failure;
+            return response.StatusCode == HttpStatusCode.Conflict && IsRedundant(text) ? ExitCode.Success : ExitCode.Failure;
         }
 
         if (print is null)
@@ -112,6 +113,19 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
     }
 
     public void Dispose() => _client.Dispose();
+
+    private static bool IsRedundant(string error)
+    {
+        try
+        {
+            return JsonNode.Parse(error) is JsonObject body && (bool?)body["redundant"] == true;
+        }
+        catch (JsonException)
+        {
+            // The error is a proxy's.
+            return false;
+        }
+    }
 
     /// <summary>Returns the group that a base URL addresses; null if it addresses the process.</summary>
     public static string? GroupOf(Uri url) => url.Segments is [.., "groups/", var group] ? group.TrimEnd('/') : null;

@@ -160,6 +160,19 @@ public sealed class HttpMemberTests
         Assert.NotEmpty(body.GetProperty("error").GetString()!);
     }
 
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public async Task Refused_command_succeeds_only_if_it_is_redundant(bool isRedundant, int exitCode)
+    {
+        await using var fixture = await HttpApiFixture.StartAsync(
+            _ => new LeadershipTransferFailed("any wording", Outcome.NotDone) { IsRedundant = isRedundant });
+
+        var (code, _, _) = await HostCommands.RunAsync("member", "transfer", "n1", "--url", $"{fixture.Client.BaseAddress}");
+
+        Assert.Equal(exitCode, code);
+    }
+
     [Fact]
     public async Task Leadership_transfer_that_may_still_succeed_returns_504_with_outcome_unknown()
     {
