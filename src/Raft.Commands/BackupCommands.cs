@@ -240,7 +240,8 @@ internal static class BackupCommands
         catch (Exception failure) when (!isDryRun && failure is (HttpRequestException or OperationCanceledException))
         {
             throw new HttpRequestException(
-                $"{url}: {failure.GetBaseException().Message} The restore may be incomplete: keep clients away, and run it again",
+                $"{url}: {failure.GetBaseException().Message.TrimEnd('.')}. The restore may be incomplete: keep clients away, "
+                    + "and run it again",
                 failure);
         }
 

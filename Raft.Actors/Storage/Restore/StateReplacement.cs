@@ -91,7 +91,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
 
         if ((GetEarlyResponse(id) ?? _refusal) is { } response)
         {
-            return response as RestoreRefused ?? new RestoreRefused($"another client completed restore {id}", Outcome.Unknown);
+            return response as RestoreRefused ?? NotInProgress(id);
         }
 
         return _prepared is { IsReady: true }
@@ -350,8 +350,17 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
                 $"the snapshot's checksum is {_upload?.Checksum:X8}, expected {target.Checksum:X8}", Outcome.NotDone);
     }
 
-    private RestoreRefused NotInProgress(long id) =>
-        new($"restore {id} is not in progress", id < _completedId ? Outcome.Unknown : Outcome.NotDone);
+    private RestoreRefused NotInProgress(long id)
+    {
+        // Clients that restore the same archive at the same time share its upload.
+        if (id > 0 && id == _completedId)
+        {
+            return new($"another client completed restore {id}", Outcome.Unknown);
+        }
+
+        var outcome = id < _completedId ? Outcome.Unknown : Outcome.NotDone;
+        return new($"restore {id} is not in progress", outcome);
+    }
 
     private sealed class View(byte[] header, IStateMachineSnapshot? upload) : IStateMachineSnapshot
     {

@@ -233,12 +233,22 @@ public sealed class BackupClient
         }
         catch (Exception failure) when (failure is BackupException or RaftRequestException or InvalidDataException)
         {
-            var consequence = outcome == Outcome.NotDone
-                ? "Nothing was changed"
-                : failure is RaftRequestException { IsPermanent: true } or RaftRequestException { Failure: RestoreRefused }
-                ? "The restore is incomplete: keep clients away, remove that cause, and run it again"
-                : "The restore is incomplete: keep clients away, and run it again";
-            var reason = failure is RaftRequestException { Failure: RestoreRefused refused } ? refused.Reason : failure.Message;
+            var cause = (failure as RaftRequestException)?.Failure;
+            var reason = cause switch
+            {
+                RestoreRefused refused => refused.Reason,
+                ClientStopped => "the process is stopping",
+                _ => failure.Message,
+            };
+            var consequence = cause switch
+            {
+                RestoreRefused { Outcome: Outcome.Unknown } when outcome == Outcome.NotDone =>
+                    "This restore changed nothing, but another may have: check the state before you run it again",
+                _ when outcome == Outcome.NotDone => "Nothing was changed",
+                RestoreRefused or ({ IsPermanent: true } and not ClientStopped) =>
+                    "The restore is incomplete: keep clients away, remove that cause, and run it again",
+                _ => "The restore is incomplete: keep clients away, and run it again",
+            };
             throw new BackupException(
                 $"failed to restore group '{group.Name}': {reason.TrimEnd('.')}. {consequence}", outcome, failure);
         }

@@ -163,6 +163,18 @@ public sealed class StateReplacementTests : IDisposable
 
     public void Dispose() => _replacement.Dispose();
 
+    [Fact]
+    public void Chunk_of_a_restore_that_another_client_has_completed_has_an_unknown_outcome()
+    {
+        var id = ((RestoreBegun)ApplyStep(Begin)).RestoreId;
+        ApplyStep(new RestoreBlock(id, 0, Content));
+        Assert.IsType<SnapshotRestored>(Complete(id));
+
+        var refused = Assert.IsType<RestoreRefused>(ApplyStep(new RestoreBlock(id, 0, Content)));
+
+        Assert.Equal((Outcome.Unknown, $"another client completed restore {id}"), (refused.Outcome, refused.Reason));
+    }
+
     private static StateReplacement NewReplacement() => new(RestoreResources.Unlimited, static failure => throw failure);
 
     private ReplacementChecked Check(long id, Func<IStateMachineRestore> begin)
