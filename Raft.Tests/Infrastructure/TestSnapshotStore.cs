@@ -130,6 +130,15 @@ public sealed class TestSnapshotStore : SnapshotStore
             }
         }
 
+        /// <summary>Flips a bit of a stored row, so that loading it throws.</summary>
+        internal void Corrupt(long number, int chunk)
+        {
+            lock (_lock)
+            {
+                _rows[SnapshotKeys.SequenceNr(number, chunk)].Bytes[^1] ^= 1;
+            }
+        }
+
         internal void Delete(long sequenceNr)
         {
             lock (_lock)

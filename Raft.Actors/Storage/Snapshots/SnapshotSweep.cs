@@ -6,11 +6,18 @@ namespace Raft.Actors.Storage.Snapshots;
 /// </summary>
 internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> sendToStore)
 {
+    // Writes that complete out of order leave smaller gaps than this between a snapshot's chunks.
+    private const int MaxGap = 8;
+
     private SweepSnapshots _request = new([], 0);
     private SweepSnapshots? _next;
     private long _below;
     private (long Number, int Chunk)? _deleting;
     private bool _isRunning;
+
+    // A failed load does not name its row. The chunk that is being loaded to find it; null outside such a search.
+    private int? _probe;
+    private long _lastUnreadable;
 
     /// <summary>Starts deleting obsolete snapshot chunks, or queues the request if a sweep is already in progress.</summary>
     public void Begin(SweepSnapshots request)
@@ -22,6 +29,7 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> sendToStor
         }
 
         _isRunning = true;
+        _lastUnreadable = 0;
         _request = request;
         LoadAtOrBelow(SnapshotKeys.SequenceNr(request.Highest, int.MaxValue));
     }
@@ -32,6 +40,12 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> sendToStor
     /// </summary>
     public void OnLoaded(long? sequenceNr)
     {
+        if (_probe is { } probe)
+        {
+            OnProbeLoaded(probe, sequenceNr);
+            return;
+        }
+
         if (sequenceNr is not { } found || found > _below)
         {
             End();
@@ -49,17 +63,24 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> sendToStor
         sendToStore(keys.Delete(number, chunk));
     }
 
-    /// <summary>Skips the current snapshot because one of its rows is unreadable.</summary>
+    /// <summary>
+    /// Searches for the unreadable row, and deletes it: it hides the rows below it, and may hold data that must be erased. The
+    /// search ascends, because a store's circuit breaker would open after a few failed loads in a row.
+    /// </summary>
     public void OnUnreadable()
     {
-        var number = SnapshotKeys.Parse(_below).Number;
-        if (number > 0)
+        switch (_probe)
         {
-            LoadAtOrBelow(SnapshotKeys.SequenceNr(number, 0) - 1);
-        }
-        else
-        {
-            End();
+            case null:
+                Probe(0);
+                break;
+            case 0:
+                // No snapshot has a chunk 0, so the row belongs to an earlier one.
+                SkipSnapshot();
+                break;
+            case { } chunk:
+                DeleteUnreadable(SnapshotKeys.Parse(_below).Number, chunk);
+                break;
         }
     }
 
@@ -69,6 +90,14 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> sendToStor
     /// <summary>Continues with the previous chunk after a deletion has succeeded or failed.</summary>
     public void OnDeleteCompleted()
     {
+        if (_probe is not null)
+        {
+            // Another row may be unreadable too, so look at this snapshot again.
+            _probe = null;
+            LoadAtOrBelow(_below);
+            return;
+        }
+
         if (_deleting is not var (number, chunk))
         {
             return;
@@ -83,6 +112,53 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> sendToStor
 
         _deleting = null;
         LoadAtOrBelow(SnapshotKeys.SequenceNr(number, 0) - 1);
+    }
+
+    private void DeleteUnreadable(long number, int chunk)
+    {
+        // A row that could not be deleted, or a store that fails at random, must not keep the sweep here.
+        if (SnapshotKeys.SequenceNr(number, chunk) == _lastUnreadable)
+        {
+            SkipSnapshot();
+            return;
+        }
+
+        _lastUnreadable = SnapshotKeys.SequenceNr(number, chunk);
+        sendToStore(keys.Delete(number, chunk));
+    }
+
+    private void OnProbeLoaded(int probe, long? sequenceNr)
+    {
+        var (number, chunk) = SnapshotKeys.Parse(sequenceNr ?? 0);
+        var lastFound = number == SnapshotKeys.Parse(_below).Number ? chunk : 0;
+        if (probe - lastFound < MaxGap)
+        {
+            Probe(probe + 1);
+        }
+        else
+        {
+            SkipSnapshot();
+        }
+    }
+
+    private void Probe(int chunk)
+    {
+        _probe = chunk;
+        sendToStore(keys.Load(SnapshotKeys.Parse(_below).Number, chunk));
+    }
+
+    private void SkipSnapshot()
+    {
+        _probe = null;
+        var number = SnapshotKeys.Parse(_below).Number;
+        if (number > 0)
+        {
+            LoadAtOrBelow(SnapshotKeys.SequenceNr(number, 0) - 1);
+        }
+        else
+        {
+            End();
+        }
     }
 
     private void LoadAtOrBelow(long sequenceNr)
@@ -100,6 +176,7 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> sendToStor
     {
         _isRunning = false;
         _deleting = null;
+        _probe = null;
         if (_next is { } next)
         {
             _next = null;

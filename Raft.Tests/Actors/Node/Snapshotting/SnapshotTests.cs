@@ -1,4 +1,3 @@
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node.Snapshotting;
@@ -47,7 +46,12 @@ public sealed class SnapshotTests(ITestOutputHelper output) : SnapshotTest(outpu
         await Eventually(async () => Assert.InRange((await StatusOf(this[1])).Snapshot.Index, 20, 60));
 
         await StopAsync(this[1]);
-        SnapshotOptions = SnapshotOptions with { ThresholdEntries = 1000, ThresholdBytes = 500, Interval = TimeSpan.FromHours(1) };
+        SnapshotOptions = SnapshotOptions with
+        {
+            ThresholdEntries = 1000,
+            ThresholdBytes = 500,
+            Interval = TimeSpan.FromHours(1),
+        };
         StartServer(SettingsOf(1, 1));
         var before = (await StatusOf(await Leader())).LastApplied;
         await ApplyMany(this[1], 20);
@@ -70,6 +74,28 @@ public sealed class SnapshotTests(ITestOutputHelper output) : SnapshotTest(outpu
             Assert.Equal([4, 5], this[1].Snapshots.Numbers.AsEnumerable());
             return Task.CompletedTask;
         });
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task Obsolete_snapshot_is_deleted_although_its_last_chunks_are_unreadable(int unreadable)
+    {
+        StartGroup(1);
+        var leader = await Leader();
+        await ApplyMany(leader, 40);
+        await TakeSnapshot(leader);
+        var chunks = leader.Snapshots.Saves;
+        Enumerable.Range(0, unreadable).ToList().ForEach(back => leader.Snapshots.Corrupt(1, chunks - back));
+
+        for (var i = 0; i < 2; i++)
+        {
+            await Apply(leader, $"{i}");
+            await TakeSnapshot(leader);
+        }
+
+        await ElapseTime(TimeSpan.FromSeconds(1));
+        Assert.Equal([2, 3], leader.Snapshots.Numbers.AsEnumerable());
     }
 
     [Fact]
