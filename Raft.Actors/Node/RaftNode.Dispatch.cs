@@ -215,8 +215,8 @@ internal sealed partial class RaftNode
             case StateLoadFailed failed:
                 _snapshotSelector.OnLoadFailed(failed);
                 return true;
-            case StateLoaded restored:
-                _machine.OnLoaded(restored.Snapshot);
+            case StateLoaded loaded:
+                _machine.OnLoaded(loaded.Snapshot, loaded.Progress);
                 PublishIntegrity();
                 return true;
             default:

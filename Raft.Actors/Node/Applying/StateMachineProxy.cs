@@ -361,7 +361,7 @@ internal sealed class StateMachineProxy(
     /// <summary>
     /// Records that the state machine has loaded a snapshot. Only the most recently requested snapshot counts.
     /// </summary>
-    public void OnLoaded(StoredSnapshot snapshot)
+    public void OnLoaded(StoredSnapshot snapshot, AppliedUpTo progress)
     {
         if (Loading != snapshot)
         {
@@ -379,7 +379,7 @@ internal sealed class StateMachineProxy(
         HasState = true;
         LastDispatched = Math.Max(LastDispatched, snapshot.Index);
         Replay.OnLoaded(ApplyTime, state.Now - _loadStartedAt);
-        OnApplied(new AppliedUpTo(Math.Max(LastApplied, snapshot.Index), ManualRestore) { ApplyTime = ApplyTime });
+        OnApplied(progress with { Index = Math.Max(LastApplied, snapshot.Index) });
 
         // Dispatch the entries committed during the load, unless a snapshot from the leader is replacing the log and will
         // cover them.

@@ -6,7 +6,7 @@ using Raft.Actors.StateMachine.Workers;
 
 namespace Raft.Actors.StateMachine.Backups;
 
-/// <summary>Keeps the views by which this replica confirms copies. Each is held by a <see cref="ConfirmationHashActor"/>.</summary>
+/// <summary>Keeps the views by which this replica confirms copies, each in a <see cref="ConfirmationHashActor"/>.</summary>
 internal sealed class StateWitnesses(
     ReplicaContext replica, StateCondition condition, AppliedState state, StoredMarks marks, BackgroundReaders readers,
     StateExports exports)

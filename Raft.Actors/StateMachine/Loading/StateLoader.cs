@@ -146,7 +146,7 @@ internal sealed class StateLoader(
         state.CountAsReported(snapshot.Content);
         state.MeasureUsage();
         state.PublishDispute();
-        replica.Node.Tell(new StateLoaded(snapshot));
+        replica.Node.Tell(new StateLoaded(snapshot, state.DescribeProgress(snapshot.Index)));
         timedCommands.Schedule();
         replica.Control.ApplyDeferred();
     }

@@ -159,15 +159,16 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     public void ReportApplied(long index, long term)
     {
         Reported = (index, term);
-        var removalCheck = (Machine as IRemovalGuard)?.CreateRemovalCheck();
-        replica.Node.Tell(new AppliedUpTo(index, Replacement.Status)
-        {
-            RemovalCheck = removalCheck,
-            FullOutbox = FullOutbox,
-            ApplyTime = _applyTime,
-            IsStaging = Replacement.Bytes > 0 || Machine is IStagingStateMachine { IsStaging: true },
-        });
+        replica.Node.Tell(DescribeProgress(index));
     }
+
+    public AppliedUpTo DescribeProgress(long index) => new(index, Replacement.Status)
+    {
+        RemovalCheck = (Machine as IRemovalGuard)?.CreateRemovalCheck(),
+        FullOutbox = FullOutbox,
+        ApplyTime = _applyTime,
+        IsStaging = Replacement.Bytes > 0 || Machine is IStagingStateMachine { IsStaging: true },
+    };
 
     public void CountAsReported(SnapshotDescriptor restored)
     {

@@ -58,10 +58,7 @@ internal sealed record ReplacementChecked(long RestoreId, RaftFailure? Response,
 /// </param>
 internal sealed record LoadState(StoredSnapshot Snapshot, bool LibraryOnly);
 
-/// <summary>Notifies the node that the snapshot was restored.</summary>
-internal sealed record StateLoaded(StoredSnapshot Snapshot);
-
-/// <summary>Notifies the node that the snapshot could not be restored.</summary>
+/// <summary>Notifies the node that the snapshot could not be loaded.</summary>
 internal sealed record StateLoadFailed(StoredSnapshot Snapshot, string Reason);
 
 /// <summary>Instructs the snapshotter to write a point-in-time view of the state machine to the snapshot store.</summary>

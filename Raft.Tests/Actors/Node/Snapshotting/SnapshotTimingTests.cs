@@ -136,6 +136,23 @@ public sealed class SnapshotTimingTests(ITestOutputHelper output) : GroupTest(ou
         Assert.Equal(0, _machines[leader.Id].OpenRestores);
     }
 
+    [Fact]
+    public async Task Status_after_a_load_shows_the_upload_that_the_snapshot_holds()
+    {
+        StartGroup(3);
+        var leader = await Leader();
+        var behind = Servers.First(server => server.Id != leader.Id);
+        Network.Isolate(behind.Id);
+        var id = await UploadAsync(leader, 1000);
+        await ElapseTime(TimeSpan.FromSeconds(5));
+        var taken = await Ask<SnapshotTaken>(leader, new TakeSnapshot());
+
+        Network.Heal();
+
+        await Eventually(async () => Assert.Equal(taken.Index, (await StatusOf(behind)).LastApplied));
+        Assert.Equal(new RestoreStatus(id, 1000, Upload.Length), (await StatusOf(behind)).Restore);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

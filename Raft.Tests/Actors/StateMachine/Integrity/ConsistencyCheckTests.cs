@@ -1,6 +1,5 @@
 using Raft.Actors.StateMachine.Files;
 using Raft.Actors.StateMachine.Messages;
-using Raft.Backups;
 
 namespace Raft.Tests.Actors.StateMachine.Integrity;
 

@@ -1,6 +1,4 @@
-using Raft.Settings;
 using Raft.Tests.Actors.Node.Snapshotting;
-using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Loading;
 

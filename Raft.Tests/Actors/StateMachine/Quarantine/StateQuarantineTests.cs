@@ -1,5 +1,4 @@
 using Raft.Actors.StateMachine.Files;
-using Raft.Actors.StateMachine.Messages;
 using Raft.Backups;
 using Raft.Tests.Actors.StateMachine.Integrity;
 
