@@ -128,6 +128,8 @@ internal sealed class StateLoader(
         condition.Trust();
         condition.CancelQuarantine();
         NotifyRestoreObserver(load);
+
+        // The observer may have found damage, which isolates the replica again.
         if (condition.Isolation is { } isolation)
         {
             FailLoad(load.Snapshot, isolation.Reason);
