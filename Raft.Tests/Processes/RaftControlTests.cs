@@ -69,7 +69,7 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         await group.LeaderAsync(others[1], leader);
         var (degraded, verdict, _) = await HostCommands.RunAsync("status", "--url", $"{leader.Options.Http}");
         Assert.Equal(ExitCode.Degraded, degraded);
-        Assert.Matches($"^degraded: no more servers may fail .* {others[0].Id} is unreachable", verdict);
+        Assert.Matches($"^degraded: no more servers may fail.* {others[0].Id} is unreachable", verdict);
 
         await AssertSucceedsAsync("\"servers\"", "member", "list");
         await AssertSucceedsAsync("locks: done", "member", "demote", others[0].Id);
