@@ -30,9 +30,12 @@ public sealed class LostDiskTests(ITestOutputHelper output)
             Assert.NotEqual(before, journal);
             Assert.DoesNotContain("nonvoter", status.Text, StringComparison.Ordinal);
         });
-        Assert.Contains("lost all or the tail of its journal", leader.Output + leader.Error, StringComparison.Ordinal);
 
-        // The server that lost its disk votes again, so the group survives the loss of the leader.
+        // While one server is down, a pause of another costs the leader its quorum, so either survivor may log the loss.
+        var logs = string.Concat(group.Hosts.Select(static host => host.Output));
+        Assert.Contains($"{lost.Id} lost all or the tail of its journal", logs, StringComparison.Ordinal);
+
+        // The server that lost its disk votes again, so the group survives the loss of another.
         leader.Kill();
         var others = group.Hosts.Where(host => host != leader).ToArray();
         await group.LeaderAsync(others);
