@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Raft.Actors.Common.Logging;
 using Raft.Commands;
 
@@ -16,25 +17,41 @@ public sealed class ProgressTests
         Assert.Equal(expected, ProgressText.Describe(mebibytes << 20, fraction, TimeSpan.FromSeconds(seconds)));
 
     [Fact]
-    public void Command_without_a_terminal_writes_a_line_every_five_seconds()
+    public async Task Command_without_a_terminal_writes_a_line_every_five_seconds() => Assert.Equal(
+        ["restoring: 4 MiB, 20 %, 1.0 MiB/s, 16 s left", "restoring: 9 MiB, 45 %, 1.0 MiB/s, 11 s left"],
+        await GetLinesAsync([1, 1, 1, 1, 1, 1, 1, 1, 1, 1]));
+
+    /// <summary>For example, the group may still hold the upload of a client that crashed.</summary>
+    [Fact]
+    public async Task Stall_is_shown_and_does_not_distort_the_estimate() => Assert.Equal(
+        [
+            "restoring: 0 MiB, waiting for 5 s",
+            "restoring: 0 MiB, waiting for 10 s",
+            "restoring: 5 MiB, 25 %, 1.3 MiB/s, 12 s left",
+        ],
+        await GetLinesAsync([10, 1, 1, 1, 1, 1]));
+
+    /// <summary>Transfers one of 20 MiB after each pause, and returns the output.</summary>
+    private static async Task<string[]> GetLinesAsync(int[] pauseSeconds)
     {
         using var output = new StringWriter { NewLine = "|" };
-        var report = ProgressBar.WriteLines(output, "restoring", new SecondPerReading());
-
-        for (var step = 1; step <= 12; step++)
+        var time = new FakeTimeProvider();
+        await new ProgressBar("restoring", time).WriteLinesAsync(output, report =>
         {
-            report(new ProgressReport((long)step << 20, step / 20.0));
-        }
+            var mebibytes = 0L;
+            foreach (var seconds in pauseSeconds)
+            {
+                for (var second = 0; second < seconds; second++)
+                {
+                    time.Advance(TimeSpan.FromSeconds(1));
+                }
 
-        Assert.Equal("restoring: 5 MiB, 25 %, 1.0 MiB/s, 15 s left|restoring: 10 MiB, 50 %, 1.0 MiB/s, 10 s left|", $"{output}");
-    }
+                mebibytes++;
+                report(new ProgressReport(mebibytes << 20, mebibytes / 20.0));
+            }
 
-    private sealed class SecondPerReading : TimeProvider
-    {
-        private long _seconds;
-
-        public override long TimestampFrequency => 1;
-
-        public override long GetTimestamp() => _seconds++;
+            return Task.FromResult(mebibytes);
+        });
+        return output.ToString().Split('|', StringSplitOptions.RemoveEmptyEntries);
     }
 }

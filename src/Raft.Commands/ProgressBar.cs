@@ -11,47 +11,79 @@ namespace Raft.Commands;
 internal readonly record struct ProgressReport(long Bytes, double Fraction, string? Activity = null);
 
 /// <summary>Shows a command's progress, rate and time left: as a bar on a terminal, and otherwise as lines on stderr.</summary>
-internal static class ProgressBar
+/// <remarks>A timer drives the output, so that a command that waits does not fall silent.</remarks>
+internal sealed class ProgressBar(string activity, TimeProvider time)
 {
+    private static readonly TimeSpan DrawInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LineInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StallThreshold = TimeSpan.FromSeconds(5);
 
-    public static Task<T> RunAsync<T>(ParseResult parsed, string activity, Func<Action<ProgressReport>, Task<T>> run) =>
-        parsed.Output() != Console.Out || Console.IsOutputRedirected
-            ? run(WriteLines(parsed.Error(), activity, TimeProvider.System))
-            : AnsiConsole.Progress()
-                .AutoClear(true)
-                .Columns(new SpinnerColumn(), new ProgressBarColumn(), new TaskDescriptionColumn())
-                .StartAsync(context => run(Draw(context.AddTask(activity, maxValue: 1), activity, TimeProvider.System)));
+    private readonly Lock _lock = new();
+    private ProgressReport _latest = new(0, 0, activity);
+    private long _advancedAt = time.GetTimestamp();
 
-    /// <summary>Returns a receiver that writes a line every few seconds, so that a short command writes none.</summary>
-    internal static Action<ProgressReport> WriteLines(TextWriter output, string activity, TimeProvider time)
+    // Stalls are left out, because they would distort the rate and the time left.
+    private TimeSpan _transferTime;
+
+    public static Task<T> RunAsync<T>(ParseResult parsed, string activity, Func<Action<ProgressReport>, Task<T>> run)
     {
-        var startedAt = time.GetTimestamp();
-        var dueAfter = LineInterval;
-        return report =>
+        var progress = new ProgressBar(activity, TimeProvider.System);
+        if (parsed.Output() != Console.Out || Console.IsOutputRedirected)
         {
-            activity = report.Activity ?? activity;
-            var elapsed = time.GetElapsedTime(startedAt);
-            if (elapsed >= dueAfter)
+            return progress.WriteLinesAsync(parsed.Error(), run);
+        }
+
+        return AnsiConsole.Progress()
+            .AutoClear(true)
+            .Columns(new SpinnerColumn(), new ProgressBarColumn(), new TaskDescriptionColumn())
+            .StartAsync(context => progress.DrawAsync(context.AddTask(activity, maxValue: 1), run));
+    }
+
+    /// <summary>Writes a line every few seconds, so that a short command writes none.</summary>
+    internal async Task<T> WriteLinesAsync<T>(TextWriter output, Func<Action<ProgressReport>, Task<T>> run)
+    {
+        await using var timer = time.CreateTimer(_ => output.WriteLine(Describe().Text), null, LineInterval, LineInterval);
+        return await run(Record);
+    }
+
+    private async Task<T> DrawAsync<T>(ProgressTask bar, Func<Action<ProgressReport>, Task<T>> run)
+    {
+        await using var timer = time.CreateTimer(_ => Draw(bar), null, TimeSpan.Zero, DrawInterval);
+        return await run(Record);
+    }
+
+    private void Draw(ProgressTask bar)
+    {
+        var (text, fraction) = Describe();
+        bar.IsIndeterminate = fraction == 0;
+        bar.Value = fraction;
+        bar.Description = text.EscapeMarkup();
+    }
+
+    private void Record(ProgressReport report)
+    {
+        lock (_lock)
+        {
+            var pause = time.GetElapsedTime(_advancedAt);
+            if (pause < StallThreshold)
             {
-                dueAfter = elapsed + LineInterval;
-                output.WriteLine(Describe(activity, report, elapsed));
+                _transferTime += pause;
             }
-        };
+
+            _advancedAt = time.GetTimestamp();
+            _latest = report with { Activity = report.Activity ?? _latest.Activity };
+        }
     }
 
-    private static Action<ProgressReport> Draw(ProgressTask bar, string activity, TimeProvider time)
+    private (string Text, double Fraction) Describe()
     {
-        var startedAt = time.GetTimestamp();
-        return report =>
+        lock (_lock)
         {
-            activity = report.Activity ?? activity;
-            bar.IsIndeterminate = report.Fraction == 0;
-            bar.Value = report.Fraction;
-            bar.Description = Describe(activity, report, time.GetElapsedTime(startedAt)).EscapeMarkup();
-        };
+            var pause = time.GetElapsedTime(_advancedAt);
+            var isStalled = pause >= StallThreshold;
+            var transfer = ProgressText.Describe(_latest.Bytes, _latest.Fraction, isStalled ? TimeSpan.Zero : _transferTime);
+            var wait = isStalled ? $", waiting for {(long)pause.TotalSeconds} s" : string.Empty;
+            return ($"{OneLine.Of(_latest.Activity!)}: {transfer}{wait}", _latest.Fraction);
+        }
     }
-
-    private static string Describe(string activity, ProgressReport report, TimeSpan elapsed) =>
-        $"{OneLine.Of(activity)}: {ProgressText.Describe(report.Bytes, report.Fraction, elapsed)}";
 }
