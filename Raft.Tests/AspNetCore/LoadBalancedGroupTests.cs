@@ -129,9 +129,10 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
         await deployment.StopAsync(2);
         await RetryAsync("member", "remove", "n2");
 
-        // Only the leader that removed a server tries to notify it, so transfer leadership to prevent that notification.
-        await RetryAsync("member", "transfer");
-        await deployment.StartAsync(2);
+        // Only the leader that removed a server tries to notify it. A leadership transfer would not prevent that, because the
+        // notification may still wait in its transport.
+        await Task.WhenAll(deployment.StopAsync(0), deployment.StopAsync(1));
+        await Task.WhenAll(deployment.StartAsync(0), deployment.StartAsync(1), deployment.StartAsync(2));
         await deployment.AwaitReadyAsync();
 
         var status = await deployment.AwaitAsync(2, "counter", "status", static status => (bool?)status["isMember"] == false);
