@@ -41,6 +41,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Restore_at_the_url_of_one_group_restores_only_that_group()
     {
         var client = new RaftClient(deployment[0].GetRequiredKeyedService<RaftClient>("collections").Actor, Timeout);
@@ -68,6 +69,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Verify_succeeds_for_dictionaries_and_fails_for_a_state_without_a_canonical_snapshot()
     {
         var verified = await RunUntilSuccessAsync("collections", "replica", "verify");

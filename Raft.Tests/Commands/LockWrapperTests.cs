@@ -37,6 +37,7 @@ public sealed class LockWrapperTests : IAsyncLifetime
     public async Task DisposeAsync() => await _host.DisposeAsync();
 
     [LinuxTheory(SkipReason.ProcessTree)]
+    [Trait("Category", LongTest.Category)]
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll", Signal.Terminate)]
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll", Signal.Hangup)]
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll", Signal.Quit)]

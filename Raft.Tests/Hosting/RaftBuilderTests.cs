@@ -56,6 +56,7 @@ public sealed class RaftBuilderTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task All_features_share_one_local_server_in_development_and_keep_their_data()
     {
         foreach (var start in new long[] { 1, 2 })
@@ -264,6 +265,7 @@ public sealed class RaftBuilderTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Client_is_not_ready_while_its_group_is_unreachable()
     {
         using var host = Build(

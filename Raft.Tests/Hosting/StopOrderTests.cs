@@ -21,6 +21,7 @@ public sealed class StopOrderTests
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(Order.RaftThenAkka, false)]
     [InlineData(Order.RaftThenAkka, true)]
     [InlineData(Order.AkkaThenRaft, false)]

@@ -232,6 +232,7 @@ public sealed class HyperionPayloadTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void New_codec_is_safe_for_concurrent_first_use()
     {
         for (var round = 0; round < 5; round++)

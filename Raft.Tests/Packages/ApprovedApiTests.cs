@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Xml.Linq;
 using PublicApiGenerator;
 using Raft.Tests.Documentation;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Packages;
 
@@ -26,6 +27,7 @@ public sealed class ApprovedApiTests
         .Select(static file => Path.GetFileNameWithoutExtension(file))];
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [MemberData(nameof(Packages))]
     public void Public_API_matches_the_approved_file(string package)
     {

@@ -5,6 +5,7 @@ using Akka.Persistence;
 using Akka.Persistence.Delivery;
 using Akka.Persistence.Fsm;
 using Akka.Util;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Persistence;
 
@@ -134,6 +135,7 @@ public sealed class AkkaFeatureTests(EntityGroup group)
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData("ddata")]
     [InlineData("persistence")]
     public async Task Remembered_entities_restart_automatically_in_a_new_cluster(string stateStore)

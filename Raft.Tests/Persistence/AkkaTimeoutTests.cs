@@ -78,6 +78,7 @@ public sealed class AkkaTimeoutTests
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(null)]
     [InlineData(Sharding)]
     [InlineData(Queue)]

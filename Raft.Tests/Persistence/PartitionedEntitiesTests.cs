@@ -100,6 +100,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Query_fails_on_an_event_that_cannot_be_deserialized()
     {
         await using var group = await StartAsync(partitions: 3);
@@ -131,6 +132,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(0)]
     [InlineData(4)]
     public async Task Client_with_a_different_partition_count_cannot_write_to_any_partition(int count)
@@ -171,6 +173,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(0, 2)]
     [InlineData(2, 0)]
     [InlineData(2, 3)]
@@ -190,6 +193,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Restore_requires_the_same_number_of_empty_partitions_and_preserves_offsets()
     {
         var ids = await WriteAsync(_application, "archived");
@@ -218,6 +222,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Entities_can_be_copied_from_a_single_group_into_partitions_and_back()
     {
         await using var first = await StartAsync(partitions: 0);

@@ -25,6 +25,7 @@ public sealed class PersistenceHostingTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Events_written_during_graceful_shutdown_are_recovered_after_a_restart(bool usesWithRaft)
@@ -62,6 +63,7 @@ public sealed class PersistenceHostingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Leaderless_entity_group_fails_its_entities_but_not_other_groups_or_journals()
     {
         using var host = await StartAsync(raft => raft

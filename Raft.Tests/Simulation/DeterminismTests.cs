@@ -27,6 +27,7 @@ public sealed class DeterminismTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Seed_whose_hash_differs_from_the_recorded_one_is_reported()
     {
         var recorded = HashesCommand.ReadRecord(HashesCommand.RecordFile);

@@ -1,5 +1,6 @@
 using Raft.Simulation.Commands;
 using Raft.Simulation.Scripting;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Simulation;
 
@@ -12,6 +13,7 @@ public sealed class ScenarioFileTests(ITestOutputHelper output)
             StringComparer.Ordinal)];
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [MemberData(nameof(Files))]
     public void Scenario_file_passes_and_is_deterministic(string file)
     {

@@ -33,6 +33,7 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Printed_replay_command_reproduces_the_shrunk_case_exactly()
     {
         var (seed, _) = Failing.Value;

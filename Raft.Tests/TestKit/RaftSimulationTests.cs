@@ -1,4 +1,5 @@
 using Raft.TestKit;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.TestKit;
 
@@ -8,6 +9,7 @@ namespace Raft.Tests.TestKit;
 public sealed class RaftSimulationTests(ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Correct_state_machine_passes_under_many_faults()
     {
         var results = Enumerable.Range(1, 2).Select(seed => Run(() => new Ledger(), seed)).ToArray();

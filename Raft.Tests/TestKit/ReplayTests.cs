@@ -80,6 +80,7 @@ public sealed class ReplayTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void StateMachineCheck_reports_a_canonical_snapshot_that_depends_on_restores()
     {
         Run(static items => JsonSnapshot.Of(items));

@@ -1,5 +1,6 @@
 using System.Text;
 using Raft.TestKit;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.TestKit;
 
@@ -29,6 +30,7 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Field_omitted_from_the_snapshot_is_named_in_the_error()
     {
         var message = MessageOf(() => new ForgetfulLedger(), "transfers");
@@ -45,6 +47,7 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
         new StateMachineCheck(() => new ForgetfulLedger()) { IgnoredFields = ["Transfers"] }.Run(Ledger.DrawCommand);
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Random_numbers_new_GUIDs_and_culture_dependence_are_detected()
     {
         Assert.Matches(@"returned \d+ on one instance, \d+ on the other", MessageForResult(static _ => Random.Shared.Next()));
@@ -64,6 +67,7 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(Fault.ShowsLaterCommands, "its snapshot changes while it is read")]
     [InlineData(Fault.RestoresInPlace, "an abandoned restore changes its state")]
     [InlineData(Fault.AddsToTheOldState, "a restore keeps part of the old state")]

@@ -7,6 +7,7 @@ namespace Raft.Tests.Actors.Client;
 public sealed class ClientGroupTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Every_command_is_applied_once_while_leaders_are_killed()
     {
         StartGroup(3);
@@ -33,6 +34,7 @@ public sealed class ClientGroupTests(ITestOutputHelper output) : GroupTest(outpu
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Pipelined_commands_are_applied_in_order_through_leadership_transfers(bool usesTell)

@@ -8,6 +8,7 @@ namespace Raft.Tests.Actors.Node;
 public sealed class NetworkPartitionTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Isolating_each_server_in_turn_loses_no_acknowledged_command()
     {
         StartGroup(3);

@@ -17,6 +17,7 @@ public sealed class ResponseTests(ITestOutputHelper output) : GroupTest(output, 
     };
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Every_request_gets_one_response_when_leadership_is_lost()
     {
         StartGroup(3);

@@ -38,6 +38,7 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Command_that_throws_stops_every_replica_at_its_entry_and_none_skips_it()
     {
         StartGroup(3);

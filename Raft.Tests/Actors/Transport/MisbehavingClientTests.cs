@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Raft.Actors.Transport.Sockets;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Transport;
 
@@ -27,6 +28,7 @@ public sealed class MisbehavingClientTests : TransportTests
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(new byte[0])]
     [InlineData(new byte[] { 1 })]
     [InlineData(new byte[] { 0, 64, 0, 0, 1 })]

@@ -30,6 +30,7 @@ public sealed class RemotingTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData("file")]
     [InlineData("store")]
     [InlineData("setup")]

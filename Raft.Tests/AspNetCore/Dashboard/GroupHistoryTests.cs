@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Time.Testing;
 using Raft.AspNetCore.Dashboard;
 using Raft.Tests.Host.Http;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.AspNetCore.Dashboard;
 
@@ -48,6 +49,7 @@ public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void History_actor_tracks_local_status_leader_status_and_events()
     {
         var (raft, leader) = (CreateTestProbe("own"), CreateTestProbe("raft-kv"));

@@ -226,6 +226,7 @@ public sealed class HttpLockTests : IAsyncLifetime
     }
 
     [UnixFact(SkipReason.Shell)]
+    [Trait("Category", LongTest.Category)]
     public async Task Lock_command_runs_its_child_under_the_lock_and_then_releases_it()
     {
         var (exit, error) = await RunAsync("lock", "run", "l", "--", "sh", "-c", "exit $RAFT_LOCK_TOKEN");
@@ -241,6 +242,7 @@ public sealed class HttpLockTests : IAsyncLifetime
     }
 
     [UnixFact(SkipReason.Shell)]
+    [Trait("Category", LongTest.Category)]
     public async Task Lock_command_kills_its_child_when_the_lock_expires()
     {
         var running = RunAsync("lock", "run", "l", "--ttl", "5", "--", "sleep", "60");

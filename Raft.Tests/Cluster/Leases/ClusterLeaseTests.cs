@@ -99,6 +99,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Shard_runs_only_while_its_process_holds_the_lease()
     {
         const string Name = "app-shard-ledger-0";
@@ -145,6 +146,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     /// has become free again.
     /// </summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Member_that_is_quarantined_by_the_cluster_terminates_itself()
     {
         var (system, _) = await JoinWithoutLeaseAsync("any");

@@ -3,6 +3,7 @@ using Raft.Cluster.Leases;
 using Raft.Locks;
 using Raft.Locks.Messages;
 using Raft.Tests.Hosting.Locks;
+using Raft.Tests.Infrastructure;
 using MemberStatus = Akka.Cluster.MemberStatus;
 
 namespace Raft.Tests.Cluster.Leases;
@@ -34,6 +35,7 @@ public sealed class DowningArbiterTests : CoordinationTest
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]

@@ -3,6 +3,7 @@ using Akka.Coordination;
 using Raft.Cluster.Leases;
 using Raft.Locks;
 using Raft.Tests.Hosting.Locks;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Cluster.Leases;
 
@@ -118,6 +119,7 @@ public sealed class RaftLeaseTests : CoordinationTest
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Acquire_that_times_out_throws_and_leaves_no_claim()
     {
         var connection = Connect();

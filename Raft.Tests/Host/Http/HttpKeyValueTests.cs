@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using Raft.Collections.StateMachine;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host.Http;
 
@@ -272,6 +273,7 @@ public sealed class HttpKeyValueTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Node_is_not_ready_when_leaderless_recovering_not_serving_or_unresponsive()
     {
         object? nodeResponse = HttpApiFixture.Status with { LeaderId = default };

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host.Http;
 
@@ -50,6 +51,7 @@ public sealed class HttpOriginTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Health_probe_is_allowed_for_any_host_name()
     {
         await using var fixture = await HttpApiFixture.StartAsync(static _ => null);

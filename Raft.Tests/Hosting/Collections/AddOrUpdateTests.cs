@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Raft.Collections;
 using Raft.Collections.Client;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting.Collections;
 
@@ -11,6 +12,7 @@ public sealed class AddOrUpdateTests(CollectionsGroup group, ITestOutputHelper o
 
     /// <summary>A successful write invalidates at most one attempt of every other client.</summary>
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(1)]
     [InlineData(3)]
     public async Task Concurrent_calls_cost_at_most_one_attempt_per_call_and_client(int clients)
@@ -73,6 +75,7 @@ public sealed class AddOrUpdateTests(CollectionsGroup group, ITestOutputHelper o
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Waiting_call_ends_on_timeout_or_cancellation_and_leaves_nothing_behind()
     {
         var client = new RaftClient(group.Client(0).Actor, TimeSpan.FromSeconds(1));
@@ -113,6 +116,7 @@ public sealed class AddOrUpdateTests(CollectionsGroup group, ITestOutputHelper o
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Update_function_that_waits_for_another_call_on_its_key_does_not_deadlock()
     {
         var counts = group.Open<int>("reentrant");
@@ -132,6 +136,7 @@ public sealed class AddOrUpdateTests(CollectionsGroup group, ITestOutputHelper o
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Call_that_always_conflicts_times_out_as_not_done()
     {
         var other = group.Open<int>("conflicting", 1);

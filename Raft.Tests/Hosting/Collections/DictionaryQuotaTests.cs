@@ -59,6 +59,7 @@ public sealed class DictionaryQuotaTests
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(0)]
     [InlineData(2)]
     public async Task Dictionary_warns_before_its_quota_refuses_beyond_it_and_resumes_after_a_removal_or_a_raise(int partitions)

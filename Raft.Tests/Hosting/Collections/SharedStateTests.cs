@@ -131,6 +131,7 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Key_ring_refresh_after_an_undecryptable_key_creates_no_further_key()
     {
         using X509Certificate2 oldCertificate = CreateCertificate("old"), newCertificate = CreateCertificate("new");

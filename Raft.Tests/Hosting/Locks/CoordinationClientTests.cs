@@ -157,6 +157,7 @@ public sealed class CoordinationClientTests : CoordinationTest
     /// the callback.
     /// </summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Lost_callback_can_reacquire_the_lock_synchronously()
     {
         var connection = Connect();

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Raft.Locks;
 using Raft.Locks.Messages;
 using Raft.TestKit;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting.Locks;
 
@@ -378,6 +379,7 @@ public sealed class CoordinatorTests
     /// The coordinator is deterministic, its snapshots are complete, and no resource has more holders than permits.
     /// </summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Random_commands_preserve_the_invariants()
     {
         new StateMachineCheck(() => new Coordinator()) { Queries = [.. Names.Select(AsQuery)] }.Run(AnyCommand, count: 500);
@@ -399,6 +401,7 @@ public sealed class CoordinatorTests
 
     /// <summary>The group is lost repeatedly, and each time a new group imports the latest backup.</summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Fencing_tokens_keep_increasing_across_repeated_group_losses()
     {
         var random = new Random(2);

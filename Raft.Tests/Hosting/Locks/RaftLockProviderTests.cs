@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Medallion.Threading;
 using Raft.Locks;
 using Raft.Locks.Messages;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting.Locks;
 
@@ -64,6 +65,7 @@ public sealed class RaftLockProviderTests : CoordinationTest
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Semaphore_larger_than_the_permit_limit_admits_exactly_its_count()
     {
         var count = new CoordinationLimits().PermitsPerResource + 2;

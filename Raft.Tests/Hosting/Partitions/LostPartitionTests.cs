@@ -34,6 +34,7 @@ public sealed class LostPartitionTests
         });
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(false)]
     [InlineData(true)]
     public void One_call_recovers_the_lost_partitions_and_the_map_and_leaves_the_others_alone(bool isMapLost) =>
@@ -64,6 +65,7 @@ public sealed class LostPartitionTests
         });
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Recovery_of_all_fails_while_a_partition_has_a_majority_but_no_leader() =>
         Run("sharded", 3, async (cluster, service) =>
         {

@@ -11,6 +11,7 @@ namespace Raft.Tests.Hosting.Partitions;
 public sealed class MapRecoveryTests
 {
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Server_of_a_lost_map_cannot_be_removed_before_the_rebuild() => Run("sharded", 1, static (_, service) =>
     {
         var empty = service.State.Map with { Partitions = [new Partition(1)] };
@@ -43,6 +44,7 @@ public sealed class MapRecoveryTests
     });
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(false)]
     [InlineData(true)]
     public void Map_recovered_from_before_a_split_keeps_the_moved_slots(bool losesPartitions) =>

@@ -53,6 +53,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Partitioned_group_works_in_the_applications_own_actor_system()
     {
         var hocon = $$"""
@@ -75,6 +76,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Actor_of_a_key_accepts_a_bare_command_and_returns_a_context()
     {
         await StartAllAsync(1, AddPartitions);
@@ -91,6 +93,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Partitioned_group_refuses_to_start_on_the_data_of_an_ordinary_group()
     {
         await StartAllAsync(1, AddGroup);
@@ -131,6 +134,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     /// omit them from their snapshots.
     /// </summary>
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(0)]
     [InlineData(1)]
     public async Task Ordinary_group_and_partition_map_with_the_same_name_never_bootstrap_together(int ordinary)
@@ -175,6 +179,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Server_with_replicas_of_a_lost_map_does_not_bootstrap_empty_partitions()
     {
         using var log = new AwaitedLog("restore the map that it belongs to", WaitTimeout);
@@ -267,6 +272,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Dictionary_keeps_versions_transactions_and_watchers_across_a_slot_move()
     {
         await StartAllAsync(1, static services =>
@@ -304,6 +310,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Slot_watch_request_waits_for_a_change_instead_of_returning_immediately()
     {
         await StartAllAsync(1, static services =>
@@ -319,6 +326,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Lock_keeps_its_holder_and_fencing_tokens_keep_increasing_across_a_slot_move()
     {
         var settings = new CoordinationSettings { TimeToLive = TimeSpan.FromMinutes(5) };

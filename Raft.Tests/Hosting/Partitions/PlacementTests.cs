@@ -4,6 +4,7 @@ using Raft.Partitions.Messages;
 using Raft.Simulation.Product;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting.Partitions;
 
@@ -79,6 +80,7 @@ public sealed class PlacementTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Replicas_move_to_a_new_server_and_off_a_dead_one_and_stay_spread_across_zones()
     {
         Start(new PartitionPlan(7, 6) { Spare = 1, Zones = 3, Settings = new() { ReplaceAfter = TimeSpan.FromSeconds(10) } });

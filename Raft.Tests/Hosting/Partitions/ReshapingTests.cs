@@ -45,6 +45,7 @@ public sealed class ReshapingTests
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(3, false)]
     [InlineData(1, false)]
     [InlineData(3, true)]

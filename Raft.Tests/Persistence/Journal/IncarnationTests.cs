@@ -102,6 +102,7 @@ public sealed class IncarnationTests(EntityGroup group)
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Conflicts_on_a_duplicate_id_do_not_affect_other_entities()
     {
         var duplicates = await Task.WhenAll(Enumerable.Range(0, 31).Select(_ => _application.StartAsync(_id)));

@@ -9,6 +9,7 @@ using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Settings;
+using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Store;
 
 namespace Raft.Tests.Persistence.Migration;
@@ -25,6 +26,7 @@ public sealed class JournalImportTests
         [.. Enumerable.Range(1, 520).Select(static number => number + (number / 100L))];
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Import_resumes_after_a_failure_and_skips_entities_that_have_written_to_the_target()
     {
         await using var server = new SingleEntityServer();

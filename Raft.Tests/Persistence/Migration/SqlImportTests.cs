@@ -86,6 +86,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Entity_in_two_sources_is_refused_before_anything_is_copied()
     {
         var application = Start();
@@ -127,6 +128,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Payloads_and_tags_are_copied_as_they_are_stored()
     {
         var application = Start($"""
@@ -155,6 +157,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Row_without_a_serializer_ID_is_copied_and_one_with_an_unknown_ID_fails_verification()
     {
         var application = Start();
@@ -168,6 +171,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Entity_that_moved_to_another_node_and_back_is_copied_whole_and_reported()
     {
         var application = Start();
@@ -182,6 +186,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Run_after_the_application_has_written_copies_no_events_unless_it_is_allowed()
     {
         var application = Start();
@@ -207,6 +212,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task CopyOnly_run_leaves_projections_and_the_final_run_reports_later_deletions()
     {
         var application = Start();
@@ -227,6 +233,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task No_projection_is_moved_while_one_has_unread_events()
     {
         var application = Start();
@@ -251,6 +258,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Concurrent_runs_store_each_event_snapshot_and_offset_once()
     {
         var application = Start();
@@ -276,6 +284,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Legacy_table_mapping_is_listed_with_its_metadata_table_and_tag_column()
     {
         var application = Start($$"""

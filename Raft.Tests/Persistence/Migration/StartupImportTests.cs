@@ -31,6 +31,7 @@ public sealed class StartupImportTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Remembered_entities_restart_on_Raft_with_their_events()
     {
         using (var old = Build(static _ => { }, akka => akka.AddHocon(

@@ -1,6 +1,7 @@
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store.Sqlite;
 using Raft.Persistence.Store.Sqlite.Checksums;
+using Raft.Tests.Infrastructure;
 using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Store;
@@ -71,6 +72,7 @@ public sealed class EntityChecksumTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Scrub_detects_corruption_in_any_used_page()
     {
         using var replica = new Replica(new StoreLimits(Backlog: 0, Cleaning: 0, CleaningFactor: 0));
@@ -104,6 +106,7 @@ public sealed class EntityChecksumTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Scrub_terminates_despite_concurrent_writes_checkpoints_and_restores()
     {
         using Replica replica = new(new StoreLimits(WriteAheadLog: 64 << 10)), leader = new();
@@ -202,6 +205,7 @@ public sealed class EntityChecksumTests
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(false)]
     [InlineData(true)]
     public void WAL_with_spilled_pages_recovers_after_a_crash_with_or_without_the_checksum_VFS(bool isPlain)
@@ -229,6 +233,7 @@ public sealed class EntityChecksumTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Any_flipped_bit_in_the_database_header_is_detected_as_corruption()
     {
         using var replica = new Replica();

@@ -1,4 +1,5 @@
 using Raft.Persistence.Messages;
+using Raft.Tests.Infrastructure;
 using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Store;
@@ -39,6 +40,7 @@ public sealed class EntityEncodingTests
     });
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Corrupt_command_returns_a_result_and_changes_nothing_if_rejected()
     {
         using Replica empty = new(), restoring = new();

@@ -1,6 +1,7 @@
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store.Sqlite;
 using Raft.TestKit.World;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Persistence.Store;
 
@@ -13,6 +14,7 @@ public sealed class EntityModelTests
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 3)];
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [MemberData(nameof(Seeds))]
     public void Replicas_match_the_model_and_converge_to_equal_states_without_garbage(int seed)
     {

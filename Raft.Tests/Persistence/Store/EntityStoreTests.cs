@@ -1,5 +1,6 @@
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store.Sqlite;
+using Raft.Tests.Infrastructure;
 using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Store;
@@ -44,6 +45,7 @@ public sealed class EntityStoreTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Releasing_space_shrinks_the_files_and_keeps_the_state_and_its_bookmark()
     {
         using var replica = new Replica();
@@ -75,6 +77,7 @@ public sealed class EntityStoreTests
 
     /// <summary>Each new table takes the place of a page, and with this many the schema itself has pages to move.</summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Store_with_many_retired_tables_can_be_copied_and_cleaned()
     {
         using Replica replica = new(new StoreLimits(Cleaning: 0, CleaningFactor: 0)), other = new();

@@ -100,6 +100,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
     }
 
     [PostgresFact]
+    [Trait("Category", LongTest.Category)]
     public void Second_process_is_rejected_until_the_first_is_killed()
     {
         var group = JournalContract.NewGroup();
@@ -113,6 +114,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
     }
 
     [PostgresFact]
+    [Trait("Category", LongTest.Category)]
     public void Second_actor_system_in_the_same_process_is_rejected()
     {
         var group = JournalContract.NewGroup();

@@ -27,6 +27,7 @@ public sealed class SqliteStorageTests : IDisposable
     public Task Journal_writes_recovers_and_deletes_events() => JournalContract.WritesRecoversAndDeletes(Settings);
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public Task Journal_recovers_events_in_order() => JournalContract.RecoversEventsInOrder(Settings);
 
     [Fact]

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Raft.Actors.Api.Json;
 using Raft.Tests.Actors.StateMachine.Integrity;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Api.Json;
 
@@ -121,6 +122,7 @@ public sealed class CanonicalJsonTests
             (new Branch([new Leaf([1, 2])]), new("größe", [1], ["a"], new() { ["b"] = 1.5m }), 0.1, DateTime.UnixEpoch))));
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Large_state_is_hashed_in_small_steps_and_equals_its_restored_copy()
     {
         var random = new Random(1);

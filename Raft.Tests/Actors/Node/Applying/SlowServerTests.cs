@@ -47,6 +47,7 @@ public sealed class SlowServerTests(ITestOutputHelper output) : GroupTest(output
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Follower_that_is_blocked_alone_refuses_reads_and_later_needs_a_restart()
     {
         var (leader, follower, _) = await StartThreeAsync();
@@ -147,6 +148,7 @@ public sealed class SlowServerTests(ITestOutputHelper output) : GroupTest(output
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Server_with_priority_zero_is_not_elected_while_another_can_be()
     {
         _priorities[1] = 0;

@@ -74,6 +74,7 @@ public sealed class UnstorableStateTests : IDisposable
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData("Development", false)]
     [InlineData("Production", true)]
     public async Task Host_in_development_or_with_a_temporary_server_stops_at_the_command(string environment, bool isTemporary)
@@ -103,6 +104,7 @@ public sealed class UnstorableStateTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Production_takes_no_snapshot_or_backup_and_is_unhealthy_until_the_state_can_be_stored_again()
     {
         using var host = await StartAsync("Production", isTemporary: false, "Snapshots:Verify=Off");

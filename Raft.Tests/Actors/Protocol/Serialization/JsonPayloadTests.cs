@@ -227,6 +227,7 @@ public sealed class JsonPayloadTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     [Trait("Category", TestSeed.Category)]
     public void Corrupt_payloads_throw_only_PayloadException()
     {

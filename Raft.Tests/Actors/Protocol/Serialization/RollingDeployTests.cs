@@ -43,6 +43,7 @@ public sealed class RollingDeployTests
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(0)]
     [InlineData(2)]
     public void Only_commands_that_use_something_new_are_refused_during_a_deploy(int leader)
@@ -102,6 +103,7 @@ public sealed class RollingDeployTests
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(false)]
     [InlineData(true)]
     public void Rollback_of_all_servers_serves_nothing_and_keeps_the_new_data(bool takesSnapshots)
@@ -144,6 +146,7 @@ public sealed class RollingDeployTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Majority_confirms_no_backup_while_a_deploy_is_disputed() => Run("ledger", 0, static async (cluster, service) =>
     {
         cluster.Kill(N3);

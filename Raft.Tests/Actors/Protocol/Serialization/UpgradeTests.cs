@@ -55,6 +55,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
     /// Types nested in a supported command count too, because an older server would fail to deserialize them.
     /// </summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Command_with_a_nested_type_unsupported_by_a_voter_is_rejected()
     {
         PayloadCodec older = new([typeof(Envelope), typeof(Deposit)], formats: PayloadFormat.Hyperion), newer = new(

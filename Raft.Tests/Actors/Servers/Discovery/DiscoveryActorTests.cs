@@ -2,6 +2,7 @@ using Akka.TestKit;
 using Raft.Actors.Servers.Discovery;
 using Raft.Actors.Transport.Peers;
 using Raft.Settings;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Servers.Discovery;
 
@@ -50,6 +51,7 @@ public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Duplicate_bootstrap_vote_does_not_bootstrap_the_group_twice()
     {
         var node = CreateTestProbe();

@@ -129,6 +129,7 @@ public sealed class DamagedStorageTests : IDisposable
     /// completely.
     /// </summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Any_zeroed_write_ahead_log_sector_is_detected_if_a_later_commit_follows()
     {
         var stored = await StoredFiles.CreateAsync(StorageProvider.Sqlite, isStopped: false, writes: 6, largest: 3000);
@@ -154,6 +155,7 @@ public sealed class DamagedStorageTests : IDisposable
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(StorageProvider.Sqlite, true)]
     [InlineData(StorageProvider.Sqlite, false)]
     [InlineData(StorageProvider.Files, true)]

@@ -26,6 +26,7 @@ public sealed class PostgresStoppedServerTests(PostgresFixture postgres) : IDisp
         AssertAccessIsExclusiveAsync(Settings, JournalContract.NewGroup());
 
     [PostgresFact]
+    [Trait("Category", LongTest.Category)]
     public Task Recovery_appends_a_new_configuration() =>
         AssertRecoveryAppendsConfigurationAsync(Settings, JournalContract.NewGroup());
 

@@ -1,5 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Simulation.Product;
+using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
 
 namespace Raft.Tests.Actors.Servers.Maintenance;
@@ -95,6 +96,7 @@ public sealed class ReturnedMajorityTests
         });
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(false)]
     [InlineData(true)]
     public void Returned_majority_does_not_serve_and_keeps_its_entries(bool hasServedMeanwhile) =>

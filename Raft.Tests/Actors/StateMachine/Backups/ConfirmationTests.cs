@@ -10,6 +10,7 @@ namespace Raft.Tests.Actors.StateMachine.Backups;
 public sealed class ConfirmationTests
 {
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Split_from_a_diverged_leader_moves_the_state_of_the_majority() => Run("sharded", 1, async (cluster, service) =>
     {
         await DivergeAsync(service.GroupOf(1).Leader!);
@@ -23,6 +24,7 @@ public sealed class ConfirmationTests
     });
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(0)]
     [InlineData(1)]
     public void Backup_from_a_diverged_replica_is_repeated_on_another(int partitions) =>
@@ -37,6 +39,7 @@ public sealed class ConfirmationTests
         });
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData("dictionary", 0)]
     [InlineData("locks", 2)]
     [InlineData("entities", 0)]
@@ -52,6 +55,7 @@ public sealed class ConfirmationTests
         });
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData("ledger")]
     [InlineData("durable")]
     public void No_majority_alarm_protects_the_only_good_replica_until_a_source_is_chosen(string feature) =>
@@ -85,6 +89,7 @@ public sealed class ConfirmationTests
 
     /// <summary>Seed 6824.</summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Chosen_source_is_not_removed_before_another_voter_has_its_state() =>
         Run("durable", 0, seconds: 150, script: async (cluster, service) =>
         {
@@ -107,6 +112,7 @@ public sealed class ConfirmationTests
         });
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData("ledger")]
     [InlineData("durable")]
     public void Choosing_the_leader_revives_a_group_whose_quorum_depends_on_a_withheld_snapshot(string feature) =>
@@ -137,6 +143,7 @@ public sealed class ConfirmationTests
         });
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Draining_deletes_no_replica_while_its_partition_has_no_majority() =>
         Run("sharded", 1, seconds: 70, spare: 1, script: async (cluster, service) =>
         {
@@ -154,6 +161,7 @@ public sealed class ConfirmationTests
         });
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Source_can_be_chosen_although_a_withheld_replica_does_not_know_the_leader() =>
         Run("ledger", 0, seconds: 90, spare: 1, script: async (cluster, service) =>
         {

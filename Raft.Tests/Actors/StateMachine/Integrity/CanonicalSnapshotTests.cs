@@ -19,6 +19,7 @@ public sealed class CanonicalSnapshotTests
     private static readonly PayloadCodec Codec = new([]);
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Key_value_state_hashes_equally_after_replay_and_restore() => Compare(
         "key-value/3 ff0bf7eb7ed2d208",
         static () => new KeyValueStateMachine(),
@@ -27,6 +28,7 @@ public sealed class CanonicalSnapshotTests
             : KeyValueCommand.Put(new[] { (byte)random.Next(20) }, new byte[random.Next(9000)]))));
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Coordinator_hashes_equally_after_replay_and_restore() => Compare(
         "coordination/2 b92410290adf5d7f",
         static () => new Coordinator(),
@@ -61,6 +63,7 @@ public sealed class CanonicalSnapshotTests
         })));
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Partition_hashes_equally_after_replay_and_restore_during_moves()
     {
         var source = NewPartition(9);

@@ -21,6 +21,7 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
     private readonly Channel<OutboxMessage<Letter>> _delivered = Channel.CreateUnbounded<OutboxMessage<Letter>>();
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Stuck_message_delays_only_its_key_shows_in_health_and_can_be_dropped(bool isPartitioned)

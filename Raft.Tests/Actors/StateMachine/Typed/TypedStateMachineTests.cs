@@ -5,6 +5,7 @@ using Raft.Hosting;
 using Raft.Partitions;
 using Raft.TestKit;
 using Raft.Tests.Actors.StateMachine.Integrity;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Typed;
 
@@ -77,6 +78,7 @@ public sealed class TypedStateMachineTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Constructor_gets_services_in_plain_and_partitioned_groups()
     {
         var builder = new HostApplicationBuilder();

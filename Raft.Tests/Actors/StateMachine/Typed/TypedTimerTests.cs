@@ -1,6 +1,7 @@
 using Raft.TestKit;
 using Raft.TestKit.Groups;
 using Raft.TestKit.World;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Typed;
 
@@ -33,6 +34,7 @@ public sealed class TypedTimerTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Time_without_a_leader_counts_for_a_wall_clock_timer_but_not_for_a_delay()
     {
         var now = _group.Apply(new Remind("delayed", 10 * Minute));
@@ -78,6 +80,7 @@ public sealed class TypedTimerTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Timers_that_are_due_together_fire_promptly_with_their_own_revisions()
     {
         _group.Apply(new RemindMany(2000));
@@ -115,6 +118,7 @@ public sealed class TypedTimerTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Timers_move_with_their_slots()
     {
         var group = new RaftTestPartitionedGroup(3, 1, static () => new Planner());

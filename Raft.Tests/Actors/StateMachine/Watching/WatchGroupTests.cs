@@ -18,6 +18,7 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
         new PublishingMachine(new RecordingStateMachine(applied), _feeds[server]);
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Subscriber_sees_every_change_once_and_in_order_across_leader_failures()
     {
         StartGroup(3);

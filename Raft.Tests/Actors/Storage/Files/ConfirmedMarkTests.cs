@@ -35,6 +35,7 @@ public sealed class ConfirmedMarkTests : IDisposable
     /// A recorded sequence number above that of the last acknowledged event would prevent a healthy server from starting.
     /// </summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Corrupt_mark_never_exceeds_the_recorded_sequence_number()
     {
         using (var mark = ConfirmedMark.Create(LocalFileSystem.Instance, _directory.Path, PersistenceId, 1234))

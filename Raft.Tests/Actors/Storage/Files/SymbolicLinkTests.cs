@@ -15,6 +15,7 @@ public sealed class SymbolicLinkTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [UnixTheory(SkipReason.SymbolicLinks)]
+    [Trait("Category", LongTest.Category)]
     [InlineData("owner")]
     [InlineData("owner.new")]
     [InlineData("origin")]

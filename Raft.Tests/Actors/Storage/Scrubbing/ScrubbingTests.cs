@@ -31,6 +31,7 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
     public void Dispose() => _directory.Dispose();
 
     [UnixTheory(SkipReason.DamagesOpenSegment)]
+    [Trait("Category", LongTest.Category)]
     [InlineData("first segment", "flip", false)]
     [InlineData("first segment", "header", false)]
     [InlineData("first segment", "delete", true)]
@@ -41,6 +42,7 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
         AssertDamageIsRepairedAsync(file, damage, isOnDisk);
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData("flip", false)]
     [InlineData("delete", false)]
     [InlineData("truncate", true)]
@@ -68,6 +70,7 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Files_deleted_by_compaction_during_a_scrub_are_not_reported_as_damaged()
     {
         await StartAsync(isOnDisk: false, """
@@ -90,6 +93,7 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Quiescent_group_stays_quiescent_during_scrubbing()
     {
         await StartAsync(isOnDisk: false, "quiesce-after = 1s");

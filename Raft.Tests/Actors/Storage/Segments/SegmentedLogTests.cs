@@ -74,6 +74,7 @@ public sealed class SegmentedLogTests : IDisposable
     /// accepts new writes.
     /// </summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     [Trait("Category", TestSeed.Category)]
     public void Torn_write_is_truncated_and_earlier_events_survive()
     {
@@ -260,6 +261,7 @@ public sealed class SegmentedLogTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     [Trait("Category", TestSeed.Category)]
     public void Corruption_before_an_acknowledged_write_is_rejected_and_not_truncated()
     {

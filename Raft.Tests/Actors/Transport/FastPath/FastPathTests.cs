@@ -36,6 +36,7 @@ public sealed class FastPathTests : IAsyncLifetime
     };
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [MemberData(nameof(Receivers))]
     public async Task Every_peer_message_arrives_unchanged_and_its_sender_can_be_replied_to(string receiver, bool hasFastPath)
     {
@@ -60,6 +61,7 @@ public sealed class FastPathTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [MemberData(nameof(Receivers))]
     public async Task Every_request_and_response_of_a_client_arrives_unchanged(string receiver, bool hasFastPath)
     {

@@ -311,6 +311,7 @@ public sealed class FrameRulesTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Serializer_id_constants_match_Akkas_serializers()
     {
         using var system = ActorSystem.Create("numbers", ConfigurationFactory.ParseString("""

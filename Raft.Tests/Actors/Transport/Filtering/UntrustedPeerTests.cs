@@ -70,6 +70,7 @@ public sealed class UntrustedPeerTests() : InboundFilterTestBase(Sizes)
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Unreadable_8_megabyte_requests_get_short_responses_and_are_logged_once()
     {
         await StartAsync();

@@ -23,6 +23,7 @@ public sealed class SendQueueTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     [Trait("Category", TestSeed.Category)]
     public void Posted_payloads_of_any_size_arrive_in_order() =>
         Gen.Select(Gen.OneOf(Gen.Int[1, 300], Gen.Int[1, MaxFrame]).Array[1, 30], Gen.Bool).TryEach(

@@ -5,6 +5,7 @@ using Akka.Remote.Transport;
 using Google.Protobuf;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Transport.Sockets;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Transport.Sockets;
 
@@ -168,6 +169,7 @@ public sealed class SocketTransportTests : TransportTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Disassociate_completes_even_if_the_peer_does_not_read()
     {
         var (_, server, arrivals) = await ListenAsync("receive-buffer-size = 64KiB");

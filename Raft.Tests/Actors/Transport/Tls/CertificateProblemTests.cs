@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Raft.Actors.Transport.Tls;
+using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Actors.Transport.Tls;
@@ -11,6 +12,7 @@ public sealed class CertificateProblemTests : IDisposable
     private readonly Certificates _authority = new("an authority");
 
     [Theory]
+    [Trait("Category", LongTest.Category)]
     [InlineData(CertificateFault.None, X509ChainStatusFlags.NoError, SslPolicyErrors.None, null)]
     [InlineData(
         CertificateFault.Expired,

@@ -48,6 +48,7 @@ public sealed class LocalCertificateTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Expired_or_not_yet_valid_certificate_does_not_replace_a_valid_one()
     {
         _authority.WriteServer(PfxFile.Path);
