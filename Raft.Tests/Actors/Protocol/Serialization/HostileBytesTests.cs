@@ -56,8 +56,8 @@ public sealed class HostileBytesTests
             }, inputs: 5_000);
 
     [Fact]
-    [Trait("Category", LongTest.Category)]
     [Trait("Category", TestSeed.Category)]
+    [Trait("Category", LongTest.Category)]
     public void Corrupt_messages_throw_only_MalformedMessageException() =>
         Gen.Select(Gen.Int[0, Samples.All.Length - 1], Gen.Int[0, 10_000], Gen.Byte, Gen.Bool).TryEach(
             static (sample, position, value, truncate) =>

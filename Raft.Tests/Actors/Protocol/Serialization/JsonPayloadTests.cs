@@ -227,8 +227,8 @@ public sealed class JsonPayloadTests
     }
 
     [Fact]
-    [Trait("Category", LongTest.Category)]
     [Trait("Category", TestSeed.Category)]
+    [Trait("Category", LongTest.Category)]
     public void Corrupt_payloads_throw_only_PayloadException()
     {
         var encoded = new object[] { Everything.Sample, new Account("a", [new Deposit("b", 1)]), new Node(1, new Node(2, null)) }

@@ -74,8 +74,8 @@ public sealed class SegmentedLogTests : IDisposable
     /// accepts new writes.
     /// </summary>
     [Fact]
-    [Trait("Category", LongTest.Category)]
     [Trait("Category", TestSeed.Category)]
+    [Trait("Category", LongTest.Category)]
     public void Torn_write_is_truncated_and_earlier_events_survive()
     {
         int confirmed;
@@ -261,8 +261,8 @@ public sealed class SegmentedLogTests : IDisposable
     }
 
     [Fact]
-    [Trait("Category", LongTest.Category)]
     [Trait("Category", TestSeed.Category)]
+    [Trait("Category", LongTest.Category)]
     public void Corruption_before_an_acknowledged_write_is_rejected_and_not_truncated()
     {
         int first, second;

@@ -13,8 +13,8 @@ public sealed class FrameBufferTests
     private static readonly Gen<int> Lengths = Gen.OneOf(Gen.Int[0, 200], Gen.Int[0, MaxFrame]);
 
     [Fact]
-    [Trait("Category", LongTest.Category)]
     [Trait("Category", TestSeed.Category)]
+    [Trait("Category", LongTest.Category)]
     public void Frames_are_reassembled_however_the_stream_is_fragmented() =>
         Gen.Select(Lengths.Array[1, 6], Gen.Int[1, 100_000].Array[1, 20], Gen.Bool).TryEach(
             (lengths, readSizes, littleEndian) =>

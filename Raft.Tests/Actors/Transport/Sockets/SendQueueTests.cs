@@ -23,8 +23,8 @@ public sealed class SendQueueTests
     }
 
     [Fact]
-    [Trait("Category", LongTest.Category)]
     [Trait("Category", TestSeed.Category)]
+    [Trait("Category", LongTest.Category)]
     public void Posted_payloads_of_any_size_arrive_in_order() =>
         Gen.Select(Gen.OneOf(Gen.Int[1, 300], Gen.Int[1, MaxFrame]).Array[1, 30], Gen.Bool).TryEach(
             (lengths, littleEndian) =>
