@@ -213,7 +213,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         new("in-progress manual restore missing from snapshots", "StateMachine/StateMachineActor.cs",
             "_state.Replacement.Write()", "null"),
         new("completed manual restore not remembered", "Storage/Restore/StateReplacement.cs",
-            "if (_completed is not null && id == _completedId)", "if (_completed is not null && id < 0)"),
+            "_completedId = _id;", "_completedId = 0;"),
         new("reads on a follower never time out", "Node/Follower/FollowerReadHandler.cs",
             "_reads.TakeWhere(read => read.Deadline <= now)", "_reads.TakeWhere(static _ => false)"),
         new("reads on a leader never time out", "Node/Leader/LeaderReads.cs",
