@@ -109,6 +109,12 @@ public sealed class DashboardTests(ITestOutputHelper output)
         Assert.True(await page.EvaluateExpressionAsync<bool>("document.documentElement.scrollWidth <= innerWidth"));
         await SaveScreenshotAsync(page, "phone");
 
+        // The server that remains is the leader, whose last status outlives its quorum.
+        await Poll.UntilAsync(async () =>
+        {
+            await others[0].Client.AdministerAsync(HttpMethod.Post, $"/leader?to={others[0].Id}");
+            return await group.LeaderAsync() == others[0];
+        });
         leader.Kill();
         others[1].Kill();
         await AwaitVerdictAsync(page, $"recover from {others[0].Id}");

@@ -252,9 +252,9 @@ async function pollPartitions(group) {
   setTimeout(pollPartitions, 2000, group);
 }
 
-// The leader's last status is kept for a moment, but must not contradict a survey that has found it gone.
+// The leader's last status is kept for a moment, but must not contradict a survey that has found it or its quorum gone.
 function forgetLostLeader(data) {
-  if (!data.leader || stateOf(data.group, data.leader) !== 'unreachable') return;
+  if (!data.leader || (hasQuorum(data) && stateOf(data.group, data.leader) !== 'unreachable')) return;
   data.leader = null;
   data.members.forEach(member => Object.assign(member, { role: 'unknown', lastContactMs: null, snapshot: null }));
 }
