@@ -270,7 +270,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
         if (own.NotServing is not null)
         {
-            return MemberState.Faulted;
+            // Without the first entry, a voter takes the group for one that it must not bootstrap again, and advises a recovery.
+            return own.LastLogIndex == 0 ? MemberState.Lagging : MemberState.Faulted;
         }
 
         if (leader is null)

@@ -24,6 +24,24 @@ public sealed class VerdictTests
         Assert.True(health.Needs(new ServerId("n1")));
     }
 
+    /// <summary>Found by product seed 823676030.</summary>
+    [Theory]
+    [InlineData(RaftRole.Leader)]
+    [InlineData(RaftRole.PreCandidate)]
+    public void Voter_that_waits_for_the_first_entry_causes_no_advice_to_recover(RaftRole roleOfOther)
+    {
+        var journal = new JournalIdentity(7);
+        Server[] members =
+            [new(new("n1"), "akka.tcp://raft@n1:1"), new(new("n2"), "akka.tcp://raft@n2:1") { Journal = journal }];
+        var other = Statuses.Of("n1", roleOfOther, 2, members) with { LastLogIndex = 5 };
+        var waiting = Statuses.Of("n2", RaftRole.Follower, 0) with { Journal = journal, NotServing = "recover the group" };
+
+        var problem = GroupHealth.Of("a", [other, waiting]).Problem;
+
+        Assert.Contains("Wait ", problem, StringComparison.Ordinal);
+        Assert.DoesNotContain("recover", problem, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Server_is_needed_while_others_stall_but_not_if_they_have_lost_their_data()
     {
