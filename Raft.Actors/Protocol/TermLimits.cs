@@ -7,6 +7,9 @@ namespace Raft.Actors.Protocol;
 /// </summary>
 internal static class TermLimits
 {
+    /// <summary>The term of bootstrap votes and of a group's first entry. It never has a leader.</summary>
+    public const long BootstrapTerm = 1;
+
     /// <summary>
     /// The highest valid term. Reaching it would take a hundred thousand years at a million elections per second.
     /// </summary>

@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Identity;
 /// </summary>
 internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
 {
-    private const long BootstrapTerm = 1;
+    private const long BootstrapTerm = TermLimits.BootstrapTerm;
     private const long FirstEntry = 1;
 
     private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(5);

@@ -270,8 +270,10 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
         if (own.NotServing is not null)
         {
-            // Without the first entry, a voter takes the group for one that it must not bootstrap again, and advises a recovery.
-            return own.LastLogIndex == 0 ? MemberState.Lagging : MemberState.Faulted;
+            // Until a leader reaches it, a voter without the first entry cannot know that its bootstrap has succeeded. It says
+            // why it does not bootstrap the group, and may advise a recovery.
+            var awaitsBootstrap = own is { LastLogIndex: 0, Term: <= TermLimits.BootstrapTerm };
+            return awaitsBootstrap ? MemberState.Lagging : MemberState.Faulted;
         }
 
         if (leader is null)

@@ -30,16 +30,18 @@ public sealed class VerdictTests
     [InlineData(RaftRole.PreCandidate)]
     public void Voter_that_waits_for_the_first_entry_causes_no_advice_to_recover(RaftRole roleOfOther)
     {
-        var journal = new JournalIdentity(7);
-        Server[] members =
-            [new(new("n1"), "akka.tcp://raft@n1:1"), new(new("n2"), "akka.tcp://raft@n2:1") { Journal = journal }];
-        var other = Statuses.Of("n1", roleOfOther, 2, members) with { LastLogIndex = 5 };
-        var waiting = Statuses.Of("n2", RaftRole.Follower, 0) with { Journal = journal, NotServing = "recover the group" };
-
-        var problem = GroupHealth.Of("a", [other, waiting]).Problem;
+        var problem = GetProblemWithEmptyVoter(roleOfOther, term: 1, notServing: "recover the group");
 
         Assert.Contains("Wait ", problem, StringComparison.Ordinal);
         Assert.DoesNotContain("recover", problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Fault_of_a_voter_without_entries_is_shown_once_a_leader_has_reached_it()
+    {
+        var problem = GetProblemWithEmptyVoter(RaftRole.Leader, term: 2, notServing: "its state machine has stopped");
+
+        Assert.Contains("n2 is not serving: its state machine has stopped", problem, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -105,6 +107,16 @@ public sealed class VerdictTests
             new(members[0], MemberState.Leader, leader), new(members[1], MemberState.Follower, follower),
             new(members[2], MemberState.Unreachable, null),
         ]);
+    }
+
+    private static string? GetProblemWithEmptyVoter(RaftRole roleOfOther, long term, string notServing)
+    {
+        var journal = new JournalIdentity(7);
+        Server[] members =
+            [new(new("n1"), "akka.tcp://raft@n1:1"), new(new("n2"), "akka.tcp://raft@n2:1") { Journal = journal }];
+        var other = Statuses.Of("n1", roleOfOther, 2, members) with { LastLogIndex = 5 };
+        var empty = Statuses.Of("n2", RaftRole.Follower, term) with { Journal = journal, NotServing = notServing };
+        return GroupHealth.Of("a", [other, empty]).Problem;
     }
 
     private static GroupHealth Survivors(string group, params long[] lastIndexes)
