@@ -35,12 +35,15 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         var logs = string.Concat(group.Hosts.Select(static host => host.Output));
         Assert.Contains($"{lost.Id} lost all or the tail of its journal", logs, StringComparison.Ordinal);
 
-        // The server that lost its disk votes again, so the group survives the loss of another.
-        leader.Kill();
-        var others = group.Hosts.Where(host => host != leader).ToArray();
+        // The server that lost its disk votes again, so the group survives the loss of another. Unless it has won an election
+        // already, killing the current leader forces one that needs its vote.
+        var current = await group.LeaderAsync();
+        var killed = current == lost ? leader : current;
+        killed.Kill();
+        var others = group.Hosts.Where(host => host != killed).ToArray();
         await group.LeaderAsync(others);
         await load.ProgressAsync(group, 50);
-        leader.Start();
+        killed.Start();
         await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
     }
