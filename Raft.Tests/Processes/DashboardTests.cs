@@ -115,6 +115,9 @@ public sealed class DashboardTests(ITestOutputHelper output)
             await others[0].Client.AdministerAsync(HttpMethod.Post, $"/leader?to={others[0].Id}");
             return await group.LeaderAsync() == others[0];
         });
+        await page.WaitForFunctionAsync(
+            "async id => (window.lastStatus = await (await send('GET', '/dashboard')).json()).leader === id",
+            WaitOptions, others[0].Id);
         leader.Kill();
         others[1].Kill();
         await AwaitVerdictAsync(page, $"recover from {others[0].Id}");
@@ -122,6 +125,9 @@ public sealed class DashboardTests(ITestOutputHelper output)
         Assert.Empty(await page.QuerySelectorAllAsync(".leads"));
         await page.SetViewportAsync(Desktop);
         await SaveScreenshotAsync(page, "no-quorum");
+
+        // Whether that status arrives after the survey depends on timing, so show it again.
+        Assert.Equal(0, await page.EvaluateExpressionAsync<int>("show(lastStatus), document.querySelectorAll('.leads').length"));
         Assert.Empty(errors);
     }
 
