@@ -128,10 +128,12 @@ public sealed class LockWrapperTests : IAsyncLifetime
     private static async Task<string?> ReadLineAsync(Process process) =>
         await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout);
 
+    // Under nohup or in a shell's background job, a child inherits that SIGHUP or SIGQUIT is ignored, unless env resets that.
     private Process Start(string program, string command, params string[] options) => Process.Start(new ProcessStartInfo(
-        "dotnet",
+        "env",
         [
-            Path.Combine(RepositoryFiles.Root, program),
+            .. OperatingSystem.IsLinux() ? ["--default-signal=HUP,QUIT"] : Array.Empty<string>(),
+            "dotnet", Path.Combine(RepositoryFiles.Root, program),
             "lock", "run", "l", "--url", _host.Client.BaseAddress!.ToString(), .. options, "--", "sh", "-c", command,
         ])
     {
