@@ -129,7 +129,9 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     public async Task Server_that_was_removed_while_down_reports_that_it_is_not_a_member()
     {
         await deployment.StopAsync(2);
-        await RetryAsync("member", "remove", "n2");
+        await Poll.ReadUntilAsync(
+            () => HostCommands.RunAsync(["member", "remove", "n2", "--url", deployment.UrlOf(0, "counter")]),
+            static run => run.Code == 0 || run.Error.Contains("n2 is not a member", StringComparison.Ordinal));
 
         // Only the leader that removed a server tries to notify it. A leadership transfer would not prevent that, because the
         // notification may still wait in its transport.
@@ -142,17 +144,6 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
         await deployment.AwaitAsync(2, "counter", "health/ready", static ready =>
             $"{ready["reason"]}".Contains("was removed", StringComparison.Ordinal));
         await deployment.AwaitAsync(2, "counter", "dashboard", static dashboard => (bool?)dashboard["wasRemoved"] == true);
-
-        async Task RetryAsync(params string[] arguments)
-        {
-            using var timeout = new CancellationTokenSource(Timeout);
-            while (await HostCommands.RunAsync([.. arguments, "--url", deployment.UrlOf(0, "counter")]) is (not 0, _, var error)
-                && !error.Contains("n2 is not a member", StringComparison.Ordinal))
-            {
-                Assert.False(timeout.IsCancellationRequested, error);
-                await Task.Delay(100);
-            }
-        }
     }
 
     public void Dispose() => _directory.Dispose();
