@@ -32,6 +32,15 @@ public sealed class Probe : MinimalActorRef
     /// <summary>Dequeues the next message and asserts its type.</summary>
     public async Task<T> ExpectMsgAsync<T>() => Assert.IsAssignableFrom<T>(await DequeueAsync(_timeout));
 
+    /// <summary>Asserts that no message is queued, and that none arrives within a duration.</summary>
+    public async Task ExpectNoMsgAsync(TimeSpan duration)
+    {
+        object? message = null;
+        var failure = await Record.ExceptionAsync(async () => message = await DequeueAsync(duration));
+        Assert.Null(message);
+        Assert.IsType<TimeoutException>(failure);
+    }
+
     /// <summary>Dequeues messages until one matches the predicate, and returns it.</summary>
     public async Task<T> FishForMessageAsync<T>(Func<T, bool> predicate)
     {

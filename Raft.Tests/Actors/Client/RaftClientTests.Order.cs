@@ -47,7 +47,7 @@ public sealed partial class RaftClientTests
         // The newest command delays no other, so it is retried.
         sent[2].Respond(new CommandNotSupported("c"));
         await ExpectNothingSentAsync(client);
-        Assert.False(_caller.HasMessages);
+        Assert.Empty(_caller.Messages);
 
         client.Tell(Command("d"), _caller);
         Assert.Equal("c", (await _caller.ExpectMsgAsync<CommandNotSupported>()).Reason);
@@ -84,8 +84,8 @@ public sealed partial class RaftClientTests
         read.Respond(new ReadResult(4, "x"));
 
         Assert.True(await _caller.ExpectMsgAsync<ClientResponse>() is { Response: Overloaded, Context: "excess" });
-        await _caller.ExpectMsgAsync(new ClientResponse(new TooLarge(10, 5), "write"));
-        await _caller.ExpectMsgAsync(new ClientResponse(new ReadResult(4, "x"), "read"));
+        Assert.Equal(new ClientResponse(new TooLarge(10, 5), "write"), await _caller.ExpectMsgAsync<ClientResponse>());
+        Assert.Equal(new ClientResponse(new ReadResult(4, "x"), "read"), await _caller.ExpectMsgAsync<ClientResponse>());
     }
 
     private static TimeSpan MaxTimeout => TimeSpan.FromMinutes(5);

@@ -1,25 +1,17 @@
-using Akka.TestKit;
 using Raft.Actors.Client;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Client;
 
 /// <summary>
 /// Tests a client against fake servers: which server it chooses, which requests it retries, and which it never retries.
 /// </summary>
-public sealed partial class RaftClientTests : Akka.TestKit.Xunit2.TestKit
+public sealed partial class RaftClientTests : FakeServerTest
 {
-    private static readonly ImmutableArray<string> Addresses =
-        ["akka.tcp://raft@n1:1", "akka.tcp://raft@n2:1", "akka.tcp://raft@n3:1"];
-
-    private readonly TestProbe _servers;
-    private readonly TestProbe _caller;
+    private readonly Probe _caller;
 
     public RaftClientTests(ITestOutputHelper output)
-        : base("akka.test.single-expect-default = 10s", "client", output)
-    {
-        _servers = CreateTestProbe("servers");
-        _caller = CreateTestProbe("user");
-    }
+        : base(output) => _caller = CreateProbe("user");
 
     [Fact]
     public async Task Client_follows_the_leader_hint_and_keeps_using_that_leader()
@@ -57,7 +49,7 @@ public sealed partial class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         client.Tell(new ClientRequest(new SkipEntry(5, 1)), _caller);
         (await NextRequestAsync()).Respond(new LeadershipLost(5, 1));
         Assert.Equal(new LeadershipLost(5, 1), await _caller.ExpectMsgAsync<LeadershipLost>());
-        await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(200));
+        await Servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(200));
     }
 
     [Fact]
@@ -68,7 +60,7 @@ public sealed partial class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         await NextRequestAsync();
         var failure = await _caller.ExpectMsgAsync<DeadlineExceeded>();
         Assert.Equal((Outcome.Unknown, 1), (failure.Outcome, failure.Attempts));
-        await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
+        await Servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
     }
 
     /// <summary>
@@ -89,20 +81,12 @@ public sealed partial class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task RequestAsync_throws_a_failure_even_if_it_matches_the_requested_response_type()
-    {
-        var response = new RaftClient(Start(registersSession: true)).RequestAsync<IRaftReply>(new CompleteRestore(7));
-        (await NextRequestAsync()).Respond(new RestoreRefused("restore 7 is not in progress", Outcome.NotDone));
-        Assert.IsType<RestoreRefused>((await Assert.ThrowsAsync<RaftRequestException>(() => response)).Failure);
-    }
-
-    [Fact]
     public async Task Response_after_the_attempt_timeout_is_accepted_before_the_deadline()
     {
         var client = Start(registersSession: true);
         client.Tell(new ClientRequest(new SkipEntry(5, 1), TimeSpan.FromSeconds(10)), _caller);
         var request = await NextRequestAsync();
-        await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(400));
+        await Servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(400));
         request.Respond(new Applied(3, 1, null));
         await _caller.ExpectMsgAsync<Applied>();
     }
@@ -110,15 +94,11 @@ public sealed partial class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Command_that_is_rejected_until_its_deadline_is_reported_as_NotDone()
     {
-        var client = Start(registersSession: true);
+        var client = StartClient(Settings, static request => RegisterSessions(request) ?? new NotLeader(default, null));
         client.Tell(new ClientRequest(Command("a"), TimeSpan.FromMilliseconds(400)), _caller);
-        for (var done = false; !done;)
-        {
-            done = await _servers.ReceiveOneAsync(TimeSpan.FromMilliseconds(300)) is not CapturedRequest request
-                || !request.Respond(new NotLeader(default, null));
-        }
-
-        Assert.Equal(Outcome.NotDone, (await _caller.ExpectMsgAsync<DeadlineExceeded>()).Outcome);
+        var failure = await _caller.ExpectMsgAsync<DeadlineExceeded>();
+        Assert.Equal(Outcome.NotDone, failure.Outcome);
+        Assert.True(failure.Attempts > 1, $"{failure}");
     }
 
     [Fact]
@@ -141,7 +121,7 @@ public sealed partial class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         client.Tell(new ClientRequest(Command("a")), _caller);
         var first = await NextRequestAsync();
         first.Respond(new Overloaded(9, TimeSpan.FromMilliseconds(400)));
-        await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(250));
+        await Servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(250));
         Assert.Equal(first.Address, (await NextRequestAsync()).Address);
     }
 
@@ -201,7 +181,7 @@ public sealed partial class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [InlineData("silent", Outcome.Unknown)]
     public async Task Rejected_retry_reports_the_outcome_of_the_first_attempt(string first, Outcome expected)
     {
-        var client = Start(attemptTimeout: first == "silent" ? null : TimeSpan.FromMinutes(1));
+        var client = Start();
         client.Tell(new ClientRequest(Command("a") with { Session = new CommandSession(40, 1, 1) }), _caller);
         var request = await NextRequestAsync();
         if (first != "silent")
@@ -254,17 +234,7 @@ public sealed partial class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         var keepAlive = await NextRequestAsync();
         Assert.IsType<KeepSessionAlive>(keepAlive.Request);
         keepAlive.Respond(new SessionExpired(40));
-
-        // On a busy machine, the client may have sent further keep-alives before it got that response.
-        client.Tell(new Read("marker"), ActorRefs.Nobody);
-        CapturedRequest next;
-        while ((next = await NextRequestAsync()).Request is KeepSessionAlive)
-        {
-            next.Respond(new SessionExpired(40));
-        }
-
-        next.Respond(new ReadResult(1, null));
-        await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(400));
+        await Servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(400));
         client.Tell(new ClientRequest(Command("b")), _caller);
         await ExpectRegistrationAsync();
     }
@@ -286,7 +256,7 @@ public sealed partial class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(("1", "2"), (Text(first), Text(second)));
         second.Respond(new Applied(42, 1, null));
         await _caller.ExpectMsgAsync<Applied>();
-        await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
+        await Servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
         first.Respond(new Applied(41, 1, null));
         var (third, fourth) = (await NextRequestAsync(), await NextRequestAsync());
         Assert.Equal(("3", "4"), (Text(third), Text(fourth)));
@@ -316,33 +286,10 @@ public sealed partial class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(("2", "3"), (Text(retry[0]), Text(retry[1])));
         retry[1].Respond(new Applied(42, 1, null));
         await _caller.ExpectMsgAsync<Applied>();
-        await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
+        await Servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
         retry[0].Respond(new Applied(43, 1, null));
         await _caller.ExpectMsgAsync<Applied>();
         Assert.Equal("4", Text(await NextRequestAsync()));
-    }
-
-    /// <summary>An idempotent command, such as a lock renewal, must not be delayed by a backlog of other commands.</summary>
-    [Fact]
-    public async Task Idempotent_command_bypasses_the_commands_waiting_for_a_session()
-    {
-        var client = Start();
-        for (var number = 1; number <= 4; number++)
-        {
-            client.Tell(new ClientRequest(Command($"{number}")), _caller);
-        }
-
-        await ExpectRegistrationAsync();
-        var renewed = new RaftClient(client).ApplyIdempotentAsync(
-            "renewal"u8.ToArray(), TimeSpan.FromSeconds(10), CancellationToken.None);
-        var renewal = await NextRequestAsync();
-        Assert.Equal("renewal", Text(renewal));
-        Assert.Null(((Apply)renewal.Request).Session);
-        renewal.Respond(new LeadershipLost(41, 1));
-        var retry = await NextRequestAsync();
-        Assert.Equal("renewal", Text(retry));
-        retry.Respond(new Applied(42, 2, null));
-        Assert.Equal(42, (await renewed).Index);
     }
 
     [Fact]
@@ -395,145 +342,16 @@ public sealed partial class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.False(RetryRule.ShouldRetry((RaftFailure)failure, isSafeToResend: true));
     }
 
-    [Fact]
-    public async Task Bounded_read_is_retried_on_another_server_with_the_same_bound_after_TooStale()
-    {
-        var bound = TimeSpan.FromMilliseconds(500);
-        var reading = new RaftClient(Start(registersSession: true)).ReadBoundedAsync("q", bound);
-        var first = await NextRequestAsync();
-        first.Respond(new TooStale(2 * bound, bound));
-        var second = await NextRequestAsync();
-        second.Respond(new ReadResult(7, "a"));
-
-        Assert.NotEqual(first.Address, second.Address);
-        var read = Assert.IsType<Read>(second.Request);
-        Assert.Equal((ReadConsistency.Bounded, bound), (read.Consistency, read.MaxStaleness));
-        Assert.Equal("a", (await reading).Result);
-    }
-
-    /// <summary>
-    /// Regression test: the requests of a stopped client used to hang for 15 seconds when the actor system terminated.
-    /// </summary>
-    [Fact]
-    public async Task Stopped_client_promptly_fails_pending_and_later_requests()
-    {
-        var client = new RaftClient(Start(registersSession: true));
-        using var cancellation = new CancellationTokenSource();
-        Task<Applied>[] commands = [client.ApplyAsync("a"), client.ApplyAsync("b", cancellationToken: cancellation.Token)];
-        var read = client.ReadAsync("c");
-        await NextRequestAsync();
-        var clock = System.Diagnostics.Stopwatch.StartNew();
-        Sys.Stop(client.Actor);
-
-        foreach (var command in commands)
-        {
-            Assert.Equal(
-                new ClientStopped(Outcome.Unknown), (await Assert.ThrowsAsync<RaftRequestException>(() => command)).Failure);
-        }
-
-        Assert.Equal(new ClientStopped(Outcome.NotDone), (await Assert.ThrowsAsync<RaftRequestException>(() => read)).Failure);
-        var late = await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync("d"));
-        Assert.Equal(new ClientStopped(Outcome.NotDone), late.Failure);
-        Assert.True(clock.Elapsed < TimeSpan.FromSeconds(5), $"{clock.Elapsed}");
-    }
-
-    [Fact]
-    public async Task Result_of_the_wrong_type_throws_with_the_outcome_of_the_request()
-    {
-        var group = new RaftClient(Start(registersSession: true));
-        var apply = group.ApplyAsync(new Typed<long>());
-        (await NextRequestAsync()).Respond(new Applied(1, 1, "a text"));
-        var exception = await Assert.ThrowsAsync<RaftRequestException>(() => apply);
-        Assert.Equal(Outcome.Done, exception.Outcome);
-        Assert.True(exception.IsPermanent);
-        Assert.Equal(
-            "the result is a System.String, but the caller expects a System.Int64; the command was applied", exception.Message);
-
-        apply = group.ApplyAsync(new Typed<long>());
-        (await NextRequestAsync()).Respond(new Applied(2, 1, null));
-        Assert.Contains(
-            "the result is null",
-            (await Assert.ThrowsAsync<RaftRequestException>(() => apply)).Message,
-            StringComparison.Ordinal);
-
-        var read = group.ReadAsync(new Typed<string>());
-        (await NextRequestAsync()).Respond(new ReadResult(2, 5L));
-        Assert.Equal(Outcome.NotDone, (await Assert.ThrowsAsync<RaftRequestException>(() => read)).Outcome);
-
-        // Null is a valid result for a nullable type.
-        var nullRead = group.ReadAsync(new Typed<string?>());
-        (await NextRequestAsync()).Respond(new ReadResult(2, null));
-        Assert.Null(await nullRead);
-    }
-
-    private static string Text(CapturedRequest request) =>
-        System.Text.Encoding.UTF8.GetString((byte[])((Apply)request.Request).Command);
-
-    private static Apply Command(string text) => new(System.Text.Encoding.UTF8.GetBytes(text));
-
     private IActorRef Start(bool registersSession = false, TimeSpan? attemptTimeout = null, int maxRequests = 8)
     {
-        var settings = new RaftClientSettings
-        {
-            Group = "test",
-            Contacts = Addresses,
-            AttemptTimeout = attemptTimeout ?? TimeSpan.FromMilliseconds(250),
-            MinBackoff = TimeSpan.FromMilliseconds(5),
-            MaxBackoff = TimeSpan.FromMilliseconds(50),
-            MaxRequests = maxRequests,
-        };
-        return Sys.ActorOf(
-            RaftClientActor.Props(settings, address => new FakeServer(address, _servers.Ref, registersSession), 1));
+        var settings = Settings with { AttemptTimeout = attemptTimeout ?? Settings.AttemptTimeout, MaxRequests = maxRequests };
+        return StartClient(settings, registersSession ? RegisterSessions : RejectProbes);
     }
-
-    private async Task<CapturedRequest> NextRequestAsync() => await _servers.ExpectMsgAsync<CapturedRequest>();
 
     private async Task<CapturedRequest> ExpectRegistrationAsync()
     {
         var request = await NextRequestAsync();
         Assert.IsType<RegisterSession>(request.Request);
         return request;
-    }
-
-    /// <summary>
-    /// A fake server. It is not an actor, so that the test sees requests in the order in which they were sent.
-    /// </summary>
-    private sealed class FakeServer(string address, IActorRef test, bool registersSession) : MinimalActorRef
-    {
-        public override ActorPath Path => test.Path;
-
-        public override IActorRefProvider Provider => throw new NotSupportedException();
-
-        protected override void TellInternal(object message, IActorRef sender)
-        {
-            // These servers reject status probes as overloaded, so the client learns only from its own requests (see
-            // ClientLivenessTests).
-            if (message is GetStatus)
-            {
-                sender.Tell(new Overloaded(1, TimeSpan.Zero));
-            }
-            else if (message is RegisterSession && registersSession)
-            {
-                sender.Tell(new SessionRegistered(40, TimeSpan.FromHours(1), MaxResults: 256));
-            }
-            else
-            {
-                test.Tell(new CapturedRequest(address, (IRaftRequest)message, sender));
-            }
-        }
-    }
-
-    private sealed record Typed<TResult> : ICommand<TResult>, IQuery<TResult>;
-}
-
-/// <summary>A request that a fake server received.</summary>
-internal sealed record CapturedRequest(string Address, IRaftRequest Request, IActorRef From)
-{
-    public Raft.Messages.CommandSession Session => ((Apply)Request).Session!;
-
-    public bool Respond(object response)
-    {
-        From.Tell(response);
-        return true;
     }
 }

@@ -1,22 +1,21 @@
-using Akka.TestKit;
 using Raft.Actors.Client;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Client;
 
 /// <summary>Tests a watch against fake servers and a slow subscriber.</summary>
-public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
+public sealed class WatchActorTests : FakeServerTest
 {
-    private readonly TestProbe _servers;
-    private readonly TestProbe _subscriber;
+    private static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly Probe _subscriber;
     private readonly IActorRef _client;
-    private TimeSpan _timeout = TimeSpan.FromSeconds(20);
 
     public WatchActorTests(ITestOutputHelper output)
-        : base("akka.test.single-expect-default = 10s", "watch", output)
+        : base(output)
     {
-        _servers = CreateTestProbe("servers");
-        _subscriber = CreateTestProbe("subscriber");
-        _client = Start();
+        _subscriber = CreateProbe("subscriber");
+        _client = StartClient(Settings with { WatchAckTimeout = AckTimeout, MaxWatches = 2 }, static _ => null);
     }
 
     [Fact]
@@ -28,7 +27,7 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
 
         // The watch prefetches exactly one response.
         (await ExpectRequest(7)).Respond(Changes(9));
-        await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(150));
+        await Servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(150));
         await _subscriber.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(50));
         watch.Tell(new ContinueWatch());
         Assert.Equal(9, Assert.Single((await ExpectChanges()).Changes).Index);
@@ -59,7 +58,7 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task Watch_tries_other_servers_for_compacted_changes_and_ends_if_none_has_them()
+    public async Task Watch_tries_otherServers_for_compacted_changes_and_ends_if_none_has_them()
     {
         var watch = await Watch(5);
         (await ExpectRequest(5)).Respond(new ChangesCompacted(30));
@@ -72,21 +71,20 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
 
         var ended = await _subscriber.ExpectMsgAsync<WatchEnded>();
         Assert.Equal((WatchEnd.Compacted, 6, 40), (ended.End, ended.Next, ended.CompactedIndex));
-        await _subscriber.ExpectTerminatedAsync(watch);
+        await ExpectTerminated(watch);
     }
 
     [Fact]
     public async Task Watch_of_a_slow_subscriber_ends_with_the_index_to_resume_from()
     {
-        _timeout = TimeSpan.FromMilliseconds(300);
-        var client = Start();
-        var watch = await Watch(5, client);
+        var watch = await Watch(5);
         (await ExpectRequest(5)).Respond(Changes(5));
         (await ExpectRequest(6)).Respond(Changes(6));
         Assert.Equal(6, (await ExpectChanges()).Next);
+        await _subscriber.ExpectNoMsgAsync(AckTimeout * 0.9);
         var ended = await _subscriber.ExpectMsgAsync<WatchEnded>();
         Assert.Equal((WatchEnd.TooSlow, 6), (ended.End, ended.Next));
-        await _subscriber.ExpectTerminatedAsync(watch);
+        await ExpectTerminated(watch);
     }
 
     [Fact]
@@ -94,14 +92,12 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
     {
         var watch = await Watch(5);
         watch.Tell(new StopWatching());
-        await _subscriber.ExpectTerminatedAsync(watch);
+        await ExpectTerminated(watch);
 
-        var subscriber = CreateTestProbe("short-lived");
-        _client.Tell(new Watch(subscriber, 5));
-        var orphan = (await subscriber.ExpectMsgAsync<WatchStarted>(), subscriber.LastSender).LastSender;
-        await WatchAsync(orphan);
+        var subscriber = Sys.ActorOf(Props.Create(() => new Forwarder(_subscriber)));
+        var orphan = await Watch(5, subscriber);
         Sys.Stop(subscriber);
-        await ExpectTerminatedAsync(orphan);
+        await ExpectTerminated(orphan);
     }
 
     [Fact]
@@ -114,7 +110,7 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
         }
 
         Assert.Equal(WatchEnd.Refused, (await _subscriber.ExpectMsgAsync<WatchEnded>()).End);
-        await _subscriber.ExpectTerminatedAsync(watch);
+        await ExpectTerminated(watch);
 
         _client.Tell(new Watch(_subscriber, -1));
         Assert.Equal(WatchEnd.Refused, (await _subscriber.ExpectMsgAsync<WatchEnded>()).End);
@@ -128,46 +124,28 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
     private static ChangesRead Changes(params long[] indexes) =>
         new(indexes[^1] + 1, [.. indexes.Select(static index => new KeyChange(index, new byte[] { 1 }, new byte[] { 2 }))]);
 
-    private async Task<IActorRef> Watch(long from, IActorRef? client = null)
+    private async Task<IActorRef> Watch(long from, IActorRef? subscriber = null)
     {
-        (client ?? _client).Tell(new Watch(_subscriber, from));
+        _client.Tell(new Watch(subscriber ?? _subscriber, from));
         await _subscriber.ExpectMsgAsync<WatchStarted>();
-        return await _subscriber.WatchAsync(_subscriber.LastSender);
+        _subscriber.Watch(_subscriber.LastSender);
+        return _subscriber.LastSender;
     }
 
     private async Task<CapturedRequest> ExpectRequest(long from)
     {
-        var request = await _servers.ExpectMsgAsync<CapturedRequest>();
+        var request = await NextRequestAsync();
         Assert.Equal(from, ((ReadChanges)request.Request).From);
         return request;
     }
 
     private async Task<KeysChanged> ExpectChanges() => await _subscriber.ExpectMsgAsync<KeysChanged>();
 
-    private IActorRef Start()
-    {
-        var settings = new RaftClientSettings
-        {
-            Group = "test",
-            Contacts = ["akka.tcp://raft@n1:1", "akka.tcp://raft@n2:1", "akka.tcp://raft@n3:1"],
-            AttemptTimeout = TimeSpan.FromMilliseconds(400),
-            MinBackoff = TimeSpan.FromMilliseconds(5),
-            MaxBackoff = TimeSpan.FromMilliseconds(50),
-            WatchAckTimeout = _timeout,
-            MaxWatches = 2,
-        };
-        return Sys.ActorOf(RaftClientActor.Props(
-            settings, address => Sys.ActorOf(Props.Create(() => new FakeServer(address, _servers.Ref))), 1));
-    }
+    private async Task ExpectTerminated(IActorRef watch) =>
+        Assert.Equal(watch, (await _subscriber.ExpectMsgAsync<Terminated>()).ActorRef);
 
-    private sealed class FakeServer(string address, IActorRef test) : UntypedActor
+    private sealed class Forwarder(IActorRef target) : UntypedActor
     {
-        protected override void OnReceive(object message)
-        {
-            if (message is not GetStatus)
-            {
-                test.Tell(new CapturedRequest(address, (IRaftRequest)message, Sender));
-            }
-        }
+        protected override void OnReceive(object message) => target.Forward(message);
     }
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using Raft.Actors.StateMachine.Watching;
 using Raft.Settings;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Watching;
 
@@ -52,9 +53,14 @@ public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Reader_whose_wait_times_out_gets_the_index_to_resume_from()
     {
-        SendRead(1, "a", TimeSpan.FromMilliseconds(150));
+        // The change must arrive while the reader waits, which only virtual time guarantees.
+        using var time = new VirtualTime(string.Empty, Output);
+        var changes = time.Sys.ActorOf(ChangesActor.Props(_feed, new WatchSettings()));
+        var reader = new Probe(time, "reader", Long);
+        changes.Tell(new ReadChanges(1, "a"u8.ToArray()) { Wait = TimeSpan.FromMilliseconds(150) }, reader);
+        await reader.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
         Put(7, "b", "x");
-        var read = await ExpectMsgAsync<ChangesRead>();
+        var read = await reader.ExpectMsgAsync<ChangesRead>();
         Assert.Equal(8, read.Next);
         Assert.Empty(read.Changes);
         Assert.Equal(8, (await Read(1, "a")).Next);
