@@ -236,7 +236,7 @@ public sealed class HttpLockTests : IAsyncLifetime
 
         Assert.Equal((1, "'l' is held by a\n"), await RunAsync("lock", "run", "l", "--", "true"));
         Assert.Equal(
-            (1, "'l' is held by a\n"), await RunAsync("lock", "run", "l", "--wait", "1", "--", "true"), FailedAfterWaiting);
+            (1, "'l' is held by a\n"), await RunAsync("lock", "run", "l", "--wait", "3", "--", "true"), FailedAfterWaiting);
         await SendAsync(HttpMethod.Delete, $"/locks/l?owner=a&token={token}");
         Assert.Equal((0, string.Empty), await RunAsync("lock", "run", "l", "--", "true"));
     }
