@@ -1,7 +1,8 @@
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// The collection of tests that read or modify process-wide state, and therefore do not run in parallel with any others.
+/// The collection of tests that read or modify process-wide state, or force a garbage collection, and therefore do not run in
+/// parallel with any others.
 /// </summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class NonParallelTests

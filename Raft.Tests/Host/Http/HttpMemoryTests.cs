@@ -12,6 +12,7 @@ namespace Raft.Tests.Host.Http;
 /// <summary>
 /// Tests the limits on the memory, connections and sessions that HTTP clients can use, individually and in total.
 /// </summary>
+[Collection(NonParallelTests.Name)]
 public sealed class HttpMemoryTests
 {
     private const int KiB = 1024;

@@ -7,6 +7,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Hosting.Locks;
 
 /// <summary>Tests the behavior that users of the DistributedLock package expect.</summary>
+[Collection(NonParallelTests.Name)]
 public sealed class RaftLockProviderTests : CoordinationTest
 {
     [Fact]

@@ -3,9 +3,11 @@ using Raft.TestKit;
 using Raft.TestKit.Groups;
 using Raft.TestKit.World;
 using Raft.Tests.Actors.StateMachine.Typed;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Outbox;
 
+[Collection(NonParallelTests.Name)]
 public sealed class OutboxTests
 {
     [Fact]

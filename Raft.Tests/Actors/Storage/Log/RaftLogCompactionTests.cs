@@ -6,6 +6,7 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 namespace Raft.Tests.Actors.Storage.Log;
 
 /// <summary>Tests log compaction, truncation, reset and append against a plain list as the model.</summary>
+[Collection(NonParallelTests.Name)]
 public sealed class RaftLogCompactionTests
 {
     private enum Kind

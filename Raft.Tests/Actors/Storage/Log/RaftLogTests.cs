@@ -6,6 +6,7 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Actors.Storage.Log;
 
+[Collection(NonParallelTests.Name)]
 public sealed class RaftLogTests
 {
     [Fact]
