@@ -67,6 +67,7 @@ public sealed class RaftClientTaskTests(ITestOutputHelper output) : FakeServerTe
         Task<Applied>[] commands = [client.ApplyAsync("a"), client.ApplyAsync("b", cancellationToken: cancellation.Token)];
         var read = client.ReadAsync("c");
         await NextRequestAsync();
+        var clock = System.Diagnostics.Stopwatch.StartNew();
         Sys.Stop(client.Actor);
 
         foreach (var command in commands)
@@ -77,6 +78,7 @@ public sealed class RaftClientTaskTests(ITestOutputHelper output) : FakeServerTe
         Assert.Equal(new ClientStopped(Outcome.NotDone), (await FailureOf(read)).Failure);
         var late = await FailureOf(client.ApplyAsync("d"));
         Assert.Equal(new ClientStopped(Outcome.NotDone), late.Failure);
+        Assert.True(clock.Elapsed < TimeSpan.FromSeconds(5), $"{clock.Elapsed}");
     }
 
     [Fact]

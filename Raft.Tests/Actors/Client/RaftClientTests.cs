@@ -181,7 +181,7 @@ public sealed partial class RaftClientTests : FakeServerTest
     [InlineData("silent", Outcome.Unknown)]
     public async Task Rejected_retry_reports_the_outcome_of_the_first_attempt(string first, Outcome expected)
     {
-        var client = Start();
+        var client = Start(attemptTimeout: first == "silent" ? null : TimeSpan.FromMinutes(1));
         client.Tell(new ClientRequest(Command("a") with { Session = new CommandSession(40, 1, 1) }), _caller);
         var request = await NextRequestAsync();
         if (first != "silent")

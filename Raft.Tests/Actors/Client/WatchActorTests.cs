@@ -1,3 +1,4 @@
+using Akka.TestKit.TestActors;
 using Raft.Actors.Client;
 using Raft.Tests.Infrastructure;
 
@@ -58,7 +59,7 @@ public sealed class WatchActorTests : FakeServerTest
     }
 
     [Fact]
-    public async Task Watch_tries_otherServers_for_compacted_changes_and_ends_if_none_has_them()
+    public async Task Watch_tries_other_servers_for_compacted_changes_and_ends_if_none_has_them()
     {
         var watch = await Watch(5);
         (await ExpectRequest(5)).Respond(new ChangesCompacted(30));
@@ -94,7 +95,7 @@ public sealed class WatchActorTests : FakeServerTest
         watch.Tell(new StopWatching());
         await ExpectTerminated(watch);
 
-        var subscriber = Sys.ActorOf(Props.Create(() => new Forwarder(_subscriber)));
+        var subscriber = Sys.ActorOf(ForwardActor.Props(_subscriber));
         var orphan = await Watch(5, subscriber);
         Sys.Stop(subscriber);
         await ExpectTerminated(orphan);
@@ -143,9 +144,4 @@ public sealed class WatchActorTests : FakeServerTest
 
     private async Task ExpectTerminated(IActorRef watch) =>
         Assert.Equal(watch, (await _subscriber.ExpectMsgAsync<Terminated>()).ActorRef);
-
-    private sealed class Forwarder(IActorRef target) : UntypedActor
-    {
-        protected override void OnReceive(object message) => target.Forward(message);
-    }
 }
