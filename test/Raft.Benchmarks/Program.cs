@@ -25,7 +25,6 @@ try
         ["failover", .. var options] => await FailoverCommand.RunAsync(options),
         ["lifecycle", .. var options] => await LifecycleCommand.RunAsync(options),
         ["availability", .. var options] => await AvailabilityCommand.RunAsync(options),
-        ["check-pause", .. var options] => await CheckPauseCommand.RunAsync(options),
         ["micro", .. var options] => MicroCommand.Run(options),
         ["quiescence", .. var options] => await QuiescenceCommand.RunAsync(options),
         ["steady", .. var options] => await SteadyCommand.RunAsync(options),
@@ -74,7 +73,6 @@ static int Usage()
           availability  pauses and elections with slow or blocked servers, and with reset, narrow or long links; 35 minutes
                      [--only restart,restart-replay,blocked,reset,reset-forwarded,burst,delay,kill,kill-proxied,pool-WAY]
                      [--against DIRECTORY] [--turns N]
-          check-pause  the longest write during a consistency check of a 26 MB JsonSnapshot [--turns N]
           micro     BenchmarkDotNet on the parts that need no disk or network: serializers, log, batches, quorum, reads
                     [--filter GLOB]
           quiescence  resource use, start and wake times of quiescent groups [--seconds S] [--groups N,N] [--hocon TEXT]

@@ -8,7 +8,7 @@ using System.Runtime.InteropServices;
 namespace Raft.Actors.Api.Json;
 
 /// <summary>
-/// Describes a collection type by its behavior: its items in order, and its comparer. Serializing, comparing and copying all
+/// Describes a collection type by its behavior: its items in order, and its comparer. Serializing and comparing both
 /// use this description, never the private fields of .NET's collections. A dictionary's items are its pairs. Thread-safe.
 /// </summary>
 internal abstract class CollectionModel
@@ -80,7 +80,6 @@ internal abstract class CollectionModel
 
         if (_comparer?.PropertyType is { GenericTypeArguments: [var key] } comparerType)
         {
-            KeyType = key;
             var isSorted = comparerType.GetGenericTypeDefinition() == typeof(IComparer<>);
             _defaultComparer = DefaultComparerOf(isSorted ? typeof(Comparer<>) : typeof(EqualityComparer<>), key);
 
@@ -102,9 +101,6 @@ internal abstract class CollectionModel
     public Type? Definition { get; }
 
     public Type ItemType { get; }
-
-    /// <summary>The type that a concrete collection's comparer compares; null if it has no comparer.</summary>
-    public Type? KeyType { get; }
 
     public bool IsDictionary { get; }
 
@@ -209,9 +205,6 @@ internal abstract class CollectionModel
 
     /// <summary>Compares two instances without boxing. Returns false if they differ, or if the items need more care.</summary>
     public abstract bool HaveEqualPrimitives(object left, object right);
-
-    /// <summary>Returns copies of an instance's items.</summary>
-    public abstract IEnumerable CopyItems(object collection, ValueCopier copier);
 
     protected abstract SubstituteComparer Substitute(IEnumerable items);
 
@@ -322,28 +315,12 @@ internal abstract class CollectionModel
                 _ => false,
             };
 
-        public override IEnumerable CopyItems(object collection, ValueCopier copier)
-        {
-            var items = ((IEnumerable<T>)ItemsOf(collection)).ToArray();
-            for (var index = 0; index < items.Length; index++)
-            {
-                items[index] = CopyItem(items[index], copier);
-            }
-
-            return items;
-        }
-
-        protected virtual T CopyItem(T item, ValueCopier copier) => copier.Copy(item);
-
         protected override SubstituteComparer Substitute(IEnumerable items) => new SubstituteComparer<T>((IEnumerable<T>)items);
     }
 
     private sealed class DictionaryModel<TKey, TValue>(Type type)
         : SequenceModel<KeyValuePair<TKey, TValue>>(type, isDictionary: true)
     {
-        protected override KeyValuePair<TKey, TValue> CopyItem(KeyValuePair<TKey, TValue> item, ValueCopier copier) =>
-            new(copier.Copy(item.Key), copier.Copy(item.Value));
-
         protected override SubstituteComparer Substitute(IEnumerable items) =>
             new SubstituteComparer<TKey>(((IEnumerable<KeyValuePair<TKey, TValue>>)items).Select(static item => item.Key));
     }

@@ -26,29 +26,32 @@ internal sealed class JsonContract
     private const int MaxNameLength = 256;
 
     private static readonly ConcurrentDictionary<Type, Type[]> Implementations = [];
+    private static readonly ConcurrentDictionary<(JsonContract Contract, Type Type), JsonShape> Shapes = [];
 
     private readonly JsonSerializerOptions _plain;
 
     // Slower, and less precise in its errors, so it is used only for a value that has shared objects.
     private readonly Lazy<JsonSerializerOptions> _sharing;
 
-    private readonly Lazy<JsonSerializerOptions> _counting;
+    private readonly bool _isState;
+    private readonly Type? _root;
 
-    private JsonContract(bool keepsNulls)
+    private JsonContract(bool isState, Type? root = null)
     {
-        _plain = CreateOptions(keepsNulls, allowsSharing: false);
-        _sharing = new(() => CreateOptions(keepsNulls, allowsSharing: true, SharedObjects.AllowInProperties));
-        _counting = new(() => CreateOptions(keepsNulls, allowsSharing: false, UnknownMembers.CountProperties));
+        _isState = isState;
+        _root = root;
+        _plain = CreateOptions(allowsSharing: false);
+        _sharing = new(() => CreateOptions(allowsSharing: true));
     }
 
     /// <summary>
     /// The contract of commands, queries and results. It never yields null in a non-nullable string or collection, because that
     /// would make a state machine throw on every server.
     /// </summary>
-    public static JsonContract Payloads { get; } = new(keepsNulls: false);
+    public static JsonContract Payloads { get; } = new(isState: false);
 
-    /// <summary>The contract of states and dictionary values.</summary>
-    public static JsonContract States { get; } = new(keepsNulls: true);
+    /// <summary>The contract of rows and dictionary values.</summary>
+    public static JsonContract States { get; } = new(isState: true);
 
     /// <summary>The types that are allowed without being listed in <c>raft.types</c>.</summary>
     public static ImmutableArray<Type> SimpleTypes { get; } =
@@ -57,6 +60,9 @@ internal sealed class JsonContract
         typeof(uint), typeof(long), typeof(ulong), typeof(float), typeof(double), typeof(decimal), typeof(Guid), typeof(DateTime),
         typeof(DateTimeOffset), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan),
     ];
+
+    /// <summary>Creates a contract like <see cref="States"/> that omits the tables of one type.</summary>
+    public static JsonContract ForRoot(Type root) => new(isState: true, root);
 
     /// <summary>
     /// Returns the derived types that a type declares with <c>JsonDerivedType</c>. An application's abstract class or interface
@@ -95,6 +101,10 @@ internal sealed class JsonContract
     /// <summary>Returns the message of a System.Text.Json exception without its path and position.</summary>
     public static string ReasonOf(Exception cause) => cause.Message.Split(" Path: ")[0];
 
+    /// <summary>Returns the member at which reading a type failed, such as <c>Order.Lines[2]</c>, and the reason.</summary>
+    public static (string Member, string Reason) Locate(Exception cause, Type type) =>
+        cause is JsonException { Path: ['$', .. var path] } ? (type.Name + path, ReasonOf(cause)) : (type.Name, cause.Message);
+
     /// <summary>Returns whether a type belongs to .NET or F#, so that no release of the application can change it.</summary>
     public static bool IsFrameworkType(Type type) =>
         $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal) || IsFSharpType(type);
@@ -115,6 +125,14 @@ internal sealed class JsonContract
     /// <summary>Returns the serialization metadata of a type.</summary>
     public JsonTypeInfo GetTypeInfo(Type type) => _plain.GetTypeInfo(type);
 
+    /// <summary>Returns the structure of a type's JSON.</summary>
+    public JsonShape ShapeOf(Type type) =>
+        Shapes.GetOrAdd((this, type), static key => JsonShape.Build(key.Contract.GetTypeInfo(key.Type), []));
+
+    /// <summary>Returns whether a copy behaves as a value does.</summary>
+    public bool IsKeptIn(object value, object copy, Type type) =>
+        new ValueComparer { Root = _root }.Compare(value, copy, type) is null;
+
     /// <summary>Verifies that some value of a type can be read back. Each value is judged when it is written.</summary>
     /// <returns>The type's serialization metadata.</returns>
     /// <exception cref="NotSupportedException">No value can be read back. The message gives the reason.</exception>
@@ -132,10 +150,13 @@ internal sealed class JsonContract
     /// <param name="comparesOnlyData">Whether comparers and the sharing of objects may be lost, as in a result.</param>
     /// <returns>The JSON, and the value that was read from it.</returns>
     /// <exception cref="RoundTripException">It is not. The message names the member, and the remedy.</exception>
-    public (byte[] Json, object Copy) WriteVerified(object value, Type type, bool comparesOnlyData = false)
+    public (byte[] Json, object Copy) WriteVerified(object value, Type type, bool comparesOnlyData = false) =>
+        Verify(value, type, Write(value, type), comparesOnlyData);
+
+    /// <summary>Completes <see cref="WriteVerified"/> for the output of <see cref="Write(object, Type)"/>.</summary>
+    public (byte[] Json, object Copy) Verify(object value, Type type, byte[] json, bool comparesOnlyData = false)
     {
-        var json = Write(value, type);
-        var comparer = new ValueComparer { ComparesOnlyData = comparesOnlyData, CollectsDuplicates = true };
+        var comparer = new ValueComparer { Root = _root, ComparesOnlyData = comparesOnlyData, CollectsDuplicates = true };
         var copy = ReadBack(value, type, json, comparer);
         if (comparer.Duplicated is null || comparesOnlyData)
         {
@@ -147,7 +168,7 @@ internal sealed class JsonContract
             json = Write(value, _sharing.Value.GetTypeInfo(type));
         }
 
-        return (json, ReadBack(value, type, json, new ValueComparer()));
+        return (json, ReadBack(value, type, json, new ValueComparer { Root = _root }));
     }
 
     /// <summary>Deserializes a value. The application's constructors and converters may throw any exception.</summary>
@@ -159,28 +180,10 @@ internal sealed class JsonContract
         return Deserialize(json, options.GetTypeInfo(type));
     }
 
-    /// <summary>Deserializes a value like <see cref="Read(ReadOnlySpan{byte}, Type)"/>.</summary>
-    /// <param name="json">The JSON.</param>
-    /// <param name="type">The type to deserialize it as.</param>
-    /// <param name="isFullyKnown">Whether the JSON certainly has no property or enum value that the type lacks.</param>
-    public object Read(ReadOnlySpan<byte> json, Type type, out bool isFullyKnown)
-    {
-        isFullyKnown = false;
-        if (JsonEnvelope.HasSharedValue(json))
-        {
-            return Read(json, type);
-        }
-
-        var unknownBefore = UnknownMembers.Count;
-        var value = Deserialize(json, _counting.Value.GetTypeInfo(type));
-        isFullyKnown = UnknownMembers.Count == unknownBefore;
-        return value;
-    }
-
     private static object Deserialize(ReadOnlySpan<byte> json, JsonTypeInfo info) =>
         JsonSerializer.Deserialize(json, info) ?? throw new JsonException("the value is null");
 
-    private static JsonSerializerOptions CreateOptions(bool keepsNulls, bool allowsSharing, Action<JsonTypeInfo>? modifier = null)
+    private JsonSerializerOptions CreateOptions(bool allowsSharing)
     {
         var resolver = new DefaultJsonTypeInfoResolver
         {
@@ -188,12 +191,12 @@ internal sealed class JsonContract
             {
                 JsonRules.NameDerivedTypes, JsonRules.RejectUndeclaredDerivedTypes, JsonRules.UsePrivateMembers,
                 JsonRules.UseStoredNames, JsonRules.KeepInitialComparers, JsonRules.IgnoreNumberFormats,
-                info => MissingProperties.Allow(info, keepsNulls),
+                info => TableMembers.Omit(info, _root), info => MissingProperties.Allow(info, keepsNulls: _isState),
             },
         };
-        if (modifier is not null)
+        if (allowsSharing)
         {
-            resolver.Modifiers.Add(modifier);
+            resolver.Modifiers.Add(SharedObjects.AllowInProperties);
         }
 
         var options = new JsonSerializerOptions
@@ -202,7 +205,7 @@ internal sealed class JsonContract
             Converters =
             {
                 new PayloadConverters(), new UniversalTimeConverter(), new OffsetTimeConverter(), new EnumerationConverters(),
-                new CollectionConverters(includesLists: allowsSharing),
+                new TableMembers(), new CollectionConverters(includesLists: allowsSharing),
             },
             IncludeFields = true,
             NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
@@ -297,9 +300,8 @@ internal sealed class JsonContract
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
-            var path = (cause as JsonException)?.Path is { Length: > 1 } found ? found[1..] : null;
-            var reason = path is null ? cause.Message : ReasonOf(cause);
-            throw new RoundTripException($"'{type.Name}{path}' cannot be read back: {reason}", cause);
+            var (member, reason) = Locate(cause, type);
+            throw new RoundTripException($"'{member}' cannot be read back: {reason}", cause);
         }
 
         return difference is null
@@ -312,6 +314,11 @@ internal sealed class JsonContract
         if (type.ContainsGenericParameters || type.IsPointer || type.IsByRef || type.IsByRefLike)
         {
             return "it is an open generic, pointer or by-ref type";
+        }
+
+        if (TableMembers.IsTable(type))
+        {
+            return TableMembers.Misplaced;
         }
 
         if (PayloadConverters.Exists(type))

@@ -59,31 +59,20 @@ internal sealed class EnumerationConverter<T>(JsonSerializerOptions options) : J
     where T : struct, Enum
 {
     private readonly JsonConverter<T> _numbers = JsonMetadataServices.GetEnumConverter<T>(options);
-    private readonly HashSet<T> _declared = [default, .. Enum.GetValues<T>()];
 
     public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
         reader.TokenType == JsonTokenType.String
             ? ReadAsPropertyName(ref reader, typeToConvert, options)
-            : CountIfUnknown(_numbers.Read(ref reader, typeToConvert, options));
+            : _numbers.Read(ref reader, typeToConvert, options);
 
     public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
         _numbers.Write(writer, value, options);
 
     public override T ReadAsPropertyName(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
         Enum.TryParse<T>(reader.GetString(), out var value)
-            ? CountIfUnknown(value)
+            ? value
             : throw new JsonException($"'{reader.GetString()}' is not a member of {typeToConvert}");
 
     public override void WriteAsPropertyName(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
         writer.WritePropertyName(value.ToString("D"));
-
-    private T CountIfUnknown(T value)
-    {
-        if (!_declared.Contains(value))
-        {
-            UnknownMembers.Add();
-        }
-
-        return value;
-    }
 }

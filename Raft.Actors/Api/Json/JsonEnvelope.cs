@@ -12,6 +12,9 @@ internal static class JsonEnvelope
     public const string Shared = "@shared";
     public const string Value = "@value";
 
+    /// <summary>The property in which System.Text.Json puts the items of a collection that has a type discriminator.</summary>
+    public const string Items = "$values";
+
     private static ReadOnlySpan<byte> ComparerStart => "{\"@comparer\":"u8;
 
     private static ReadOnlySpan<byte> SharedStart => "{\"@shared\":"u8;

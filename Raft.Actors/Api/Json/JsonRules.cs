@@ -62,18 +62,22 @@ internal static class JsonRules
     {
         foreach (var property in info.Properties)
         {
-            if (property.AttributeProvider is not MemberInfo member)
+            if (property.AttributeProvider is MemberInfo member)
             {
-                continue;
+                property.Name = FindPayloadName(member, info.Type) ?? property.Name;
             }
-
-            var parameters = info.Type.GetConstructors(Instance).Concat(member.DeclaringType!.GetConstructors(Instance))
-                .SelectMany(static constructor => constructor.GetParameters())
-                .Where(parameter => member.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase));
-            var attributes = member.GetCustomAttributes<PayloadNameAttribute>()
-                .Concat(parameters.SelectMany(static parameter => parameter.GetCustomAttributes<PayloadNameAttribute>()));
-            property.Name = attributes.FirstOrDefault()?.Name ?? property.Name;
         }
+    }
+
+    /// <summary>Returns the name that <see cref="PayloadNameAttribute"/> gives a member or its parameter, or null.</summary>
+    public static string? FindPayloadName(MemberInfo member, Type owner)
+    {
+        var parameters = owner.GetConstructors(Instance).Concat(member.DeclaringType!.GetConstructors(Instance))
+            .SelectMany(static constructor => constructor.GetParameters())
+            .Where(parameter => member.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase));
+        var attributes = member.GetCustomAttributes<PayloadNameAttribute>()
+            .Concat(parameters.SelectMany(static parameter => parameter.GetCustomAttributes<PayloadNameAttribute>()));
+        return attributes.FirstOrDefault()?.Name;
     }
 
     /// <summary>Uses private constructors, private setters, and the fields behind get-only properties.</summary>

@@ -57,9 +57,11 @@ internal sealed class JsonShape
     // The properties that may be omitted at their default value. Omitting one yields different JSON for the same state, so
     // this set is part of the fingerprint.
     private readonly HashSet<string> _omittable = [];
+    private readonly Lazy<bool> _hasEnum;
 
     private JsonShape(JsonShapeKind kind)
     {
+        _hasEnum = new(() => FindReachable().Keys.Any(static shape => shape.Enum is not null));
         Kind = kind;
         Key = Opaque ?? this;
         Element = Opaque ?? this;
@@ -103,7 +105,8 @@ internal sealed class JsonShape
     /// <summary>The derived types, by their discriminators.</summary>
     public Dictionary<string, JsonShape> Derived { get; } = new(StringComparer.Ordinal);
 
-    private bool IsConvertedEnum { get; init; }
+    /// <summary>Whether a value may contain an application's enum, at any depth.</summary>
+    public bool HasEnum => _hasEnum.Value;
 
     private IEnumerable<(string Label, JsonShape Shape)> Children => Properties
         .Select(property => ($"{(_omittable.Contains(property.Key) ? '?' : '.')}{property.Key}", property.Value))
@@ -147,7 +150,6 @@ internal sealed class JsonShape
         {
             Type = info.Type,
             Enum = hasMembers ? new EnumShape(info.Type) : null,
-            IsConvertedEnum = hasMembers && info.Converter.GetType().Assembly != typeof(JsonShape).Assembly,
             RemovedProperties = [.. info.Type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static one => one.Name)],
             KeepsUnknownProperties = info.Properties.Any(static property => property.IsExtensionData),
         };
@@ -185,8 +187,9 @@ internal sealed class JsonShape
     /// <summary>Returns the discriminators that may occur in a value of this shape, at any depth.</summary>
     public HashSet<string> FindDiscriminators() => [.. FindReachable().Keys.SelectMany(static shape => shape.Derived.Keys)];
 
-    /// <summary>Returns whether a value may contain an enum that the application's own converter reads.</summary>
-    public bool HasConvertedEnum() => FindReachable().Keys.Any(static shape => shape.IsConvertedEnum);
+    /// <summary>Returns the shapes inside this one, at any depth. A recursive shape is among them.</summary>
+    public IEnumerable<JsonShape> FindNested() =>
+        FindReachable().Values.SelectMany(static children => children).Select(static child => child.Shape).Distinct();
 
     private static JsonShapeKind KindOf(JsonTypeInfo info, Type? key, Type? element) => info.Kind switch
     {

@@ -16,6 +16,8 @@ internal readonly record struct JsonMember(Type Owner, string Name)
         : $"the property '{Owner.Name}.{Name}' holds data, but this release lacks it and would lose that data; run a release "
             + $"that has the property. If it was renamed, give it [PayloadName(\"{Name}\")]; if it was removed on purpose, "
             + $"give the type [RemovedProperty(\"{Name}\")]";
+
+    public override string ToString() => $"{Owner.Name}.{Name}";
 }
 
 /// <summary>
@@ -27,34 +29,64 @@ internal ref struct JsonUsage
     private const int MaxStackNameLength = 128;
 
     private readonly ReadOnlySpan<byte> _json;
-    private readonly bool _includesKnown;
-    private readonly bool _includesEnums;
+    private readonly Goal _goal;
     private Utf8JsonReader _reader;
     private HashSet<JsonMember>? _found;
     private bool _hasFoundUnknown;
 
-    private JsonUsage(ReadOnlySpan<byte> json, bool includesKnown, bool includesEnums)
+    // The innermost property that is being scanned, and the one that held the first unknown member.
+    private JsonMember? _property;
+    private JsonMember? _propertyOfUnknown;
+
+    private JsonUsage(ReadOnlySpan<byte> json, Goal goal)
     {
         _json = json;
-        _includesKnown = includesKnown;
-        _includesEnums = includesEnums;
+        _goal = goal;
         _reader = new Utf8JsonReader(json);
+    }
+
+    private enum Goal
+    {
+        All,
+        Unknown,
+        Lost,
+        Unreadable,
     }
 
     /// <summary>Returns the used members that this release has, and the first one that it lacks.</summary>
     public static IEnumerable<JsonMember> FindAll(ReadOnlySpan<byte> json, JsonShape shape) =>
-        new JsonUsage(json, includesKnown: true, includesEnums: true).Scan(shape) ?? [];
+        new JsonUsage(json, Goal.All).Scan(shape) ?? [];
 
     /// <summary>Returns the first used property or enum member that this release lacks, or null.</summary>
     public static JsonMember? FindUnknown(ReadOnlySpan<byte> json, JsonShape shape) =>
-        new JsonUsage(json, includesKnown: false, includesEnums: true).Scan(shape)?.Single();
+        new JsonUsage(json, Goal.Unknown).Scan(shape)?.Single();
 
     /// <summary>
     /// Returns the first property whose data this release would lose by reading and rewriting the value, or null. An unknown
     /// enum member is kept as a number.
     /// </summary>
     public static JsonMember? FindLost(ReadOnlySpan<byte> json, JsonShape shape) =>
-        new JsonUsage(json, includesKnown: false, includesEnums: false).Scan(shape)?.Single();
+        new JsonUsage(json, Goal.Lost).Scan(shape)?.Single();
+
+    /// <summary>Describes the first enum member or derived type that this release lacks, or returns null.</summary>
+    public static string? FindUnreadable(ReadOnlySpan<byte> json, JsonShape shape)
+    {
+        if (!shape.HasEnum && json.IndexOf("\"$type\""u8) < 0)
+        {
+            return null;
+        }
+
+        var usage = new JsonUsage(json, Goal.Unreadable);
+        if (usage.Scan(shape)?.Single() is not { } unknown)
+        {
+            return null;
+        }
+
+        var holder = usage._propertyOfUnknown is { } property ? $"'{property}'" : "it";
+        return unknown.Owner.IsEnum
+            ? $"{holder} holds the value {unknown.Name}, which is not a member of the enum '{unknown.Owner.Name}'"
+            : $"{holder} holds an unknown type that derives from '{unknown.Owner.Name}'";
+    }
 
     private HashSet<JsonMember>? Scan(JsonShape shape)
     {
@@ -67,37 +99,80 @@ internal ref struct JsonUsage
     {
         switch (_reader.TokenType)
         {
+            case JsonTokenType.StartObject or JsonTokenType.StartArray when shape.Kind == JsonShapeKind.Opaque:
+                _reader.Skip();
+                break;
             case JsonTokenType.StartObject when JsonEnvelope.IsAtStartOf(_json[(int)_reader.TokenStartIndex..]):
-                ScanEnvelope(shape);
+                ScanEnvelope(shape, JsonEnvelope.Value);
                 break;
             case JsonTokenType.StartArray when shape.Entries is { } entries:
                 ScanValue(entries);
                 break;
-            case JsonTokenType.StartObject when shape.Kind == JsonShapeKind.Record:
-                ScanRecord(shape);
-                break;
-            case JsonTokenType.StartObject when shape.Kind == JsonShapeKind.Dictionary:
             case JsonTokenType.StartArray:
-                while (_reader.Read() && _reader.TokenType is not (JsonTokenType.EndObject or JsonTokenType.EndArray))
-                {
-                    ScanValue(_reader.TokenType == JsonTokenType.PropertyName ? shape.Key : shape.Element);
-                }
-
+                ScanItems(shape);
                 break;
             case JsonTokenType.StartObject:
-                _reader.Skip();
+                ScanObject(ReadDerivedType(shape) ?? shape);
                 break;
-            case JsonTokenType.Number or JsonTokenType.PropertyName when _includesEnums && shape.Enum is { } members:
+            case JsonTokenType.Number or JsonTokenType.PropertyName when _goal != Goal.Lost && shape.Enum is { } members:
                 ScanEnum(members);
                 break;
         }
     }
 
-    private void ScanEnvelope(JsonShape shape)
+    /// <summary>Consumes the discriminator at the start of an object, if it names a known type.</summary>
+    private JsonShape? ReadDerivedType(JsonShape shape)
+    {
+        if (shape.Derived.Count == 0)
+        {
+            return null;
+        }
+
+        var ahead = _reader;
+        if (!JsonEnvelope.TryOpen(ref ahead, JsonContract.Discriminator)
+            || ahead.TokenType is not (JsonTokenType.String or JsonTokenType.Number))
+        {
+            return null;
+        }
+
+        var name = ahead.TokenType == JsonTokenType.String ? ahead.GetString()! : Encoding.UTF8.GetString(ahead.ValueSpan);
+        if (shape.Derived.TryGetValue(name, out var derived))
+        {
+            _reader = ahead;
+        }
+
+        return derived;
+    }
+
+    private void ScanObject(JsonShape shape)
+    {
+        switch (shape.Kind)
+        {
+            case JsonShapeKind.Record:
+                ScanRecord(shape);
+                break;
+            case JsonShapeKind.Dictionary:
+                ScanItems(shape);
+                break;
+            default:
+                ScanEnvelope(shape, JsonEnvelope.Items);
+                break;
+        }
+    }
+
+    private void ScanItems(JsonShape shape)
+    {
+        while (_reader.Read() && _reader.TokenType is not (JsonTokenType.EndObject or JsonTokenType.EndArray))
+        {
+            ScanValue(_reader.TokenType == JsonTokenType.PropertyName ? shape.Key : shape.Element);
+        }
+    }
+
+    private void ScanEnvelope(JsonShape shape, string content)
     {
         while (_reader.Read() && _reader.TokenType == JsonTokenType.PropertyName)
         {
-            var isValue = _reader.ValueTextEquals(JsonEnvelope.Value);
+            var isValue = _reader.ValueTextEquals(content);
             _reader.Read();
             ScanValue(isValue ? shape : JsonShape.Opaque);
         }
@@ -110,17 +185,6 @@ internal ref struct JsonUsage
         {
             var name = ReadName(shape, out var property);
             _reader.Read();
-            if (name == JsonContract.Discriminator && _reader.TokenType is JsonTokenType.String or JsonTokenType.Number)
-            {
-                var isText = _reader.TokenType == JsonTokenType.String;
-                var discriminator = isText ? _reader.GetString()! : Encoding.UTF8.GetString(_reader.ValueSpan);
-                if (shape.Derived.TryGetValue(discriminator, out var derived))
-                {
-                    shape = derived;
-                    continue;
-                }
-            }
-
             if (name == JsonDefaults.PropertyName && _reader.TokenType == JsonTokenType.StartObject)
             {
                 defaults = JsonSerializer.Deserialize<Dictionary<string, JsonElement>>(ref _reader);
@@ -141,13 +205,18 @@ internal ref struct JsonUsage
     {
         var isUsed = defaults is not null && defaults.TryGetValue(name, out var stated) ? !IsAt(stated) : !IsAtImplicitDefault();
         var isTolerated = shape is null && (owner.KeepsUnknownProperties || owner.RemovedProperties.Contains(name));
-        if (isUsed && !isTolerated && !owner.IsPair)
+        var isSought = _goal == Goal.Unreadable ? name == JsonContract.Discriminator : isUsed;
+        if (isSought && !isTolerated && !owner.IsPair)
         {
             Add(new JsonMember(owner.Type, name), isKnown: shape is not null);
         }
 
+        var outer = _property;
+        _property = owner.IsPair ? outer : new JsonMember(owner.Type, name);
+
         // A release that lacks an unused property needs nothing that its default contains.
-        ScanValue(shape is null || (_includesKnown && !isUsed) ? JsonShape.Opaque : shape);
+        ScanValue(shape is null || (_goal == Goal.All && !isUsed) ? JsonShape.Opaque : shape);
+        _property = outer;
     }
 
     private readonly bool IsAt(JsonElement value)
@@ -188,9 +257,10 @@ internal ref struct JsonUsage
 
     private void Add(JsonMember member, bool isKnown)
     {
-        if (isKnown ? _includesKnown : !_hasFoundUnknown)
+        if (isKnown ? _goal == Goal.All : !_hasFoundUnknown)
         {
             _hasFoundUnknown |= !isKnown;
+            _propertyOfUnknown = isKnown ? _propertyOfUnknown : _property;
             _found ??= [];
             _found.Add(member);
         }

@@ -23,7 +23,7 @@ internal sealed record ValueDifference(string Path, string Change, string Remedy
 internal sealed class ValueComparer
 {
     /// <summary>More levels than a value within the depth limit of JSON has, but too few to overflow the stack.</summary>
-    public const int MaxDepth = 256;
+    private const int MaxDepth = 256;
 
     private const int HashDepth = 6;
 
@@ -47,6 +47,9 @@ internal sealed class ValueComparer
 
     /// <summary>Whether to add an object that is read back as several to <see cref="Duplicated"/>, not report it.</summary>
     public bool CollectsDuplicates { get; init; }
+
+    /// <summary>The type whose tables are not compared, or null.</summary>
+    public Type? Root { get; init; }
 
     /// <summary>The written objects that were read back as several; null if there are none.</summary>
     public HashSet<object>? Duplicated { get; private set; }
@@ -269,7 +272,7 @@ internal sealed class ValueComparer
         var skipsHidden = isConverted && model is { HasOwnEquals: true, IsFramework: false } && written.Equals(read);
         foreach (var field in model.HaveEqualPrimitives(written, read) ? model.ComplexFields : model.Fields)
         {
-            if (field.IsIgnored || (skipsHidden && field.IsHidden))
+            if (field.IsIgnored || (skipsHidden && field.IsHidden) || (field.IsTable && model.Type == Root))
             {
                 continue;
             }

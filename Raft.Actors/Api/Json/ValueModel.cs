@@ -15,7 +15,10 @@ namespace Raft.Actors.Api.Json;
 /// <param name="HasConverter">Whether the member has its own converter.</param>
 /// <param name="IsHidden">Whether the field is private and hand-written, so that it may be a cache.</param>
 /// <param name="IsMutable">Whether the field can change after its object has been constructed.</param>
-internal sealed record FieldModel(FieldInfo Info, string Name, bool IsIgnored, bool HasConverter, bool IsHidden, bool IsMutable);
+internal sealed record FieldModel(FieldInfo Info, string Name, bool IsIgnored, bool HasConverter, bool IsHidden, bool IsMutable)
+{
+    public bool IsTable { get; } = TableMembers.IsTable(Info.FieldType);
+}
 
 /// <summary>
 /// Describes what an instance of a type consists of, independently of any serializer: it is a scalar, or has fields, items or
@@ -58,7 +61,7 @@ internal sealed class ValueModel
         HasIdentity = IsMutable || !(type.IsValueType || IsFramework || overridesEquals || Collection is not null);
         _constants = HasIdentity && !overridesEquals ? [.. LevelsOf(type).SelectMany(ConstantsOf)] : [];
         HasConverter = PayloadConverters.Exists(type);
-        _isImmutable = new(() => IsDeeplyImmutable([]), LazyThreadSafetyMode.PublicationOnly);
+        _isImmutable = new(() => HoldsOnlyImmutable(type, []), LazyThreadSafetyMode.PublicationOnly);
     }
 
     public Type Type { get; }
@@ -75,9 +78,6 @@ internal sealed class ValueModel
     /// <summary>The fields that <see cref="HaveEqualPrimitives"/> does not compare.</summary>
     public FieldModel[] ComplexFields => field ??= Array.FindAll(Fields, static one => !IsPrimitive(one.Info.FieldType));
 
-    /// <summary>The fields whose values a copy of the instance must not share with it.</summary>
-    public FieldModel[] FieldsToCopy => field ??= Array.FindAll(Fields, static one => !IsAlwaysImmutable(one.Info.FieldType));
-
     /// <summary>Compares the numbers, strings, times and enums in two instances' fields at once, and without boxing.</summary>
     public Func<object, object, bool> HaveEqualPrimitives => field ??= CompilePrimitiveComparison();
 
@@ -92,13 +92,23 @@ internal sealed class ValueModel
 
     public bool HasConverter { get; }
 
-    /// <summary>Whether nothing that an instance refers to, at any depth, can change.</summary>
+    /// <summary>Whether nothing but tables can change in any value that can be stored as this type, at any depth.</summary>
     public bool IsImmutable => _isImmutable.Value;
 
     public static ValueModel Of(Type type) => Models.GetOrAdd(type, static type => new ValueModel(type));
 
-    /// <summary>Returns whether a type has no derived types, and its instances are immutable.</summary>
-    public static bool IsAlwaysImmutable(Type declared) => declared.IsSealed && Of(declared).IsImmutable;
+    /// <summary>Returns the name of the property that a field backs, or else the field's name in the source.</summary>
+    public static string NameOf(FieldInfo field) =>
+        PropertyOf(field)?.Name ?? (field.Name.StartsWith('<') ? BareNameOf(field) : field.Name);
+
+    /// <summary>Returns the property that a non-public field backs, or null.</summary>
+    public static PropertyInfo? PropertyOf(FieldInfo field)
+    {
+        var name = BareNameOf(field);
+        var properties = field.IsPublic ? [] : field.DeclaringType!.GetProperties(Declared);
+        return Array.Find(properties, property => property.Name == name)
+            ?? Array.Find(properties, property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+    }
 
     /// <summary>Returns the field that holds a property's value, judging by the names that compilers and people use.</summary>
     public static FieldInfo? BackingFieldOf(PropertyInfo property) => Array.Find(
@@ -109,13 +119,6 @@ internal sealed class ValueModel
     public static bool IsIgnored(MemberInfo member) => member.GetCustomAttributes().Any(static attribute =>
         attribute is JsonIgnoreAttribute { Condition: JsonIgnoreCondition.Always } or NonSerializedAttribute
             or Newtonsoft.Json.JsonIgnoreAttribute or System.Runtime.Serialization.IgnoreDataMemberAttribute);
-
-    /// <summary>
-    /// Returns whether every value that a member of a type can store is immutable. An instance of an undeclared derived type
-    /// cannot be stored.
-    /// </summary>
-    public static bool HoldsOnlyImmutable(Type declared) =>
-        declared.IsSealed ? Of(declared).IsImmutable : HoldsOnlyImmutable(declared, []);
 
     /// <summary>
     /// Returns whether a value is a member of a class that serves as an enum, which programs compare by reference. A single
@@ -131,8 +134,14 @@ internal sealed class ValueModel
     private static bool HoldsOnlyImmutable(Type declared, HashSet<Type> visited)
     {
         Type[] derived = [.. JsonContract.DerivedTypes(declared)];
-        var isOpen = declared == typeof(object) || declared.IsPointer || (declared.IsAbstract && derived is []);
-        return !isOpen && derived.Prepend(declared).All(type => Of(type).IsDeeplyImmutable(visited));
+
+        // Only a converter can store an instance of an undeclared derived type.
+        var isOpen = declared == typeof(object) || declared.IsPointer || (declared.IsAbstract && derived is [])
+            || (!declared.IsSealed && Of(declared).HasConverter);
+
+        // Behind an interface, a struct is changed in its box.
+        var hasMutableBox = derived.Any(static type => type.IsValueType && Of(type).Fields.Any(static one => one.IsMutable));
+        return !isOpen && !hasMutableBox && derived.Prepend(declared).All(type => Of(type).IsDeeplyImmutable(visited));
     }
 
     private static bool IsPrimitive(Type type) =>
@@ -150,12 +159,12 @@ internal sealed class ValueModel
 
     private static IEnumerable<FieldModel> FieldsOf(Type level) => level.GetFields(Declared).Select(static field =>
     {
-        var property = field.IsPublic ? null : PropertyOf(field);
+        var property = PropertyOf(field);
         var isGenerated = field.IsDefined(typeof(CompilerGeneratedAttribute)) || field.Name.EndsWith('@');
         var isIncluded = field.IsDefined(typeof(JsonIncludeAttribute));
         return new FieldModel(
             field,
-            property?.Name ?? (field.Name.StartsWith('<') ? BareNameOf(field) : field.Name),
+            NameOf(field),
             IsIgnored: !isIncluded && (IsIgnored(field) || (property is not null && IsIgnored(property))),
             HasConverter: field.IsDefined(typeof(JsonConverterAttribute))
                 || property?.IsDefined(typeof(JsonConverterAttribute)) == true,
@@ -164,14 +173,6 @@ internal sealed class ValueModel
             // F# does not mark the fields of its immutable records as read-only.
             IsMutable: !field.IsInitOnly && !(field.Name.EndsWith('@') && property is { CanWrite: false }));
     });
-
-    private static PropertyInfo? PropertyOf(FieldInfo field)
-    {
-        var name = BareNameOf(field);
-        var properties = field.DeclaringType!.GetProperties(Declared);
-        return Array.Find(properties, property => property.Name == name)
-            ?? Array.Find(properties, property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
-    }
 
     /// <summary>C# writes <c>&lt;Name&gt;k__BackingField</c>, F# <c>Name@</c>, and Visual Basic <c>_Name</c>.</summary>
     private static string BareNameOf(FieldInfo field) => field.Name.StartsWith('<')
@@ -207,9 +208,14 @@ internal sealed class ValueModel
     /// <param name="visited">The types that are being examined. A recursive type is immutable if all else in it is.</param>
     private bool IsDeeplyImmutable(HashSet<Type> visited)
     {
-        if (IsScalar || !visited.Add(Type))
+        if (IsScalar)
         {
-            return !Type.IsAssignableTo(typeof(JsonNode)) && Type != typeof(JsonDocument);
+            return Type.IsValueType || Type == typeof(string) || Type == typeof(Uri) || Type == typeof(Version);
+        }
+
+        if (!visited.Add(Type))
+        {
+            return true;
         }
 
         if (Collection is not null && (IsFramework || Type.BaseType != typeof(object)))
@@ -218,6 +224,7 @@ internal sealed class ValueModel
         }
 
         return !IsMutable && !Type.IsAssignableTo(typeof(Delegate))
-            && Array.TrueForAll(Fields, field => HoldsOnlyImmutable(field.Info.FieldType, visited));
+            && Array.TrueForAll(Fields, field => field.IsTable || HoldsOnlyImmutable(field.Info.FieldType, visited))
+            && !Array.Exists(Fields, static field => field.HasConverter && !field.Info.FieldType.IsSealed);
     }
 }

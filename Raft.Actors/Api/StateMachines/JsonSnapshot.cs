@@ -21,12 +21,7 @@ internal static class JsonSnapshot
     [field: ThreadStatic]
     internal static int CapturesOnThisThread { get; private set; }
 
-    /// <summary>Captures the state, so that later commands may modify it.</summary>
-    /// <remarks>
-    /// The state is copied, and serialized in the background. A state that holds something that cannot be copied, such as a lazy
-    /// sequence or a class derived from a .NET collection, is serialized at once, while commands wait. The JSON is read back and
-    /// compared with the state before its first block is returned.
-    /// </remarks>
+    /// <summary>Serializes and verifies the state at once, so that later commands may modify it.</summary>
     /// <typeparam name="TState">The type of the state.</typeparam>
     /// <param name="state">The state, which must be read back from JSON as it was written.</param>
     /// <returns>
@@ -34,8 +29,7 @@ internal static class JsonSnapshot
     /// but not in lists and arrays, so sort a set before copying it into a list.
     /// </returns>
     /// <exception cref="NotSupportedException">
-    /// The state would not be read back as it was written; the message names the member. Either this method or
-    /// <see cref="IStateMachineSnapshot.Blocks"/> throws it, so the snapshot never replaces the log or becomes a backup.
+    /// The state would not be read back as it was written; the message names the member.
     /// </exception>
     public static IStateMachineSnapshot Of<TState>(TState state)
         where TState : notnull
@@ -44,32 +38,15 @@ internal static class JsonSnapshot
         try
         {
             _ = JsonShape.Of<TState>();
+            return new View<TState>(JsonContract.States.WriteVerified(state, typeof(TState)).Json);
+        }
+        catch (RoundTripException cause)
+        {
+            throw Refuse(cause);
         }
         catch (Exception cause) when (cause is NotSupportedException or InvalidOperationException)
         {
             throw Refuse(new RoundTripException(cause.Message, cause));
-        }
-
-        if (ValueCopier.TryCopy(state) is { } copy)
-        {
-            // A hash needs no verification, and replicas that cannot take a snapshot should still be compared.
-            return new View<TState>(new(() => Serialize(copy, isVerified: true)), () => Serialize(copy, isVerified: false));
-        }
-
-        var json = Serialize(state, isVerified: true);
-        return new View<TState>(new(json), () => json);
-
-        static byte[] Serialize(object value, bool isVerified)
-        {
-            try
-            {
-                var contract = JsonContract.States;
-                return isVerified ? contract.WriteVerified(value, typeof(TState)).Json : contract.Write(value, typeof(TState));
-            }
-            catch (RoundTripException cause)
-            {
-                throw Refuse(cause);
-            }
         }
 
         static NotSupportedException Refuse(RoundTripException cause) => new(cause.StateMessage, cause);
@@ -99,13 +76,13 @@ internal static class JsonSnapshot
         }
     }
 
-    private sealed class View<TState>(Lazy<byte[]> verified, Func<byte[]> serialize) : ICanonicalSnapshot
+    private sealed class View<TState>(byte[] json) : ICanonicalSnapshot
     {
         public string Format => JsonDigest.FormatOf<TState>();
 
-        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => StreamSnapshot.BlocksOf(verified.Value);
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => StreamSnapshot.BlocksOf(json);
 
-        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => JsonDigest.BlocksOf<TState>(serialize());
+        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => JsonDigest.BlocksOf<TState>(json);
 
         public void Dispose()
         {

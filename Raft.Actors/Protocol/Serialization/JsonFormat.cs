@@ -104,9 +104,8 @@ internal sealed class JsonFormat : IObjectFormat
             : FindListed(actual) ?? (isResult ? FindComposite(actual) : null);
         try
         {
-            var unknownBefore = UnknownMembers.Count;
             var (json, copy) = Contract.WriteVerified(value, type?.Type ?? throw PayloadException.NotListed(actual), isResult);
-            var isFullyKnown = !isResult && UnknownMembers.Count == unknownBefore && !type.HasConvertedEnum;
+            var isFullyKnown = !isResult && JsonUsage.FindUnreadable(json, type.Shape) is null;
             return (type.ToPayload(json, maxBytes), copy, isFullyKnown);
         }
         catch (RoundTripException cause)
@@ -137,21 +136,16 @@ internal sealed class JsonFormat : IObjectFormat
         var name = NameIn(bytes);
         var type = Find(name) ?? throw PayloadException.NotListed(Text(name));
         object value;
-        bool isFullyKnown;
         try
         {
-            value = Contract.Read(bytes[type.Prefix.Length..], type.Type, out isFullyKnown);
+            value = Contract.Read(bytes[type.Prefix.Length..], type.Type);
         }
         catch (Exception cause)
         {
             throw Mismatch(type, cause);
         }
 
-        if (!isFullyKnown || type.HasConvertedEnum)
-        {
-            RequireKnownMembers(bytes);
-        }
-
+        RequireKnownMembers(bytes);
         return value;
     }
 
@@ -322,18 +316,12 @@ internal sealed class JsonFormat : IObjectFormat
     /// <param name="HasDerived">Whether instances may contain a type discriminator.</param>
     private sealed record JsonType(Type Type, CarriedType Element, bool HasDerived)
     {
-        private readonly Lazy<bool> _hasConvertedEnum =
-            new(() => JsonShape.Build(Contract.GetTypeInfo(Type), []).HasConvertedEnum());
-
         /// <summary>The type's name in payloads.</summary>
         public string Name { get; } = JsonContract.NameOf(Type);
 
         public byte[] Prefix => field ??= [.. Encoding.UTF8.GetBytes(Name), NameSeparator];
 
-        public JsonShape Shape => field ??= JsonShape.Build(Contract.GetTypeInfo(Type), []);
-
-        /// <summary>Whether it contains an enum whose values <see cref="UnknownMembers"/> does not count.</summary>
-        public bool HasConvertedEnum => _hasConvertedEnum.Value;
+        public JsonShape Shape => Contract.ShapeOf(Type);
 
         public byte[] ToPayload(byte[] json, int maxBytes)
         {

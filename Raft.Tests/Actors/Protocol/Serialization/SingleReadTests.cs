@@ -26,19 +26,16 @@ public sealed class SingleReadTests
     }
 
     [Theory]
-    [InlineData("""{"Size":1,"Lines":[{"Count":2}],"Stock":{"1":3},"Pair":{"Item1":1}}""", true, true)]
-    [InlineData("""{"Extra":0}""", false, true)]
-    [InlineData("""{"Extra":1}""", false, false)]
-    [InlineData("""{"@unknown":{"a":1}}""", false, false)]
-    [InlineData("""{"Lines":[{"Extra":1}]}""", false, false)]
-    [InlineData("""{"Pair":{"Item3":1}}""", false, false)]
-    [InlineData("""{"Size":7}""", false, false)]
-    [InlineData("""{"Stock":{"7":3}}""", false, false)]
-    public void Only_a_command_with_an_unknown_member_is_scanned(string json, bool isFullyKnown, bool isAccepted)
+    [InlineData("""{"Size":1,"Lines":[{"Count":2}],"Stock":{"1":3},"Pair":{"Item1":1}}""", true)]
+    [InlineData("""{"Extra":0}""", true)]
+    [InlineData("""{"Extra":1}""", false)]
+    [InlineData("""{"@unknown":{"a":1}}""", false)]
+    [InlineData("""{"Lines":[{"Extra":1}]}""", false)]
+    [InlineData("""{"Pair":{"Item3":1}}""", false)]
+    [InlineData("""{"Size":7}""", false)]
+    [InlineData("""{"Stock":{"7":3}}""", false)]
+    public void Command_is_refused_only_if_an_unknown_member_holds_data(string json, bool isAccepted)
     {
-        JsonContract.Payloads.Read(Encoding.UTF8.GetBytes(json), typeof(Order), out var wasFullyKnown);
-
-        Assert.Equal(isFullyKnown, wasFullyKnown);
         Assert.Equal(isAccepted, Record.Exception(() => Codec.Decode(PayloadOf<Order>(json))) is not PayloadException);
     }
 

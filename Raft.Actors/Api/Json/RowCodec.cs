@@ -1,0 +1,115 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+using System.Text.Json;
+
+namespace Raft.Actors.Api.Json;
+
+/// <summary>Encodes and decodes the rows of one type, which any release may have written. Thread-safe.</summary>
+internal sealed class RowCodec
+{
+    private static readonly ConcurrentDictionary<(Type Type, bool IsRoot), RowCodec> Codecs = [];
+
+    private readonly Type _type;
+    private readonly JsonContract _contract;
+
+    private RowCodec(Type type, bool isRoot)
+    {
+        _type = type;
+        var hasTables = isRoot && ValueModel.Of(type).Fields.Any(static field => field.IsTable);
+        _contract = hasTables ? JsonContract.ForRoot(type) : JsonContract.States;
+        try
+        {
+            _contract.Require(type);
+            if (TableMembers.FindMisplaced(Shape, hasTables) is { } member)
+            {
+                throw new NotSupportedException($"'{type}' cannot be stored because of '{member}': {TableMembers.Misplaced}");
+            }
+        }
+        catch (InvalidOperationException cause)
+        {
+            // System.Text.Json reports contradictory attributes and duplicate names in this way.
+            throw new NotSupportedException($"'{type}' cannot be stored: {cause.Message}", cause);
+        }
+    }
+
+    /// <summary>Whether a value certainly cannot change in place, at any depth. A root's tables do not count.</summary>
+    public bool IsImmutable => ValueModel.Of(_type).IsImmutable;
+
+    private JsonShape Shape => _contract.ShapeOf(_type);
+
+    /// <summary>Returns the codec of a table's rows.</summary>
+    /// <exception cref="NotSupportedException">No value of the type can be stored, or it contains a table.</exception>
+    public static RowCodec Of(Type type) => Codecs.GetOrAdd((type, false), Create);
+
+    /// <summary>Returns the codec of a state, whose own tables are neither written, read nor compared.</summary>
+    /// <exception cref="NotSupportedException">No value of the type can be stored, or it has a nested table.</exception>
+    public static RowCodec OfRoot(Type type) => Codecs.GetOrAdd((type, true), Create);
+
+    /// <summary>Returns the stored name of a field, or of the property that it backs.</summary>
+    public static string StoredNameOf(FieldInfo field)
+    {
+        var member = (MemberInfo?)ValueModel.PropertyOf(field) ?? field;
+        return field.GetCustomAttribute<PayloadNameAttribute>()?.Name
+            ?? JsonRules.FindPayloadName(member, field.ReflectedType!)
+            ?? ValueModel.NameOf(field);
+    }
+
+    /// <summary>Decodes a row, and ignores the properties that this release lacks.</summary>
+    /// <exception cref="JsonException">
+    /// The row has a derived type or an enum member that this release lacks, or a property of another type.
+    /// </exception>
+    public object Read(ReadOnlySpan<byte> json)
+    {
+        try
+        {
+            var value = _contract.Read(json, _type);
+            return JsonUsage.FindUnreadable(json, Shape) is { } reason ? throw new JsonException(reason) : value;
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            var (member, reason) = JsonContract.Locate(cause, _type);
+            throw new JsonException(
+                $"this release cannot read a stored '{member}' ({reason}); roll back to the release that wrote it, or keep the "
+                + "old type and convert its rows with Migrate",
+                cause);
+        }
+    }
+
+    /// <summary>Encodes a new row, and verifies that <see cref="Read"/> returns an equal value.</summary>
+    /// <exception cref="RoundTripException">It does not. The message names the member, and the remedy.</exception>
+    public byte[] Write(object value) => Verify(value, _contract.Write(value, _type));
+
+    /// <summary>Encodes a value that replaces a row, and keeps the row's properties that this release lacks.</summary>
+    /// <returns>The new row, or null if the value is what this release reads from the stored one.</returns>
+    /// <exception cref="RoundTripException">The value cannot be stored, or an unknown property cannot be kept.</exception>
+    /// <exception cref="JsonException">This release cannot read the stored row.</exception>
+    public byte[]? Rewrite(object value, ReadOnlySpan<byte> stored)
+    {
+        var previous = Read(stored);
+        var json = _contract.Write(value, _type);
+        var previousJson = stored.SequenceEqual(json) ? json : _contract.Write(previous, _type);
+
+        // The JSON shows neither private fields nor which objects are shared.
+        if (json.AsSpan().SequenceEqual(previousJson) && _contract.IsKeptIn(value, previous, _type)
+            && (!JsonEnvelope.HasSharedValue(stored) || _contract.IsKeptIn(previous, value, _type)))
+        {
+            return null;
+        }
+
+        json = Verify(value, json);
+        return JsonUsage.FindLost(stored, Shape) is { } lost ? throw new RoundTripException(lost.DescribeUnknown()) : json;
+    }
+
+    /// <summary>Returns a property that holds data although this release lacks it, as <c>Type.Name</c>, or null.</summary>
+    public string? FindUnknown(ReadOnlySpan<byte> stored) => JsonUsage.FindLost(stored, Shape)?.ToString();
+
+    private static RowCodec Create((Type Type, bool IsRoot) key) => new(key.Type, key.IsRoot);
+
+    private byte[] Verify(object value, byte[] json)
+    {
+        var verified = _contract.Verify(value, _type, json).Json;
+        return JsonUsage.FindUnreadable(verified, Shape) is { } reason
+            ? throw new RoundTripException($"'{_type.Name}' cannot be read back: {reason}; declare it")
+            : verified;
+    }
+}
