@@ -30,7 +30,7 @@ internal sealed class JsonContract
 
     private readonly JsonSerializerOptions _plain;
 
-    // Slower, and less precise in its errors, so it is used only for a value that has shared objects.
+    // Slower, and less precise in its errors, so it is used only for a value that has shared objects or static instances.
     private readonly Lazy<JsonSerializerOptions> _sharing;
 
     private readonly bool _isState;
@@ -60,6 +60,12 @@ internal sealed class JsonContract
         typeof(uint), typeof(long), typeof(ulong), typeof(float), typeof(double), typeof(decimal), typeof(Guid), typeof(DateTime),
         typeof(DateTimeOffset), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan),
     ];
+
+    public static void ClearCache()
+    {
+        Implementations.Clear();
+        Shapes.Clear();
+    }
 
     /// <summary>Creates a contract like <see cref="States"/> that omits the tables of one type.</summary>
     public static JsonContract ForRoot(Type root) => new(isState: true, root);
@@ -175,9 +181,13 @@ internal sealed class JsonContract
     /// <exception cref="JsonException">The JSON is null or malformed, or does not match the type.</exception>
     public object Read(ReadOnlySpan<byte> json, Type type)
     {
-        using var shared = JsonEnvelope.HasSharedValue(json) ? new SharedObjects(shared: null) : null;
-        var options = shared is null ? _plain : _sharing.Value;
-        return Deserialize(json, options.GetTypeInfo(type));
+        if (!JsonEnvelope.HasSharedValue(json) && !ShapeOf(type).HasStaticInstances)
+        {
+            return Deserialize(json, GetTypeInfo(type));
+        }
+
+        using var scope = new SharedObjects(shared: null);
+        return StaticInstances.Resolve(Deserialize(json, _sharing.Value.GetTypeInfo(type)));
     }
 
     private static object Deserialize(ReadOnlySpan<byte> json, JsonTypeInfo info) =>
@@ -189,9 +199,10 @@ internal sealed class JsonContract
         {
             Modifiers =
             {
-                JsonRules.NameDerivedTypes, JsonRules.RejectUndeclaredDerivedTypes, JsonRules.UsePrivateMembers,
+                JsonRules.NameDerivedTypes, JsonRules.RejectUndeclaredDerivedTypes, StoredMembers.Bind,
+                _isState ? info => TableMembers.Omit(info, _root) : StoredMembers.AddFieldsOfStruct,
                 JsonRules.UseStoredNames, JsonRules.KeepInitialComparers, JsonRules.IgnoreNumberFormats,
-                info => TableMembers.Omit(info, _root), info => MissingProperties.Allow(info, keepsNulls: _isState),
+                info => MissingProperties.Allow(info, keepsNulls: _isState), JsonRules.RequireKeyAndValue,
             },
         };
         if (allowsSharing)
@@ -220,7 +231,7 @@ internal sealed class JsonContract
 
     private static Type[] FindImplementations(Type type) =>
     [
-        .. type.Assembly.GetTypes()
+        .. ValueModel.LoadableTypesOf(type.Assembly)
             .Where(static candidate => !candidate.IsAbstract && !candidate.IsByRefLike && !candidate.Name.StartsWith('<'))
             .Select(candidate => candidate.IsGenericTypeDefinition ? CloseLike(candidate, type) : candidate)
             .OfType<Type>()
@@ -262,9 +273,10 @@ internal sealed class JsonContract
             // The serializer's own advice for a cycle names an option that applications cannot set here.
             var isTooDeep = cause.Message.Contains("object cycle", StringComparison.Ordinal);
             var reason = isTooDeep && cause is JsonException { Path: { } path }
-                ? $"it has a cycle or more than 64 levels at {path}; keep a key instead of a reference, or add [JsonIgnore]"
+                ? $"it has a cycle or more than 64 levels at {path}; keep a key instead of a reference, or add [NotStored]"
                 : cause.Message;
-            throw new RoundTripException($"failed to serialize an object of type '{info.Type}': {reason}", cause);
+            var advice = PayloadConverters.AdviceFor(info.Type);
+            throw new RoundTripException($"failed to serialize an object of type '{info.Type}': {reason}{advice}", cause);
         }
     }
 
@@ -278,7 +290,7 @@ internal sealed class JsonContract
         var serialized = info.Properties.Select(static property => property.AssociatedParameter?.Name).ToHashSet();
         if (info.ConstructorAttributeProvider is not ConstructorInfo constructor)
         {
-            return "it needs one public constructor, or one with [JsonConstructor]";
+            return "it needs one public constructor, or one with [JsonConstructor], or a parameterless one, which may be private";
         }
 
         if (constructor.GetParameters().FirstOrDefault(parameter => !serialized.Contains(parameter.Name)) is { } unmatched)
@@ -301,12 +313,16 @@ internal sealed class JsonContract
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
             var (member, reason) = Locate(cause, type);
-            throw new RoundTripException($"'{member}' cannot be read back: {reason}", cause);
+            throw new RoundTripException($"'{member}' cannot be read back: {reason}{PayloadConverters.AdviceFor(type)}", cause);
         }
 
-        return difference is null
-            ? copy
-            : throw new RoundTripException($"'{type.Name}{difference.Path}' {difference.Change}; {difference.Remedy}");
+        if (difference is null)
+        {
+            return copy;
+        }
+
+        var advice = difference.Owner is { } owner ? PayloadConverters.AdviceFor(owner) : null;
+        throw new RoundTripException($"'{type.Name}{difference.Path}' {difference.Change}; {difference.Remedy}{advice}");
     }
 
     private string? FindTypeProblem(Type type)
@@ -344,7 +360,7 @@ internal sealed class JsonContract
 
         if (!type.IsAbstract)
         {
-            return FindConstructorProblem(info);
+            return FindConstructorProblem(info) is { } problem ? problem + PayloadConverters.AdviceFor(type) : null;
         }
 
         return info.PolymorphismOptions is null

@@ -141,7 +141,8 @@ internal sealed class JsonDefaults
     private byte[] Serialize(JsonPropertyInfo property, object? value) =>
         JsonSerializer.SerializeToUtf8Bytes(value, _contracts.GetOrAdd(property, ContractOf));
 
-    private static JsonTypeInfo ContractOf(JsonPropertyInfo property)
+    /// <summary>Returns the contract of a property's values, with the property's own converter.</summary>
+    public static JsonTypeInfo ContractOf(JsonPropertyInfo property)
     {
         var options = property.Options;
         if (SharedObjects.OwnConverterOf(property) is { } converter)

@@ -1,4 +1,4 @@
-using System.Globalization;
+using System.Diagnostics;
 using System.Reflection;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -80,26 +80,19 @@ internal static class JsonRules
         return attributes.FirstOrDefault()?.Name;
     }
 
-    /// <summary>Uses private constructors, private setters, and the fields behind get-only properties.</summary>
-    public static void UsePrivateMembers(JsonTypeInfo info)
+    /// <summary>Requires both parts of a pair. Otherwise a stored list would be read as a dictionary with empty keys.</summary>
+    public static void RequireKeyAndValue(JsonTypeInfo info)
     {
-        if (info.Kind != JsonTypeInfoKind.Object || JsonContract.IsFrameworkType(info.Type))
+        if (!info.Type.IsGenericType || info.Type.GetGenericTypeDefinition() != typeof(KeyValuePair<,>))
         {
             return;
         }
 
-        if (info is { CreateObject: null, ConstructorAttributeProvider: null, Type.IsAbstract: false }
-            && info.Type.GetConstructor(Instance, []) is { } constructor)
+        foreach (var property in info.Properties)
         {
-            info.CreateObject = () => constructor.Invoke(BindingFlags.DoNotWrapExceptions, binder: null, [], culture: null);
-        }
-
-        // Populating would add the stored items to those of the initializer.
-        info.PreferredPropertyObjectCreationHandling = null;
-        foreach (var property in info.Properties.Where(static property => property.Get is not null))
-        {
-            property.ObjectCreationHandling = null;
-            property.Set ??= SetterOf(property, info);
+            // The serializer demands a setter of a required property, but passes the value to the constructor.
+            property.Set = static (_, _) => throw new UnreachableException();
+            property.IsRequired = true;
         }
     }
 
@@ -140,39 +133,5 @@ internal static class JsonRules
                 property.NumberHandling = null;
             }
         }
-    }
-
-    private static Action<object, object?>? SetterOf(JsonPropertyInfo property, JsonTypeInfo owner)
-    {
-        if (property.AttributeProvider is PropertyInfo { SetMethod: { } setter })
-        {
-            return (target, value) =>
-                setter.Invoke(target, BindingFlags.DoNotWrapExceptions, binder: null, [value], CultureInfo.InvariantCulture);
-        }
-
-        if (property.AttributeProvider is not PropertyInfo getOnly)
-        {
-            return property.AttributeProvider is FieldInfo readOnly ? readOnly.SetValue : null;
-        }
-
-        // A property that only exposes an ignored or a stored field is computed.
-        if (ValueModel.BackingFieldOf(getOnly) is not { } field || ValueModel.IsIgnored(field)
-            || owner.Properties.Any(other => field.Equals(other.AttributeProvider)))
-        {
-            return null;
-        }
-
-        // The property may expose the field's collection through an interface, which is read as another collection.
-        var model = field.FieldType == property.PropertyType ? null : CollectionModel.Of(field.FieldType);
-        return (target, value) =>
-        {
-            if (model is { CanBuild: true } && value is not null && !field.FieldType.IsInstanceOfType(value))
-            {
-                var comparer = field.GetValue(target) is { } initial ? model.ComparerOf(initial) : model.ImpliedComparer;
-                value = model.Build(CollectionModel.Of(value.GetType())!.ItemsOf(value), comparer);
-            }
-
-            field.SetValue(target, value);
-        };
     }
 }

@@ -57,11 +57,17 @@ internal sealed class JsonShape
     // The properties that may be omitted at their default value. Omitting one yields different JSON for the same state, so
     // this set is part of the fingerprint.
     private readonly HashSet<string> _omittable = [];
+    private readonly Lazy<JsonTypeInfo>? _converted;
     private readonly Lazy<bool> _hasEnum;
+    private readonly Lazy<bool> _hasStaticInstances;
 
-    private JsonShape(JsonShapeKind kind)
+    private JsonShape(JsonShapeKind kind, Lazy<JsonTypeInfo>? converted = null)
     {
+        _converted = converted;
         _hasEnum = new(() => FindReachable().Keys.Any(static shape => shape.Enum is not null));
+        _hasStaticInstances = new(
+            () => FindReachable().Keys.Any(static shape => ValueModel.Of(shape.Type).StaticInstances.CanResolve),
+            LazyThreadSafetyMode.PublicationOnly);
         Kind = kind;
         Key = Opaque ?? this;
         Element = Opaque ?? this;
@@ -108,6 +114,12 @@ internal sealed class JsonShape
     /// <summary>Whether a value may contain an application's enum, at any depth.</summary>
     public bool HasEnum => _hasEnum.Value;
 
+    /// <summary>Whether a value may contain an object that is read as one of its <see cref="StaticInstances"/>.</summary>
+    public bool HasStaticInstances => _hasStaticInstances.Value;
+
+    /// <summary>The contract of a value that the application's converter writes; null for any other.</summary>
+    public JsonTypeInfo? Converted => _converted?.Value;
+
     private IEnumerable<(string Label, JsonShape Shape)> Children => Properties
         .Select(property => ($"{(_omittable.Contains(property.Key) ? '?' : '.')}{property.Key}", property.Value))
         .Concat(Derived.Select(static derived => ($"${derived.Key}", derived.Value)))
@@ -146,11 +158,12 @@ internal sealed class JsonShape
             { IsDictionary: true, ItemType.GenericTypeArguments: var pair } => (pair[0], pair[1]),
             var sequence => (null, sequence.ItemType),
         };
-        shape = shapes[info.Type] = new JsonShape(KindOf(info, key, element))
+        var isConverted = info.Kind == JsonTypeInfoKind.None && ValueModel.Of(info.Type).HasConverter;
+        shape = shapes[info.Type] = new JsonShape(KindOf(info, key, element), isConverted ? new(info) : null)
         {
             Type = info.Type,
             Enum = hasMembers ? new EnumShape(info.Type) : null,
-            RemovedProperties = [.. info.Type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static one => one.Name)],
+            RemovedProperties = RemovedFrom(info.Type),
             KeepsUnknownProperties = info.Properties.Any(static property => property.IsExtensionData),
         };
         shape.Key = key is null ? Opaque : ShapeOf(key);
@@ -166,7 +179,8 @@ internal sealed class JsonShape
         // Extension data is left out: a replica has it only if it restored a snapshot of another release.
         foreach (var property in JsonDefaults.DeclaredProperties(info).Where(static property => !property.IsExtensionData))
         {
-            shape.Properties[property.Name] = property.CustomConverter is null ? ShapeOf(property.PropertyType) : Opaque;
+            shape.Properties[property.Name] =
+                property.CustomConverter is null ? ShapeOf(property.PropertyType) : OfConverted(property);
             if (property.AttributeProvider?.IsDefined(typeof(JsonIgnoreAttribute), inherit: true) == true)
             {
                 shape._omittable.Add(property.Name);
@@ -190,6 +204,16 @@ internal sealed class JsonShape
     /// <summary>Returns the shapes inside this one, at any depth. A recursive shape is among them.</summary>
     public IEnumerable<JsonShape> FindNested() =>
         FindReachable().Values.SelectMany(static children => children).Select(static child => child.Shape).Distinct();
+
+    private static HashSet<string> RemovedFrom(Type type) =>
+        [.. type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static one => one.Name)];
+
+    private static JsonShape OfConverted(JsonPropertyInfo property) =>
+        new(JsonShapeKind.Opaque, new(() => JsonDefaults.ContractOf(property)))
+        {
+            Type = property.PropertyType,
+            RemovedProperties = RemovedFrom(property.PropertyType),
+        };
 
     private static JsonShapeKind KindOf(JsonTypeInfo info, Type? key, Type? element) => info.Kind switch
     {

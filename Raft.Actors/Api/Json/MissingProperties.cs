@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Raft.Actors.Api.Json;
@@ -29,6 +30,9 @@ internal static class MissingProperties
         {
             return;
         }
+
+        // An attribute that makes HTTP strict must not end a rollback.
+        info.UnmappedMemberHandling = JsonUnmappedMemberHandling.Skip;
 
         // Computed properties do not need to be stored in the log.
         for (var i = info.Properties.Count - 1; i >= 0; i--)

@@ -18,6 +18,11 @@ internal sealed class PayloadConverters : JsonConverterFactory
     public static bool Exists(Type type) => type.IsDefined(typeof(JsonConverterAttribute), inherit: false)
         || Find(type) is not null || (type.BaseType is { } parent && parent != typeof(object) && Exists(parent));
 
+    /// <summary>Returns the end of an error message, for a type that may belong to a library.</summary>
+    public static string AdviceFor(Type type) =>
+        $" (if you cannot change the type, write a class MyConverter : JsonConverter<{SourceNameOf(type)}>, and register it with "
+        + "[assembly: PayloadConverter(typeof(MyConverter))])";
+
     public override bool CanConvert(Type typeToConvert) => Find(typeToConvert) is not null;
 
     public override JsonConverter? CreateConverter(Type typeToConvert, JsonSerializerOptions options)
@@ -25,6 +30,10 @@ internal sealed class PayloadConverters : JsonConverterFactory
         var converter = Find(typeToConvert);
         return converter is JsonConverterFactory factory ? factory.CreateConverter(typeToConvert, options) : converter;
     }
+
+    private static string SourceNameOf(Type type) => type.IsConstructedGenericType
+        ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GenericTypeArguments.Select(SourceNameOf))}>"
+        : type.Name;
 
     private static JsonConverter? Find(Type type)
     {

@@ -2,7 +2,7 @@ namespace Raft;
 
 /// <summary>
 /// Declares that a type no longer has a property, and that its stored values may be discarded. Without this declaration, a
-/// server refuses a command or snapshot in which an unknown property holds data, because it may belong to a newer release.
+/// row keeps an unknown property, and a command in which one holds data is refused, because it may belong to a newer release.
 /// </summary>
 /// <param name="name">The property's name in JSON. It is case-sensitive, and must never be used for another property.</param>
 /// <example>

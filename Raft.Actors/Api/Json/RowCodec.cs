@@ -97,7 +97,14 @@ internal sealed class RowCodec
         }
 
         json = Verify(value, json);
-        return JsonUsage.FindLost(stored, Shape) is { } lost ? throw new RoundTripException(lost.DescribeUnknown()) : json;
+        if (stored.SequenceEqual(previousJson) || CarryOver.Merge(stored, json, Shape, _contract) is not { } merged)
+        {
+            return json;
+        }
+
+        return _contract.IsKeptIn(value, Read(merged), _type) ? merged : throw new RoundTripException(
+            $"'{_type.Name}' is read back with another value once the properties that this release lacks are carried over; run "
+            + "the release that wrote the row");
     }
 
     /// <summary>Returns a property that holds data although this release lacks it, as <c>Type.Name</c>, or null.</summary>
@@ -109,7 +116,7 @@ internal sealed class RowCodec
     {
         var verified = _contract.Verify(value, _type, json).Json;
         return JsonUsage.FindUnreadable(verified, Shape) is { } reason
-            ? throw new RoundTripException($"'{_type.Name}' cannot be read back: {reason}; declare it")
+            ? throw new RoundTripException($"'{_type.Name}' cannot be stored: {reason}; declare it, or supply a converter")
             : verified;
     }
 }

@@ -7,9 +7,11 @@ namespace Raft.Actors.Api.Json;
 /// <summary>
 /// Keeps an object that several members refer to as one object, while this thread writes or reads one value. Every occurrence
 /// is written in full, with the same id, so that a release that removes one of the members can still read the others.
+/// Objects that are shared with static members are resolved here too (<see cref="StaticInstances"/>).
 /// </summary>
 /// <remarks>
-/// <c>ReferenceHandler.Preserve</c> supports neither constructor parameters, nor arrays, nor immutable collections.
+/// <c>ReferenceHandler.Preserve</c> supports neither constructor parameters, nor arrays, nor immutable collections. The scope
+/// belongs to the thread, because System.Text.Json gives a converter no state per call.
 /// </remarks>
 internal sealed class SharedObjects : IDisposable
 {
@@ -90,14 +92,15 @@ internal sealed class SharedObjects : IDisposable
     public void Dispose() => _current = _outer;
 
     /// <summary>Arbitrary JSON is left alone, because it may look like an envelope.</summary>
-    private static bool CanBeShared(Type type) => !type.IsValueType && type != typeof(object) && !ValueModel.Of(type).IsScalar
+    public static bool CanBeShared(Type type) => !type.IsValueType && type != typeof(object) && !ValueModel.Of(type).IsScalar
         && !CollectionConverters.MayBeExtensionData(type);
 
     private static T ReadNested<T>(ref Utf8JsonReader reader, JsonTypeInfo<T> info)
     {
         try
         {
-            return JsonSerializer.Deserialize(ref reader, info)!;
+            var value = JsonSerializer.Deserialize(ref reader, info)!;
+            return typeof(T).IsValueType || value is null || _current is null ? value : (T)StaticInstances.Resolve(value);
         }
         catch (JsonException cause)
         {

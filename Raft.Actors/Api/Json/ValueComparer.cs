@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
@@ -10,6 +11,9 @@ namespace Raft.Actors.Api.Json;
 /// <param name="Remedy">How to store the member in the library's JSON.</param>
 internal sealed record ValueDifference(string Path, string Change, string Remedy)
 {
+    /// <summary>The declared type of the innermost object around the member that is not one of .NET's, or null.</summary>
+    public Type? Owner { get; init; }
+
     public ValueDifference Under(string parent) => this with { Path = parent + Path };
 }
 
@@ -28,7 +32,7 @@ internal sealed class ValueComparer
     private const int HashDepth = 6;
 
     private const string StoreIt =
-        "give it a public property or [JsonInclude], supply a converter that keeps it, or add [JsonIgnore] if it is not needed";
+        "give it a public property or [JsonInclude], supply a converter that keeps it, or add [NotStored] if it is not needed";
 
     // Maps each written object that has an identity to the object that it was read as.
     private Dictionary<object, object>? _partners;
@@ -117,6 +121,28 @@ internal sealed class ValueComparer
     private static bool IsEmpty(object value) =>
         value is "" || CollectionModel.Of(value.GetType())?.ItemsOf(value).Cast<object>().Any() == false;
 
+    /// <summary>A field that only one side has set is a cache, and no difference, if the other side computes the same.</summary>
+    private static void FillIfCache(object written, object read, ValueModel model, FieldModel field)
+    {
+        var type = field.Info.FieldType;
+        var isNullable = !type.IsValueType || Nullable.GetUnderlyingType(type) is not null;
+        var unset = isNullable ? null : RuntimeHelpers.GetUninitializedObject(type);
+        var isUnsetInCopy = RuntimeHelpers.Equals(unset, field.Info.GetValue(read));
+        if (isUnsetInCopy != RuntimeHelpers.Equals(unset, field.Info.GetValue(written)))
+        {
+            model.FillCaches(isUnsetInCopy ? read : written);
+        }
+    }
+
+    /// <summary>A collection that is not stored may lose items. If it gains some, then reading has raised events again.</summary>
+    private static ValueDifference? FindRepeatedEffect(object? written, object? read) =>
+        NullIfDefault(written) is ICollection { Count: 0 } && NullIfDefault(read) is ICollection { Count: > 0 }
+            ? new(
+                string.Empty,
+                "is empty, but a constructor or a setter fills it whenever the object is read",
+                "add a parameterless constructor that has no such effect, which may be private, and make the setter private")
+            : null;
+
     /// <summary>Returns a hash that is the same for values that have no difference, and ignores order.</summary>
     private static int HashOf(object? value, int depth)
     {
@@ -139,7 +165,7 @@ internal sealed class ValueComparer
         // Hidden fields may be caches, except in .NET's own pairs and tuples.
         var isPair = model is { IsFramework: true, Type.IsGenericType: true };
         var parts = model.Collection?.ItemsOf(value).Cast<object?>()
-            ?? model.Fields.Where(field => !field.IsIgnored && (!field.IsHidden || isPair))
+            ?? model.Fields.Where(field => !field.IsIgnored && !field.IsIgnoredElsewhere && (!field.IsHidden || isPair))
                 .Select(field => field.Info.GetValue(value));
         return parts.Aggregate(0, (sum, part) => unchecked(sum + HashCode.Combine(HashOf(part, depth - 1))));
     }
@@ -189,7 +215,7 @@ internal sealed class ValueComparer
             ? CompareObjects(written, read, model, isConverted)
             : CompareCollections(written, read, model, declared, isConverted);
         _depth--;
-        return difference;
+        return difference is { Owner: null } && !model.IsFramework ? difference with { Owner = declared } : difference;
     }
 
     private ValueDifference? CompareWithNull(object? written, object? read)
@@ -242,12 +268,12 @@ internal sealed class ValueComparer
             return isConverted && model.HasOwnEquals && written.Equals(read) ? null : TypeChanged(written, read);
         }
 
-        if (!ComparesOnlyData && model.IsConstant(written))
+        if (!ComparesOnlyData && model.StaticInstances.IsLost(written, read))
         {
             return new(
                 string.Empty,
-                "is one of its type's static instances, but is read back as a new one that does not equal it",
-                "override Equals, or supply a converter that returns the static instance");
+                "is one of its type's static instances, but is read back as a new one for which == is false",
+                "make the type deeply immutable, define ==, store a copy, or supply a converter that returns the instance");
         }
 
         if (written is Delegate function)
@@ -272,13 +298,21 @@ internal sealed class ValueComparer
         var skipsHidden = isConverted && model is { HasOwnEquals: true, IsFramework: false } && written.Equals(read);
         foreach (var field in model.HaveEqualPrimitives(written, read) ? model.ComplexFields : model.Fields)
         {
-            if (field.IsIgnored || (skipsHidden && field.IsHidden) || (field.IsTable && model.Type == Root))
+            var isIgnoredBySerializer = AssumesConverters && (field.IsIgnored || field.IsIgnoredElsewhere);
+            if (isIgnoredBySerializer || (skipsHidden && field.IsHidden) || (field.IsTable && model.Type == Root))
             {
                 continue;
             }
 
             var info = field.Info;
-            var found = Compare(info.GetValue(written), info.GetValue(read), info.FieldType, isConverted || field.HasConverter);
+            if (field is { IsHidden: true, IsMutable: true, IsIgnored: false } && !model.IsFramework)
+            {
+                FillIfCache(written, read, model, field);
+            }
+
+            var found = field.IsIgnored
+                ? FindRepeatedEffect(info.GetValue(written), info.GetValue(read))
+                : Compare(info.GetValue(written), info.GetValue(read), info.FieldType, isConverted || field.HasConverter);
             if (found is not null)
             {
                 return found.Under($".{field.Name}");
@@ -406,6 +440,11 @@ internal sealed class ValueComparer
 
     /// <summary>Compares two values without recording which objects belong together.</summary>
     private bool IsEqualOnItsOwn(object? written, object? read, Type declared, bool isConverted) =>
-        new ValueComparer { ComparesOnlyData = ComparesOnlyData, CollectsDuplicates = true, _depth = _depth }
-            .Compare(written, read, declared, isConverted) is null;
+        new ValueComparer
+        {
+            ComparesOnlyData = ComparesOnlyData,
+            AssumesConverters = AssumesConverters,
+            CollectsDuplicates = true,
+            _depth = _depth,
+        }.Compare(written, read, declared, isConverted) is null;
 }

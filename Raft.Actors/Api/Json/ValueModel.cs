@@ -18,6 +18,9 @@ namespace Raft.Actors.Api.Json;
 internal sealed record FieldModel(FieldInfo Info, string Name, bool IsIgnored, bool HasConverter, bool IsHidden, bool IsMutable)
 {
     public bool IsTable { get; } = TableMembers.IsTable(Info.FieldType);
+
+    /// <summary>Whether an attribute excludes the member from other serializers, such as those of Akka.</summary>
+    public bool IsIgnoredElsewhere { get; init; }
 }
 
 /// <summary>
@@ -37,7 +40,6 @@ internal sealed class ValueModel
         typeof(Akka.Util.ISurrogated),
     ];
 
-    private readonly FieldInfo[] _constants;
     private readonly Lazy<bool> _isImmutable;
 
     private ValueModel(Type type)
@@ -59,7 +61,6 @@ internal sealed class ValueModel
         var hasMutableField = Array.Exists(Fields, static field => field.IsMutable);
         IsMutable = hasMutableField && !type.IsValueType && !JsonContract.IsFSharpType(type);
         HasIdentity = IsMutable || !(type.IsValueType || IsFramework || overridesEquals || Collection is not null);
-        _constants = HasIdentity && !overridesEquals ? [.. LevelsOf(type).SelectMany(ConstantsOf)] : [];
         HasConverter = PayloadConverters.Exists(type);
         _isImmutable = new(() => HoldsOnlyImmutable(type, []), LazyThreadSafetyMode.PublicationOnly);
     }
@@ -95,6 +96,10 @@ internal sealed class ValueModel
     /// <summary>Whether nothing but tables can change in any value that can be stored as this type, at any depth.</summary>
     public bool IsImmutable => _isImmutable.Value;
 
+    public StaticInstances StaticInstances => field ??= new(this);
+
+    public static void ClearCache() => Models.Clear();
+
     public static ValueModel Of(Type type) => Models.GetOrAdd(type, static type => new ValueModel(type));
 
     /// <summary>Returns the name of the property that a field backs, or else the field's name in the source.</summary>
@@ -115,21 +120,57 @@ internal sealed class ValueModel
         property.DeclaringType!.GetFields(Declared),
         field => PropertyOf(field)?.Name == property.Name && property.PropertyType.IsAssignableFrom(field.FieldType));
 
-    /// <summary>Returns whether an attribute excludes a member from serialization, in System.Text.Json or Json.NET.</summary>
-    public static bool IsIgnored(MemberInfo member) => member.GetCustomAttributes().Any(static attribute =>
-        attribute is JsonIgnoreAttribute { Condition: JsonIgnoreCondition.Always } or NonSerializedAttribute
-            or Newtonsoft.Json.JsonIgnoreAttribute or System.Runtime.Serialization.IgnoreDataMemberAttribute);
+    /// <summary>Returns whether the application has declared that a member, or the property it backs, may be lost.</summary>
+    public static bool IsNotStored(MemberInfo member) =>
+        member.IsDefined(typeof(NotStoredAttribute)) || member.IsDefined(typeof(NonSerializedAttribute))
+        || (member is FieldInfo field && !field.IsDefined(typeof(JsonIncludeAttribute))
+            && PropertyOf(field)?.IsDefined(typeof(NotStoredAttribute)) == true);
 
-    /// <summary>
-    /// Returns whether a value is a member of a class that serves as an enum, which programs compare by reference. A single
-    /// static instance is usually just a default.
-    /// </summary>
-    public bool IsConstant(object value) =>
-        _constants.Length > 1 && _constants.Select(static constant => constant.GetValue(null)).Contains(value);
+    /// <summary>Returns a type and its base types.</summary>
+    public static IEnumerable<Type> LevelsOf(Type type)
+    {
+        for (var level = type; level is not null; level = level.BaseType)
+        {
+            yield return level;
+        }
+    }
 
-    private static IEnumerable<FieldInfo> ConstantsOf(Type level) => level
-        .GetFields(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly)
-        .Where(field => field.IsInitOnly && field.FieldType.IsAssignableTo(level));
+    /// <summary>Returns an assembly's types, except those that need an optional assembly which is not deployed.</summary>
+    public static IEnumerable<Type> LoadableTypesOf(Assembly assembly)
+    {
+        try
+        {
+            return assembly.GetTypes();
+        }
+        catch (ReflectionTypeLoadException partial)
+        {
+            return partial.Types.OfType<Type>();
+        }
+    }
+
+    /// <summary>Uses an instance as a reader would, so that it computes the fields that it fills on first use.</summary>
+    public void FillCaches(object instance)
+    {
+        // A record's generated methods cache nothing, and would follow a cycle without end.
+        var readers = Type.GetProperties(BindingFlags.Instance | BindingFlags.Public).Select(static one => one.GetMethod)
+            .Concat([Type.GetMethod(nameof(GetHashCode), []), Type.GetMethod(nameof(ToString), [])])
+            .Where(static method => method?.GetParameters() is [] && !method.IsDefined(typeof(CompilerGeneratedAttribute)));
+        foreach (var reader in readers)
+        {
+            try
+            {
+                reader!.Invoke(instance, parameters: null);
+            }
+            catch (Exception cause) when (cause is TargetInvocationException or NotSupportedException)
+            {
+                // The getter is invalid in this state, or returns a span. The caller reports any field that still differs.
+            }
+        }
+    }
+
+    private static bool IsIgnoredElsewhere(MemberInfo? member) => member?.GetCustomAttributes().Any(static attribute =>
+        attribute is JsonIgnoreAttribute { Condition: JsonIgnoreCondition.Always }
+            or Newtonsoft.Json.JsonIgnoreAttribute or System.Runtime.Serialization.IgnoreDataMemberAttribute) == true;
 
     private static bool HoldsOnlyImmutable(Type declared, HashSet<Type> visited)
     {
@@ -149,14 +190,6 @@ internal sealed class ValueModel
         || type == typeof(string) || type == typeof(decimal) || type == typeof(Guid) || type == typeof(DateTime)
         || type == typeof(DateTimeOffset) || type == typeof(TimeSpan) || type == typeof(DateOnly) || type == typeof(TimeOnly);
 
-    private static IEnumerable<Type> LevelsOf(Type type)
-    {
-        for (var level = type; level is not null; level = level.BaseType)
-        {
-            yield return level;
-        }
-    }
-
     private static IEnumerable<FieldModel> FieldsOf(Type level) => level.GetFields(Declared).Select(static field =>
     {
         var property = PropertyOf(field);
@@ -165,13 +198,16 @@ internal sealed class ValueModel
         return new FieldModel(
             field,
             NameOf(field),
-            IsIgnored: !isIncluded && (IsIgnored(field) || (property is not null && IsIgnored(property))),
+            IsIgnored: IsNotStored(field),
             HasConverter: field.IsDefined(typeof(JsonConverterAttribute))
                 || property?.IsDefined(typeof(JsonConverterAttribute)) == true,
             IsHidden: !field.IsPublic && !isGenerated && !isIncluded,
 
             // F# does not mark the fields of its immutable records as read-only.
-            IsMutable: !field.IsInitOnly && !(field.Name.EndsWith('@') && property is { CanWrite: false }));
+            IsMutable: !field.IsInitOnly && !(field.Name.EndsWith('@') && property is { CanWrite: false }))
+        {
+            IsIgnoredElsewhere = IsIgnoredElsewhere(field) || IsIgnoredElsewhere(property),
+        };
     });
 
     /// <summary>C# writes <c>&lt;Name&gt;k__BackingField</c>, F# <c>Name@</c>, and Visual Basic <c>_Name</c>.</summary>

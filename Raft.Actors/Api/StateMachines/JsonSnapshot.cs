@@ -37,8 +37,11 @@ internal static class JsonSnapshot
         CapturesOnThisThread++;
         try
         {
-            _ = JsonShape.Of<TState>();
-            return new View<TState>(JsonContract.States.WriteVerified(state, typeof(TState)).Json);
+            var shape = JsonShape.Of<TState>();
+            var json = JsonContract.States.WriteVerified(state, typeof(TState)).Json;
+            return JsonUsage.FindLost(json, shape) is { } lost
+                ? throw new RoundTripException($"'{lost}' is written, but unknown when it is read; supply a converter")
+                : new View<TState>(json);
         }
         catch (RoundTripException cause)
         {

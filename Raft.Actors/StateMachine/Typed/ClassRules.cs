@@ -2,10 +2,11 @@ using System.Collections;
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using Raft.Actors.Api.Json;
 
 namespace Raft.Actors.StateMachine.Typed;
 
-/// <summary>Refuses the class of a typed state machine if a restart would lose something that it keeps.</summary>
+/// <summary>Refuses the class of a typed state machine if it keeps data outside of its transactions.</summary>
 internal static class ClassRules
 {
     private const BindingFlags Declared =
@@ -37,8 +38,8 @@ internal static class ClassRules
         if (handler.Method.IsDefined(typeof(AsyncStateMachineAttribute)))
         {
             throw new RaftConfigurationException(
-                $"{owner.Name}'s handler of {command.Name} is async, so it would change the state at a different time on each "
-                + "server; send a message with CommandContext.Send, and await in that message's handler");
+                $"{owner.Name}'s handler of {command.Name} is async, so it would continue after its transaction has "
+                + "ended; send a message with CommandContext.Send, and await in that message's handler");
         }
     }
 
@@ -52,33 +53,39 @@ internal static class ClassRules
 
         for (var level = type; level.Assembly != typeof(ClassRules).Assembly; level = level.BaseType!)
         {
-            if (Array.Find(level.GetFields(Declared), MayHoldState) is { } field)
+            var fields = level.GetFields(Declared);
+            if (Array.Find(fields, static field => TableMembers.IsTable(field.FieldType)) is { } table)
             {
-                // The compiler names a property's field <Name>k__BackingField.
-                var name = field.Name.TrimStart('<').Split('>')[0];
-                return $"{level.Name}.{name} can change, but is not part of State, so a restart would lose it and replicas "
-                    + "would differ. Move it into the state's class. If it is a service or a setting, make it readonly; if it "
-                    + "is only a cache, mark the field [NonSerialized]";
+                return $"{level.Name}.{ValueModel.NameOf(table)} is a table, but is not part of State, so its rows would not be "
+                    + "stored. Move it into the state's class, and reach it through State in each handler";
+            }
+
+            if (Array.Find(fields, MayHoldState) is { } field)
+            {
+                return $"{level.Name}.{ValueModel.NameOf(field)} can change, but is not part of State, so a restart or a change "
+                    + "of leader would lose it, and a failed command would not roll it back. Move it into the state's class. If "
+                    + "it is a service or a setting, keep it in a readonly field, and give a collection a read-only type such as "
+                    + "IReadOnlyList<T>; if it is only a cache, mark it [NotStored]";
             }
         }
 
         return null;
     }
 
-    private static bool MayHoldState(FieldInfo field)
+    private static bool MayHoldState(FieldInfo field) =>
+        !ValueModel.IsNotStored(field) && (IsMutableCollection(field.FieldType) || FieldWrites.MayChange(field));
+
+    private static bool IsMutableCollection(Type type)
     {
-        var isCapturedParameter = field.Name.EndsWith(">P", StringComparison.Ordinal);
-        if (isCapturedParameter || field.IsDefined(typeof(NonSerializedAttribute)))
+        if (CollectionModel.Of(type) is not { IsImmutable: false, IsView: false } model)
         {
             return false;
         }
 
-        return !field.IsInitOnly || IsMutableCollection(field.FieldType);
-    }
+        return model.Definition is { } definition
+            ? definition != typeof(ReadOnlyMemory<>)
+            : type.IsAssignableTo(typeof(ICollection)) || type.GetInterfaces().Append(type).Any(IsGenericCollection);
 
-    private static bool IsMutableCollection(Type type) =>
-        type.IsAssignableTo(typeof(IEnumerable))
-        && type.Namespace is "System.Collections" or "System.Collections.Generic" or "System.Collections.Concurrent"
-        && !type.Name.StartsWith("IReadOnly", StringComparison.Ordinal)
-        && !type.Name.StartsWith(nameof(IEnumerable), StringComparison.Ordinal);
+        static bool IsGenericCollection(Type one) => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(ICollection<>);
+    }
 }

@@ -153,10 +153,10 @@ public sealed class CanonicalJsonTests
         where T : notnull
     {
         Assert.NotEqual(TextOf(one), TextOf(other));
-        Assert.Equal(CanonicalHash.Of(JsonSnapshot.Of(one)), CanonicalHash.Of(JsonSnapshot.Of(other)));
+        Assert.Equal(HashOfJson<T>(TextOf(one)), HashOfJson<T>(TextOf(other)));
 
         // Unverified, because some of the orders come from comparers that a snapshot cannot store.
-        static string TextOf(T state) => Encoding.Latin1.GetString(JsonContract.States.Write(state, typeof(T)));
+        static string TextOf(T state) => Encoding.UTF8.GetString(JsonContract.States.Write(state, typeof(T)));
     }
 
     private static void AssertDifferentHash<T>(T one, T other)

@@ -36,7 +36,7 @@ public sealed class RoundTripTests
             ".Value' has a value comparer"),
         ["no representation"] = (static () => Box(new System.Numerics.BigInteger(5)), ".Value' is read back with another value"),
         ["delegate"] = (static () => Box<Action>(static () => { }), "$.Value"),
-        ["class as an enum"] = (static () => Box(Phase.Open), ".Value' is one of its type's static instances"),
+        ["mutable constant"] = (static () => Box(Phase.Open), ".Value' is one of its type's static instances"),
         ["cycle"] = (Cycle, "it has a cycle or more than 64 levels at $.Next.Next"),
         ["view of a member"] = (View, ".Item2' is shared with another member"),
         ["keys of a member"] = (Keys, ".Item2' is shared with another member"),
@@ -363,7 +363,7 @@ public sealed class RoundTripTests
         public static readonly Phase Open = new(1);
         public static readonly Phase Shut = new(2);
 
-        public int Code { get; } = code;
+        public int Code { get; set; } = code;
     }
 
     private sealed class Link

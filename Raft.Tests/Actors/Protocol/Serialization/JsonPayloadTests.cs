@@ -306,7 +306,7 @@ public sealed class JsonPayloadTests
 
     public sealed record Cached(int Number)
     {
-        [JsonIgnore]
+        [NotStored]
         private readonly int _square = Number * Number;
 
         public int Square => _square == 0 ? Number * Number : _square;

@@ -91,7 +91,7 @@ public sealed record Node(int Depth, Node? Next);
 
 public abstract record Base(int Number, string Text)
 {
-    [JsonIgnore]
+    [NotStored]
     private protected int Twice { get; } = Number * 2;
 }
 

@@ -80,7 +80,7 @@ public sealed class SingleReadTests
 
         public static int Created => _created;
 
-        [JsonIgnore]
+        [NotStored]
         public int Serial { get; } = _created++;
     }
 

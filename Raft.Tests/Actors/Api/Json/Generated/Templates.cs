@@ -44,7 +44,7 @@ internal sealed class Settable<TA, TB>() : ITemplate, IHasIdentity
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public TB? Second { get; init; }
 
-    [JsonIgnore]
+    [NotStored]
     public Guid Cache { get; set; } = Guid.NewGuid();
 
     public object?[] Observe() => [First, Second];

@@ -1,0 +1,14 @@
+namespace Raft;
+
+/// <summary>
+/// Declares that a field or property, such as a cache, may be lost. It is neither stored nor compared, and has its initial value
+/// whenever its object is read. <c>JsonIgnore</c> does not have this effect, because it also serves to keep data out of HTTP.
+/// </summary>
+/// <example>
+/// A reference to the parent, which would be a cycle:
+/// <code>
+/// [NotStored] public Order? Order { get; set; }
+/// </code>
+/// </example>
+[AttributeUsage(AttributeTargets.Property | AttributeTargets.Field)]
+public sealed class NotStoredAttribute : Attribute;
