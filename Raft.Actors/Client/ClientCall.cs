@@ -184,12 +184,12 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
 
     /// <summary>
     /// Returns the failure to report after the last attempt. A server reports only on the attempt that it received, so the
-    /// outcome becomes unknown if another attempt may have been applied. The exception is a skipped command in a session,
-    /// where the skip covers all attempts.
+    /// outcome becomes unknown if another attempt may have been applied. The exception is a skipped or failed command in a
+    /// session, which retains that outcome for all attempts.
     /// </summary>
     public RaftFailure ToFinalFailure(RaftFailure failure) =>
         failure.Outcome == Outcome.NotDone && MayHaveBeenApplied
-            && !(failure is CommandSkipped && Request is Apply { Session: not null })
+            && !(failure is CommandSkipped or CommandFailed && Request is Apply { Session: not null })
             ? failure with { Outcome = Outcome.Unknown }
             : failure;
 

@@ -42,32 +42,32 @@ public interface IRaftGroup
     Task<(TResult Result, long Revision)> ReadWithRevisionAsync<TResult>(
         IQuery<TResult> query, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
 
-    /// <summary>
-    /// Streams what commands publish (<see cref="CommandContext.Publish"/>), in order and without gaps, even if servers fail.
-    /// </summary>
-    /// <typeparam name="TValue">The type of the values under the prefix, or an abstract type that they derive from.</typeparam>
-    /// <param name="prefix">The start of the keys to watch. An empty string matches all.</param>
+    /// <summary>Streams the committed changes of a table's rows, in order and without gaps, even if servers fail.</summary>
+    /// <typeparam name="TKey">The type of the table's keys.</typeparam>
+    /// <typeparam name="TRow">The type of its rows, or a type with some of their properties.</typeparam>
+    /// <param name="table">The name of the table's property in the state, or <c>State</c> if the state is the table.</param>
     /// <param name="after">
-    /// A revision from <see cref="ReadWithRevisionAsync"/> or <see cref="Change{TValue}.ResumeAfter"/>. By default the watch
+    /// A revision from <see cref="ReadWithRevisionAsync"/> or <see cref="Change{TKey, TRow}.ResumeAfter"/>. By default the watch
     /// begins when the stream is first enumerated.
     /// </param>
     /// <param name="cancellationToken">Ends the stream.</param>
     /// <returns>A stream that ends only by cancellation or with an exception.</returns>
     /// <exception cref="RaftRequestException">
-    /// The next changes are no longer available, so read the state anew (<see cref="ChangesCompacted"/>); a value has another
-    /// type (<see cref="WrongResultType"/>); or no server has responded for <see cref="RaftClientSettings.WatchTimeout"/>.
+    /// The next changes are no longer available, so read the state anew (<see cref="ChangesCompacted"/>); there is no such table
+    /// (<see cref="InvalidRequest"/>); a row has another type (<see cref="WrongResultType"/>); or no server has responded in time.
     /// </exception>
-    IAsyncEnumerable<Change<TValue>> WatchAsync<TValue>(
-        string prefix, long? after = null, CancellationToken cancellationToken = default);
+    IAsyncEnumerable<Change<TKey, TRow>> WatchAsync<TKey, TRow>(
+        string table, long? after = null, CancellationToken cancellationToken = default);
 }
 
-/// <summary>A change that a command has published.</summary>
-/// <typeparam name="TValue">The value's type.</typeparam>
-/// <param name="Key">The key.</param>
-/// <param name="Value">The new value; the type's default if the key was removed.</param>
-/// <param name="IsRemoved">Whether the key was removed.</param>
-/// <param name="Revision">The command's <see cref="CommandContext.Revision"/>. All its changes share it.</param>
-public sealed record Change<TValue>(string Key, TValue? Value, bool IsRemoved, long Revision)
+/// <summary>A committed change of a table's row.</summary>
+/// <typeparam name="TKey">The key's type.</typeparam>
+/// <typeparam name="TRow">The row's type.</typeparam>
+/// <param name="Key">The row's key.</param>
+/// <param name="Value">The new row; the type's default if it was removed.</param>
+/// <param name="IsRemoved">Whether the row was removed.</param>
+/// <param name="Revision">The revision of the command. All its changes share it, and arrive in the order of their keys.</param>
+public sealed record Change<TKey, TRow>(TKey Key, TRow? Value, bool IsRemoved, long Revision)
 {
     /// <summary>
     /// The revision to save once this change is processed. A watch after it misses nothing, and repeats only changes of the same

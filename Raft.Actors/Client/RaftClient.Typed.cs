@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using Raft.Actors.Client;
 using Raft.Actors.Protocol.Serialization;
 
@@ -39,15 +38,17 @@ public sealed partial class RaftClient : IRaftGroup
     }
 
     /// <inheritdoc />
-    public async IAsyncEnumerable<Change<TValue>> WatchAsync<TValue>(
-        string prefix, long? after = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public async IAsyncEnumerable<Change<TKey, TRow>> WatchAsync<TKey, TRow>(
+        string table, long? after = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(after ?? 0, nameof(after));
+        var tables = await ReadAsync(EffectFormat.TablesQuery, cancellationToken: cancellationToken).ConfigureAwait(false);
+        var watched = new WatchedTable<TKey, TRow>(table, tables.Result);
         var from = after + 1 ?? 0;
-        var reads = ReadChangesAsync(from, default, Encoding.UTF8.GetBytes(prefix), Settings.WatchWait, cancellationToken);
+        var reads = ReadChangesAsync(from, default, watched.Prefix, Settings.WatchWait, cancellationToken);
         await foreach (var read in reads.ConfigureAwait(false))
         {
-            foreach (var change in TypedResults.ChangesOf<TValue>(read.Changes))
+            foreach (var change in watched.Decode(read.Changes))
             {
                 yield return change;
             }

@@ -6,6 +6,8 @@ using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.StateMachine.Files;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Workers;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
@@ -90,6 +92,12 @@ internal sealed record RaftEnvironment(
     /// a command runs.
     /// </summary>
     public Func<TimeSpan>? ApplyClock { get; init; }
+
+    /// <summary>Runs the handlers of commands. By default they have no time limit, because a simulation has no threads.</summary>
+    public HandlerRunner RunHandlers { get; init; } = HandlerThread.RunInline;
+
+    /// <summary>The memory that the rows of this process share. By default it is unlimited.</summary>
+    public RowMemory RowMemory { get; init; } = new(long.MaxValue);
 
     /// <summary>The replica's faults and repairs, as recorded before the node's last restart.</summary>
     public IntegrityHistory IntegrityHistory { get; init; } = IntegrityHistory.Empty;

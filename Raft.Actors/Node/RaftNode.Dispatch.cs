@@ -96,7 +96,8 @@ internal sealed partial class RaftNode
     /// Returns whether an unhandled message belongs to an election or a leadership that has ended, and can be ignored.
     /// </summary>
     private static bool IsStale(object message) => message
-        is PreVoteResponse or VoteResponse or RequestReadIndex or NodeTick or IFollowerReport or LaterTermSeen or CommandDue;
+        is PreVoteResponse or VoteResponse or RequestReadIndex or NodeTick or IFollowerReport or LaterTermSeen or CommandDue
+        or ProposalsEvaluated;
 
     /// <summary>Offers a message to the components that are active in every role.</summary>
     private bool DispatchToComponents(object message) =>

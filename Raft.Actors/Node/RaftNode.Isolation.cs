@@ -23,6 +23,7 @@ internal sealed partial class RaftNode
                 _state.Identity.OnStateMachineCreated(created.Build);
                 _machine.OperatorRule = created.OperatorRule;
                 _machine.CommandFilter = created.CommandFilter;
+                _machine.HasTransactions = created.HasTransactions;
                 break;
             case HashingProbed probed:
                 integrity.IsHashable ??= probed.IsHashable;
@@ -50,8 +51,11 @@ internal sealed partial class RaftNode
                 _logger.Error("{Server} found damage in its state: {Damage}", PersistenceId, damaged.Reason);
                 integrity.OnDamaged(damaged.Reason);
                 break;
-            case StateVerified verified:
-                integrity.OnStateVerified(verified.Problem);
+            case StateDamagedException damage:
+                _machine.Tell(damage);
+                break;
+            case HandlerProblemChanged changed:
+                integrity.HandlerProblem = changed.Problem;
                 break;
             case RepairBlocked blocked:
                 integrity.OnRepairBlocked(blocked.Reason);

@@ -14,6 +14,7 @@ using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Segments;
+using Raft.Actors.Transport;
 using Raft.Settings;
 
 namespace Raft.Actors.Node;
@@ -160,7 +161,12 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
             _environment.StateMachine, _environment.Codec, _state.Settings, source, _environment.StateDirectory,
             _environment.PreviousFailure, _environment.Metrics, _environment.Files, _environment.FixedBuild,
             _environment.RestoreResources, space, _environment.Changes, _machine.Busy, _environment.Outbox,
-            _environment.ApplyClock);
+            _environment.ApplyClock)
+        {
+            RunHandlers = _environment.RunHandlers,
+            RowMemory = _environment.RowMemory,
+            MaxEntryBytes = FrameSizeCheck.GetMaxFrameSize(Context.System) - FrameSizeCheck.Overhead,
+        };
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(replica));
         _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
         base.PreStart();

@@ -51,6 +51,12 @@ internal enum EntryKind : byte
 
     /// <summary>Drops the results that sessions retain from entries up to an index, for an erasure.</summary>
     EraseResults = 14,
+
+    /// <summary>
+    /// The outcome of a typed state machine's command, as a <see cref="TransactionRecord"/>. It has no data if the leader expects
+    /// that the command's session will not admit it.
+    /// </summary>
+    Transaction = 15,
 }
 
 /// <summary>

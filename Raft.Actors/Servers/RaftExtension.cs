@@ -9,6 +9,8 @@ using Raft.Actors.Servers;
 using Raft.Actors.Servers.Discovery;
 using Raft.Actors.StateMachine.Files;
 using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Workers;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport;
@@ -129,6 +131,8 @@ public sealed class RaftExtension : IExtension
             StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
             ArePeersAuthenticated = ArePeersAuthenticated(),
             HasGauges = true,
+            RunHandlers = HandlerThread.TryRun,
+            RowMemory = RowMemory.OfProcess,
             MeasureDisk = new DiskSampler(() => Disks.Measure(directory)).Read,
             UsesDatabase = RaftStorage.UsesDatabase(_system.Settings.Config, settings.Group),
             RestoreResources = RestoreResources.In(Path.Combine(directory, settings.ServerId.Value)),

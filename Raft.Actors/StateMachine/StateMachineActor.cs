@@ -1,8 +1,8 @@
 using Akka.Persistence;
-using Raft.Actors.Api.Json;
 using Raft.Actors.StateMachine.Applying;
 using Raft.Actors.StateMachine.Backups;
 using Raft.Actors.StateMachine.Durable;
+using Raft.Actors.StateMachine.Evaluating;
 using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.StateMachine.Loading;
 using Raft.Actors.StateMachine.Messages;
@@ -45,6 +45,9 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private readonly StateLoader _loader;
     private readonly RestorePreparation _preparation;
     private readonly StateEraser _eraser;
+    private readonly HandlerFaults _handlerFaults;
+    private readonly Evaluator _evaluator;
+    private readonly Upkeep _upkeep;
     private readonly EntryApplier _applier;
     private readonly LogReader _logReader;
     private readonly HeldMessages _held;
@@ -73,7 +76,10 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _eraser = new(_replica, _condition, _state, _quarantine);
         _held = new(_replica);
         _logReader = new(environment.Settings, Context.Parent, Context.ActorOf);
-        _applier = new(_replica, _condition, _state, _timedCommands, _checks, _witnesses, _logReader);
+        _handlerFaults = new(_replica);
+        _evaluator = new(_replica, _condition, _state, _handlerFaults);
+        _upkeep = new(_replica, _condition, _state, _handlerFaults);
+        _applier = new(_replica, _condition, _state, _timedCommands, _checks, _witnesses, _logReader, _evaluator);
     }
 
     /// <inheritdoc />
@@ -154,7 +160,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         }
 
         var filter = (_state.Machine as ITypedSource)?.Filter;
-        Context.Parent.Tell(new StateMachineCreated(build, _state.Machine as IOperatorRule, filter));
+        Context.Parent.Tell(new StateMachineCreated(build, _state.Machine as IOperatorRule, filter, _state.Router is not null));
 
         _durable.OpenIfDurable();
         if (_state.SupportedVersion is > 0 and var version)
@@ -169,6 +175,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _held.TakeAll().ForEach(message =>
             Context.System.EventStream.Publish(new Akka.Event.DeadLetter(message, Context.Parent, Self)));
         _relay.Stop();
+        _queries.RefuseWaiting();
+        _state.Quota.SetUsed(0);
         using (_state.Disk)
         {
             _preloader.Cancel();
@@ -203,10 +211,27 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         {
             var isTrusted = _condition is { Fault: null, IsUnavailable: false };
             _relay.Run(isTrusted ? _state.Outbox : null, _state.IsLeader);
+            RunTransactions();
         }
 
         _loader.AssertInvariants();
         _replica.Busy.Since = null;
+    }
+
+    private void RunTransactions()
+    {
+        try
+        {
+            _queries.RetryIfApplied();
+            _upkeep.Run();
+            _evaluator.Run();
+        }
+        catch (StateDamagedException damage)
+        {
+            // The evaluator then refuses its commands, and their clients retry on the next leader.
+            IsolateDamaged(damage.Message);
+            _evaluator.Run();
+        }
     }
 
     private void OnEntriesRead(EntriesRead read)
@@ -303,14 +328,48 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 break;
             case LeadershipChanged changed:
                 _state.LeaderTerm = changed.Term;
+                _evaluator.EndRound();
                 _timedCommands.Schedule();
                 break;
             case RelayMessage relayed:
                 _relay.Handle(relayed);
                 break;
-            case var _ when !OnIntegrityMessage(message):
+            case var _ when !OnTransactionMessage(message) && !OnIntegrityMessage(message):
                 OnDiskMessage(message);
                 break;
+        }
+    }
+
+    private bool OnTransactionMessage(object message)
+    {
+        switch (message)
+        {
+            case EvaluateProposals proposals:
+                _evaluator.OnProposals(proposals);
+                return true;
+            case ReplicaTick.Evaluate:
+                _evaluator.OnTick();
+                return true;
+            case DrainUpTo drain:
+                _evaluator.OnDrainIndex(drain);
+                return true;
+            case RoundEnded:
+                _evaluator.EndRound();
+                return true;
+            case UpkeepEnded ended:
+                _upkeep.OnEnded(ended);
+                return true;
+            case ReplicaTick.Upkeep:
+                _upkeep.OnTick();
+                return true;
+            case ReplicaTick.CheckHandlers:
+                _handlerFaults.CheckHanging();
+                return true;
+            case ReplicaTick.RetryQueries:
+                _queries.RetryWaiting();
+                return true;
+            default:
+                return false;
         }
     }
 
@@ -399,7 +458,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
 
     private void OnStateMachineCreated()
     {
-        _replica.Metrics.Quota = (_state.Machine as IQuotaReporter)?.Quota is null ? null : QuotaLevel.Unknown;
+        var hasQuota = _state.Router is not null || (_state.Machine as IQuotaReporter)?.Quota is not null;
+        _replica.Metrics.Quota = hasQuota ? QuotaLevel.Unknown : null;
         if (_state.Machine is IDiskReserveRule rule)
         {
             Context.Parent.Tell(new DiskReserveRuleFound(rule));
@@ -494,11 +554,6 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         }
         catch (Exception exception)
         {
-            if (RoundTripException.FindIn(exception) is { } refusal)
-            {
-                Context.Parent.Tell(new StateVerified(refusal.StateMessage));
-            }
-
             Context.Parent.Tell(
                 new SnapshotFailed(take.Number, $"the state machine failed to take a snapshot: {exception.Message}"));
             if (exception is StateDamagedException damage)

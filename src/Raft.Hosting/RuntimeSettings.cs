@@ -67,10 +67,12 @@ internal sealed class RuntimeSettings
                 string.Empty,
                 "no server is configured; set it and raft.servers. Only a host in the Development environment needs neither");
             var isProduction = !isDevelopment && !builder.UsesTemporaryServer;
-            Config verification = $"raft.snapshots.verify = {(isProduction ? "early" : "always")}";
+            var verification = isProduction || !reference.HasPath("raft.persistence")
+                ? Config.Empty
+                : ConfigurationFactory.ParseString("raft.persistence.reject-changed-payloads = on");
             Config = Complete(
                 Local?.Apply(userConfig, builder.Groups.Select(static one => one.Name)) ?? userConfig,
-                verification.WithFallback(reference));
+                verification.WithSafeFallback(reference));
             Validate();
             return this;
         });

@@ -67,8 +67,23 @@ public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDo
 }
 
 /// <summary>
-/// A write to a replicated dictionary or to the keys of Raft.Host would have increased the usage beyond the quota. Nothing was
-/// changed. The client produces this failure from the state machine's result.
+/// A command of a <see cref="StateMachine{TState}"/> was rolled back: its handler threw or timed out, a value could not be stored,
+/// or its transaction was too large. Nothing was changed, and the group goes on. The leader's log has the stack trace.
+/// </summary>
+/// <param name="ExceptionType">The full name of the exception's type, such as <c>System.ArgumentException</c>.</param>
+/// <param name="Reason">The exception's message, cut at 1,000 characters.</param>
+public sealed record CommandFailed(string ExceptionType, string Reason) : RaftFailure(Outcome.NotDone)
+{
+    /// <summary>Always true: a retry in the same session gets the same failure.</summary>
+    public override bool IsPermanent => true;
+
+    /// <inheritdoc />
+    public override string Message => $"the command failed with {ExceptionType}, and changed nothing: {Reason}";
+}
+
+/// <summary>
+/// A write to tables, to a replicated dictionary or to the keys of Raft.Host would have increased the usage beyond the quota.
+/// Nothing was changed.
 /// </summary>
 /// <param name="UsedBytes">The usage before the write, in bytes.</param>
 /// <param name="AddedBytes">The bytes by which the write would have increased the usage.</param>
@@ -81,7 +96,8 @@ public sealed record QuotaExceeded(long UsedBytes, long AddedBytes, long QuotaBy
     /// <inheritdoc />
     public override string Message =>
         $"the write needs {AddedBytes} more bytes, but {UsedBytes} bytes of the quota of {QuotaBytes} are in use; remove keys, "
-        + "or raise the quota ('raftctl kv quota --set' or SetQuotaAsync) if every server has the memory";
+        + "or raise the quota if every server has the memory (raft.transactions.quota for tables; otherwise "
+        + "'raftctl kv quota --set' or SetQuotaAsync)";
 }
 
 /// <summary>

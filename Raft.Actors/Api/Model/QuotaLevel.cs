@@ -14,6 +14,9 @@ internal sealed record QuotaLevel(long UsedBytes, long QuotaBytes)
     /// <summary>The hash slot that <see cref="UsedBytes"/> refers to; null outside a partition.</summary>
     public int? Slot { get; init; }
 
+    /// <summary>Whether the quota is <c>raft.transactions.quota</c>, and not one that is stored in the state.</summary>
+    public bool IsOfRows { get; init; }
+
     public bool IsKnown => QuotaBytes > 0;
 
     public double Utilization => (double)UsedBytes / QuotaBytes;

@@ -67,11 +67,14 @@ public sealed record RaftSettings
         Sessions = new SessionSettings(raft);
         Snapshots = new SnapshotSettings(raft);
         Watch = new WatchSettings(raft);
+        Transactions = new TransactionSettings(raft);
         Outbox = new OutboxSettings(raft);
         Integrity = new IntegritySettings(raft);
         Dispatcher = ReadString(raft, "dispatcher");
         StateMachineDispatcher = ReadString(raft, "state-machine.dispatcher");
         StateMachineName = ReadString(raft, "state-machine.name");
+        StateMachineMaxVersion =
+            ReadString(raft, "state-machine.max-version").Length == 0 ? null : ReadInt(raft, "state-machine.max-version");
         LogTimeInterval = ReadDuration(raft, "log-time-interval");
     }
 
@@ -231,6 +234,9 @@ public sealed record RaftSettings
     /// <summary>The settings for watching key changes (<c>raft.watch</c>).</summary>
     public WatchSettings Watch { get; init; }
 
+    /// <summary>The limits for the commands of a typed state machine (<c>raft.transactions</c>).</summary>
+    public TransactionSettings Transactions { get; init; }
+
     /// <summary>The settings for the delivery of outbox messages (<c>raft.outbox</c>).</summary>
     public OutboxSettings Outbox { get; init; }
 
@@ -280,6 +286,12 @@ public sealed record RaftSettings
     /// </summary>
     /// <remarks>If you rename the class, set this property to the old name.</remarks>
     public string StateMachineName { get; init; }
+
+    /// <summary>
+    /// The highest command version to which this server, as the leader, raises the group
+    /// (<c>raft.state-machine.max-version</c>). It holds back migrations, which end the rollback. The default, null, is no limit.
+    /// </summary>
+    public int? StateMachineMaxVersion { get; init; }
 
     /// <summary>The maximum time between applying a command and committing a durable state machine's transaction.</summary>
     internal TimeSpan StateMachineCommitInterval { get; init; } = TimeSpan.FromMilliseconds(100);
@@ -405,6 +417,8 @@ public sealed record RaftSettings
         Sessions.Validate();
         Snapshots.Validate();
         Watch.Validate();
+        Transactions.Validate();
+        Check(StateMachineMaxVersion is not < 0, "raft.state-machine.max-version", StateMachineMaxVersion!, "must not be negative");
         Outbox.Validate();
         Integrity.Validate();
         Check(

@@ -3,22 +3,6 @@ using static Raft.Settings.RaftSettingsReader;
 
 namespace Raft.Settings;
 
-/// <summary>When a server verifies that a typed state can be stored, besides whenever it takes a snapshot.</summary>
-public enum StateVerification : byte
-{
-    /// <summary>At no other time.</summary>
-    Off,
-
-    /// <summary>About ten times during a group's first 1,024 entries. A failure is logged, and shows in health.</summary>
-    Early,
-
-    /// <summary>
-    /// After every command, or less often for a state above 64 KiB. A failure stops the state machine, as an exception in
-    /// <c>Apply</c> does. Meant for development and tests.
-    /// </summary>
-    Always,
-}
-
 /// <summary>Settings for snapshots and log compaction (<c>raft.snapshots</c>; dissertation 5).</summary>
 /// <remarks>Instances are immutable.</remarks>
 public sealed record SnapshotSettings
@@ -46,13 +30,6 @@ public sealed record SnapshotSettings
         MaxLogBytes = ReadByteSize(raft, "snapshots.max-log-bytes", long.MaxValue);
         MaxRestoreBytes = ReadByteSize(raft, "snapshots.max-restore-bytes", long.MaxValue);
         RestoreOnStart = ReadBoolean(raft, "snapshots.restore-on-start");
-        Verify = ReadString(raft, "snapshots.verify") switch
-        {
-            "off" => StateVerification.Off,
-            "early" => StateVerification.Early,
-            "always" => StateVerification.Always,
-            var other => throw new RaftConfigurationException($"raft.snapshots.verify = '{other}': use off, early or always"),
-        };
     }
 
     /// <summary>
@@ -162,13 +139,6 @@ public sealed record SnapshotSettings
     /// this setting.
     /// </remarks>
     public bool RestoreOnStart { get; init; }
-
-    /// <summary>
-    /// When to verify that the state can be stored (<c>verify</c>). The default is <see cref="StateVerification.Off"/>. The Raft
-    /// builder uses <see cref="StateVerification.Always"/> in the Development environment and with a temporary server, and
-    /// otherwise <see cref="StateVerification.Early"/>.
-    /// </summary>
-    public StateVerification Verify { get; init; }
 
     /// <summary>Whether taking and installing snapshots is enabled.</summary>
     internal bool IsEnabled => Plugin.Length > 0 && Plugin != NoPlugin;

@@ -12,9 +12,6 @@ internal interface IOutboxQueue
     /// </summary>
     IEnumerable<IEnumerable<PendingMessage>> Sequences { get; }
 
-    /// <summary>The types of the commands that have sent messages since the state was loaded. They are not replicated.</summary>
-    IEnumerable<Type> Senders { get; }
-
     bool Contains(OutboxId id);
 
     /// <summary>Returns the commands that remove messages.</summary>
@@ -22,28 +19,28 @@ internal interface IOutboxQueue
 }
 
 /// <summary>Identifies an outbox message on all replicas, and across replays, restores and slot moves.</summary>
-/// <param name="Revision">The revision of the command that sent the message.</param>
+/// <param name="Number">The transaction number of the command that sent the message.</param>
 /// <param name="Position">The number of messages that the command had sent before.</param>
 /// <param name="Timestamp">The command's timestamp.</param>
-/// <param name="Slot">The hash slot, because each slot counts its own revisions; 0 in an unpartitioned group.</param>
-internal readonly record struct OutboxId(long Revision, int Position, long Timestamp, int Slot = 0)
+/// <param name="Slot">The hash slot, because each slot counts its own transactions; 0 in an unpartitioned group.</param>
+internal readonly record struct OutboxId(long Number, int Position, long Timestamp, int Slot = 0)
 {
     /// <summary>Parses the output of <see cref="Format"/>. Returns null if the text is malformed.</summary>
     public static OutboxId? Parse(string text)
     {
         const NumberStyles Digits = NumberStyles.None;
         var culture = CultureInfo.InvariantCulture;
-        return text.Split('-') is [_, .., var timestampText, var slotText, var revisionText, var positionText]
+        return text.Split('-') is [_, .., var timestampText, var slotText, var numberText, var positionText]
             && long.TryParse(timestampText, Digits, culture, out var timestamp)
             && int.TryParse(slotText, Digits, culture, out var slot)
-            && long.TryParse(revisionText, Digits, culture, out var revision)
+            && long.TryParse(numberText, Digits, culture, out var number)
             && int.TryParse(positionText, Digits, culture, out var position)
-                ? new OutboxId(revision, position, timestamp, slot)
+                ? new OutboxId(number, position, timestamp, slot)
                 : null;
     }
 
     /// <summary>Returns the ID that handlers and operators see.</summary>
-    public string Format(string group) => FormattableString.Invariant($"{group}-{Timestamp}-{Slot}-{Revision}-{Position}");
+    public string Format(string group) => FormattableString.Invariant($"{group}-{Timestamp}-{Slot}-{Number}-{Position}");
 }
 
 /// <summary>A message in an outbox.</summary>

@@ -7,14 +7,14 @@ namespace Raft;
 /// </remarks>
 internal interface ITimerQueue
 {
+    /// <summary>Describes the timers whose commands have failed; null if there are none.</summary>
+    string? Failure => null;
+
     /// <summary>Returns the log time at which the next timer is due; null if none is pending.</summary>
     long? GetNextDue(long clockOffset);
 
     /// <summary>Returns the commands that fire the timers that are due at a log time, in the order to propose them.</summary>
     IEnumerable<Apply> GetDue(long logTime, long clockOffset);
-
-    /// <summary>Drops the timer of a command that an operator has skipped, because it would otherwise fire again.</summary>
-    void OnSkipped(ReadOnlyMemory<byte> command, ReadOnlyMemory<byte> extensions);
 
     /// <summary>Returns the timers of any state machine; null if it never has any.</summary>
     static ITimerQueue? Of(IStateMachine? machine) => machine switch
@@ -30,10 +30,5 @@ internal interface ITimerQueue
 
         public IEnumerable<Apply> GetDue(long logTime, long clockOffset) =>
             machine.Next is { } next && next.LogTime <= logTime ? [new Apply(next.Command)] : [];
-
-        public void OnSkipped(ReadOnlyMemory<byte> command, ReadOnlyMemory<byte> extensions)
-        {
-            // The timer is part of the application's own state, which only its commands may change.
-        }
     }
 }

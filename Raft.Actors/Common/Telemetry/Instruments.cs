@@ -168,6 +168,9 @@ internal static class Instruments
         "raft.quota.utilization", null, "The used fraction of the quota; in a partition, that of its fullest hash slot.",
         static server => server.Quota is { IsKnown: true } level ? level.Utilization : null);
 
+    public static Counter<long> CommandFailures { get; } = Meter.CreateCounter<long>(
+        "raft.command.failures", "{command}", "The number of commands and timers that failed, and were rolled back.");
+
     public static Counter<long> OutboxFailures { get; } = Meter.CreateCounter<long>(
         "raft.outbox.failures", "{attempt}", "The number of failed attempts to deliver an outbox message. They are retried.");
 
@@ -194,7 +197,10 @@ internal static class Instruments
 
     /// <summary>The counters whose only tags are the group and the server.</summary>
     public static ImmutableArray<Counter<long>> Counters { get; } =
-        [LeaderChanges, NodeRestarts, ProposalsCommitted, ProposalsLost, SnapshotFailures, Repairs, OutboxFailures];
+    [
+        LeaderChanges, NodeRestarts, ProposalsCommitted, ProposalsLost, SnapshotFailures, Repairs, OutboxFailures,
+        CommandFailures,
+    ];
 
     /// <summary>Creates a gauge with one measurement per running server. Servers whose value is null are omitted.</summary>
     private static ObservableGauge<T> Gauge<T>(string name, string? unit, string description, Func<ServerMetrics, T?> read)

@@ -72,6 +72,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>Why this leader fails to fire a timed command; null if it does not.</summary>
     public string? TimerFailure { get; set; }
 
+    /// <summary>Describes the timers whose transactions have failed; null if there are none.</summary>
+    public string? FailingTimers { get; set; }
+
     /// <summary>The result of the last replica consistency check, and any unrepaired damage or divergence.</summary>
     public IntegrityStatus Integrity { get; private set; } = new();
 
@@ -156,6 +159,8 @@ internal sealed class ServerMetrics(string group, ServerId server)
 
     /// <summary>Counts a failed attempt to deliver an outbox message.</summary>
     public void RecordOutboxFailure() => Instruments.OutboxFailures.Add(1, _tags);
+
+    public void RecordCommandFailure() => Instruments.CommandFailures.Add(1, _tags);
 
     /// <summary>Sets the integrity status that the gauges report.</summary>
     public void SetIntegrity(IntegrityStatus integrity) => Integrity = integrity;
@@ -283,6 +288,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
         TooLarge or InvalidRequest => "invalid",
         DiskFull => "disk_full",
         OutboxFull => "outbox_full",
+        QuotaExceeded => "quota",
         _ => "unavailable",
     };
 

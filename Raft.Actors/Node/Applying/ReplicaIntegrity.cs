@@ -40,8 +40,8 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
     /// <summary>Damage in a snapshot or a journal segment, which the server repairs from its own state; null if none.</summary>
     public string? StorageDamage { get; private set; }
 
-    /// <summary>Why no snapshot of the state can be taken, as of the last attempt; null if none is known.</summary>
-    public string? UnstorableState { get; private set; }
+    /// <summary>A fault of the application's code that outlasts a request; null if there is none.</summary>
+    public string? HandlerProblem { get; set; }
 
     /// <summary>
     /// Whether the state machine provides a canonical snapshot, which consistency checks can hash; null until that is known.
@@ -115,21 +115,11 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
         Problem = IsolationReason
             ?? (Damage is { } damage ? $"its state is damaged, and no other server has taken over: {damage}" : null)
             ?? StorageDamage
-            ?? UnstorableState
-            ?? (LastCheck is { Outcome: CheckOutcome.Outvoted or CheckOutcome.NoMajority } failed ? failed.Summary : null),
+            ?? (LastCheck is { Outcome: CheckOutcome.Outvoted or CheckOutcome.NoMajority } failed ? failed.Summary : null)
+            ?? HandlerProblem,
         IsIsolated = IsIsolated,
         Repairs = History.Repairs,
     };
-
-    public void OnStateVerified(string? problem)
-    {
-        if (problem is not null && UnstorableState is null)
-        {
-            effects.Logger.Error("{Server} keeps its whole log and cannot be backed up, because {Problem}", state.Name, problem);
-        }
-
-        UnstorableState = problem;
-    }
 
     private string? ExplainNoChecks()
     {

@@ -83,8 +83,8 @@ internal sealed class StateMachineProxy(
     /// <summary>Refuses the commands that the state machine has no handler for; null if it takes any.</summary>
     public ICommandFilter? CommandFilter { get; set; }
 
-    /// <summary>The commands to refuse as of <see cref="LastApplied"/>; null unless the outbox is full.</summary>
-    public FullOutbox? FullOutbox { get; private set; }
+    /// <summary>Whether the leader evaluates commands, and appends their outcomes.</summary>
+    public bool HasTransactions { get; set; }
 
     /// <summary>The index of the last entry sent to the state machine, which may not have applied it yet.</summary>
     public long LastDispatched { get; private set; }
@@ -298,7 +298,6 @@ internal sealed class StateMachineProxy(
         IsStaging = applied.IsStaging;
         ApplyTime = applied.ApplyTime;
         RemovalCheck = applied.RemovalCheck;
-        FullOutbox = applied.FullOutbox;
         state.Metrics.LastApplied = applied.Index;
         state.Configurations.CompactTo(applied.Index);
     }

@@ -3,6 +3,7 @@ using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Sessions;
 
 namespace Raft.Actors.Node.Leader;
@@ -12,7 +13,7 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class AdmissionController(
     NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals,
-    CommandTypeValidator types, CommandVersionGate version, DiskReserveGate disks)
+    CommandTypeValidator types, CommandVersionGate version, DiskReserveGate disks, EvaluationQueue evaluation)
 {
     // Cap the timeout, so that a client-supplied value cannot overflow the clock.
     private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);
@@ -138,8 +139,8 @@ internal sealed class AdmissionController(
     }
 
     /// <summary>
-    /// Appends a proposal to the log regardless of the in-flight limits, unless the group does not support its version or
-    /// types, or has no disk space for it.
+    /// Appends a proposal to the log, or passes it to the evaluator, regardless of the in-flight limits. Refuses it if the group
+    /// does not support its version or types, or has no disk space for it.
     /// </summary>
     public void Accept(Proposal proposal)
     {
@@ -155,8 +156,58 @@ internal sealed class AdmissionController(
             return;
         }
 
+        // A skip is for a state machine that has stopped, and a check may have to repair one, so neither can wait for it.
+        if (machine.HasTransactions && proposal.Kind is not (EntryKind.SkipEntry or EntryKind.StartCheck))
+        {
+            evaluation.Add(proposal);
+        }
+        else
+        {
+            Append(proposal, state.Now);
+        }
+    }
+
+    /// <summary>Appends the evaluator's output, in order.</summary>
+    public void OnEvaluated(ProposalsEvaluated evaluated)
+    {
+        if (!evaluation.IsCurrent(evaluated.Round))
+        {
+            return;
+        }
+
+        foreach (var (transaction, refusal) in evaluated.Proposals)
+        {
+            var (proposal, admittedAt) = proposals.EndEvaluation();
+            if (refusal is not null)
+            {
+                Refuse(proposal.Client, MakeRetryableIfEarly(refusal));
+            }
+            else if (transaction is { } data)
+            {
+                Append(proposal with { Kind = EntryKind.Transaction, Data = data, Decoded = null }, admittedAt);
+            }
+            else
+            {
+                Append(proposal, admittedAt);
+            }
+        }
+
+        if (evaluated.MustDrain)
+        {
+            machine.Tell(new DrainUpTo(evaluated.Round, state.Log.LastIndex));
+        }
+    }
+
+    /// <summary>A new leader needs a moment to raise the group's version, and a client would not wait for that.</summary>
+    private RaftFailure MakeRetryableIfEarly(RaftFailure refusal) =>
+        refusal is CommandNotSupported && state.Now - leadership.StartedAt < state.Settings.ElectionTimeout
+            ? new Unavailable(refusal.Message)
+            : refusal;
+
+    private void Append(Proposal proposal, TimeSpan admittedAt)
+    {
         var entry = NewEntry(proposal.Kind, proposal.Data, proposal.Extensions, proposal.Session);
-        proposals.Accept(entry.Index, proposal, state.Now);
+        proposals.Accept(entry.Index, proposal, admittedAt);
         if (proposal.TraceParent is not { } traceParent)
         {
             state.Append(entry);
@@ -207,23 +258,19 @@ internal sealed class AdmissionController(
     private void ProposeSession(EntryKind kind, CommandSession session) =>
         Propose(new Proposal(kind, EncodedPayload.None, default, effects.Sender) { Session = session }, enqueueTimeout: null);
 
-    /// <summary>Refuses a typed state machine's command if it has no handler, or would add to a full outbox.</summary>
-    private RaftFailure? Filter(EncodedPayload data, object? decoded, ReadOnlySpan<byte> extensions)
+    /// <summary>Refuses a typed state machine's command if it has no handler.</summary>
+    private InvalidRequest? Filter(EncodedPayload data, object? decoded, ReadOnlySpan<byte> extensions)
     {
         if (machine.CommandFilter is not { } filter || (decoded ?? machine.Codec.Decode(data)) is not { } command)
         {
             return null;
         }
 
-        if (filter.GetRejection(command, extensions) is { } unhandled)
-        {
-            return new InvalidRequest(unhandled);
-        }
-
-        return machine.FullOutbox is { } full && full.Senders.Contains(command.GetType()) ? full.Failure : null;
+        return filter.GetRejection(command, extensions) is { } unhandled ? new InvalidRequest(unhandled) : null;
     }
 
-    private bool CanValidateTypes(Proposal proposal) => !proposal.Data.IsObject || leadership.HasQuorumResponded;
+    private bool CanValidateTypes(Proposal proposal) =>
+        !proposal.Data.IsObject || machine.HasTransactions || leadership.HasQuorumResponded;
 
     /// <summary>Sets the timer for the earliest deadline of the waiting proposals.</summary>
     private void ScheduleDeadline(TimeSpan deadline)

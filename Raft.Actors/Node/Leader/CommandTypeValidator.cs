@@ -26,6 +26,12 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
     /// </summary>
     public string? GetRejection(Proposal proposal)
     {
+        // Only the leader decodes the command of a transaction.
+        if (machine.HasTransactions)
+        {
+            return null;
+        }
+
         // If the leader has decoded the command, a member with the same types can too.
         if (!proposal.Data.IsObject || (proposal.Decoded is not null && !HasFollowerWithOtherTypes()))
         {

@@ -19,7 +19,8 @@ internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, S
     public Configuration? NextConfiguration()
     {
         var configuration = state.Configuration;
-        var next = configuration.Servers.Min(server => SupportedBy(server.Id) ?? 0);
+        var supported = configuration.Servers.Min(server => SupportedBy(server.Id) ?? 0);
+        var next = Math.Min(supported, state.Settings.StateMachineMaxVersion ?? supported);
         if (next <= configuration.StateMachineVersion)
         {
             return null;
@@ -39,6 +40,12 @@ internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, S
         if (required <= configuration.StateMachineVersion)
         {
             return null;
+        }
+
+        if (required > state.Settings.StateMachineMaxVersion)
+        {
+            return $"the command requires state machine version {required}, but raft.state-machine.max-version holds the group "
+                + $"at {configuration.StateMachineVersion}; raise or remove that setting";
         }
 
         var behind = configuration.Servers

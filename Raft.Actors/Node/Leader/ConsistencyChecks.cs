@@ -214,7 +214,7 @@ internal sealed class ConsistencyChecks(
         var log = state.Log;
         var index = state.Log.LastIndex;
         while (index > Math.Max(_scannedTo, log.BaseIndex)
-            && log.SlotAt(index).Kind is not (EntryKind.Command or EntryKind.CompleteRestore))
+            && log.SlotAt(index).Kind is not (EntryKind.Command or EntryKind.Transaction or EntryKind.CompleteRestore))
         {
             index--;
         }

@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Leader;
 internal sealed class LeaderQuiescence(
     NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
     LeadershipTransferTracker leadershipTransfer, ConfigurationChanges changes, LeaderReads reads, FollowerMonitor monitor,
-    ConsistencyChecks checks)
+    ConsistencyChecks checks, ProposalQueue proposals)
 {
     // The limit on requests held while the leader wakes. Further requests are handled at once with outdated follower status,
     // which usually rejects them with "try again in a moment".
@@ -40,7 +40,7 @@ internal sealed class LeaderQuiescence(
     private bool IsIdle =>
         Work == _work && machine.LastApplied == state.Log.LastIndex && machine.HasState && state.Journal.IsEmpty
         && reads.Count == 0 && !leadershipTransfer.IsResultPending && machine.Integrity.IsTrusted && !checks.IsRunning
-        && state.Disk.Shortage is null;
+        && state.Disk.Shortage is null && proposals.InFlight == 0;
 
     /// <summary>Quiesces if the group has been idle for long enough. Called on each leader tick.</summary>
     public void QuiesceIfIdle()

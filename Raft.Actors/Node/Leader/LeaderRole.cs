@@ -6,6 +6,7 @@ using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.Replication.Quiescence;
+using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 
@@ -28,6 +29,7 @@ internal sealed class LeaderRole
     private readonly CommandVersionGate _versionGate;
     private readonly LeaderRequestRouter _requests;
     private readonly ForwardedCommands _forwarded;
+    private readonly EvaluationQueue _evaluation;
     private TimeSpan _lastTick;
     private bool _skippedQuorumCheck;
 
@@ -53,7 +55,8 @@ internal sealed class LeaderRole
         var reader = new LogReader(state.Settings, effects.Self, (props, name) => effects.Spawn(props, $"{name}-{state.Term}"));
         var types = new CommandTypeValidator(state, machine, Followers, reader);
         var disks = new DiskReserveGate(state, machine, _leadership, Followers);
-        Admission = new AdmissionController(state, effects, machine, _leadership, proposals, types, _versionGate, disks);
+        _evaluation = new EvaluationQueue(state, machine, _leadership, proposals);
+        Admission = new(state, effects, machine, _leadership, proposals, types, _versionGate, disks, _evaluation);
         Changes = new ConfigurationChanges(state, effects, _leadership, Followers, leadershipTransfer, Admission, types, machine);
         _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);
         Monitor = new FollowerMonitor(state, machine, _leadership, Followers, observations);
@@ -67,7 +70,7 @@ internal sealed class LeaderRole
         SnapshotTransfers = new SnapshotTransfers(
             state, effects, machine, _leadership, Followers, retained, snapshots, compaction, observations);
         Quiescence = new LeaderQuiescence(
-            state, effects, machine, _leadership, Followers, leadershipTransfer, Changes, Reads, Monitor, Checks);
+            state, effects, machine, _leadership, Followers, leadershipTransfer, Changes, Reads, Monitor, Checks, proposals);
     }
 
     /// <summary>The followers and their replication state.</summary>
@@ -102,8 +105,8 @@ internal sealed class LeaderRole
     /// </summary>
     public long? StepDownTerm { get; private set; }
 
-    /// <summary>Whether there are entries, a new commit index or a heartbeat round to send to the followers.</summary>
-    public bool HasPendingSends => Followers.HasUnpublishedChanges || Reads.IsRoundDue;
+    /// <summary>Whether there are entries, a new commit index, a heartbeat round or admitted proposals to send.</summary>
+    public bool HasPendingSends => Followers.HasUnpublishedChanges || Reads.IsRoundDue || _evaluation.HasUnsent;
 
     /// <summary>Appends the term's no-op entry and starts replication.</summary>
     /// <param name="pendingReads">The reads that this server accepted as a follower.</param>
@@ -133,6 +136,9 @@ internal sealed class LeaderRole
                 OnReport(report);
                 return true;
             case IFollowerReport:
+                return true;
+            case ProposalsEvaluated evaluated:
+                Admission.OnEvaluated(evaluated);
                 return true;
             case LaterTermSeen seen:
                 OnLaterTermSeen(seen);
@@ -170,6 +176,7 @@ internal sealed class LeaderRole
     {
         Followers.Publish();
         Reads.BeginRoundIfDue();
+        _evaluation.Send();
     }
 
     /// <summary>Commits the entries stored by a majority (figure 3.1, leaders, last rule).</summary>

@@ -214,7 +214,8 @@ internal sealed class LeadershipTransferInitiator(
             follower.HealthySince = IsHealthy(follower) ? follower.HealthySince ?? state.Now : null;
         }
 
-        if (leadershipTransfer.IsInProgress || state.Now < _nextAttemptAt)
+        // A handler that hangs must fail here. After a transfer, its client's retry would hang on the next leader.
+        if (leadershipTransfer.IsInProgress || state.Now < _nextAttemptAt || machine.Busy.IsEvaluating)
         {
             return;
         }

@@ -45,6 +45,7 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     private static readonly TimeSpan MinRetryAfter = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(5);
 
+    private readonly Queue<(Proposal Proposal, Accepted Charge)> _evaluating = new();
     private readonly Queue<Accepted> _uncommitted = new();
     private readonly Queue<Accepted> _applying = new();
     private readonly AdmissionUsage _inFlight = new();
@@ -66,7 +67,10 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     public CommandLatencies Latencies { get; } = new();
 
     /// <summary>The number of commands that are accepted but not yet applied.</summary>
-    public int InFlight => _uncommitted.Count + _applying.Count;
+    public int InFlight => _evaluating.Count + _uncommitted.Count + _applying.Count;
+
+    /// <summary>Increases whenever the proposals that are being evaluated are refused, which ends an evaluation round.</summary>
+    public long Round { get; private set; }
 
     /// <summary>The number of commands waiting for admission.</summary>
     public int WaitingCount => _waitingUsage.Count;
@@ -96,12 +100,24 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     /// <summary>Records that a proposal was appended to the log.</summary>
     public void Accept(long index, Proposal proposal, TimeSpan now = default)
     {
-        var sender = FindOrAdd(proposal.Client);
-        sender.InFlight.Add(proposal.Size);
-        _inFlight.Add(proposal.Size);
-        _uncommitted.Enqueue(
-            new Accepted(index, proposal.Client, proposal.Size, sender, now, proposal.TraceParent, proposal.Decoded));
+        _uncommitted.Enqueue(Charge(index, proposal, now));
         UpdatePendingMetric();
+    }
+
+    /// <summary>Records that a proposal was admitted, and is being evaluated.</summary>
+    public void BeginEvaluation(Proposal proposal, TimeSpan now)
+    {
+        _evaluating.Enqueue((proposal, Charge(index: 0, proposal, now)));
+        UpdatePendingMetric();
+    }
+
+    /// <summary>Removes the oldest proposal that is being evaluated, and returns it with the time of its admission.</summary>
+    public (Proposal Proposal, TimeSpan Since) EndEvaluation()
+    {
+        var (proposal, charge) = _evaluating.Dequeue();
+        Release(charge);
+        UpdatePendingMetric();
+        return (proposal, charge.Since);
     }
 
     /// <summary>
@@ -193,11 +209,17 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     }
 
     /// <summary>
-    /// Removes all commands that are waiting for admission, and returns their clients. None of them is in the log.
+    /// Removes all commands that wait for admission or evaluation, and returns their clients. None is in the log.
     /// </summary>
     public IReadOnlyList<IActorRef> TakeWaiting()
     {
         var clients = new List<IActorRef>();
+        Round++;
+        while (_evaluating.Count > 0)
+        {
+            clients.Add(EndEvaluation().Proposal.Client);
+        }
+
         while (_roundRobin.First is { } turn)
         {
             clients.Add(turn.Value.Waiting.First!.Value.Proposal.Client);
@@ -325,6 +347,14 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
             _roundRobin.Remove(sender);
             RemoveIfIdle(sender);
         }
+    }
+
+    private Accepted Charge(long index, Proposal proposal, TimeSpan now)
+    {
+        var sender = FindOrAdd(proposal.Client);
+        sender.InFlight.Add(proposal.Size);
+        _inFlight.Add(proposal.Size);
+        return new Accepted(index, proposal.Client, proposal.Size, sender, now, proposal.TraceParent, proposal.Decoded);
     }
 
     private void Release(Accepted accepted)

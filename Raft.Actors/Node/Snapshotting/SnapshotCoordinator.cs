@@ -386,11 +386,6 @@ internal sealed class SnapshotCoordinator(
         var bytes = snapshot.Content.Bytes;
         PauseEarlySnapshots();
         machine.Replay.OnTaken(_view.ApplyTime, state.Now - _view.At, state.Now);
-        if (machine.Integrity.UnstorableState is not null)
-        {
-            effects.Tell(effects.Self, new StateVerified(Problem: null));
-        }
-
         effects.Logger.Info("{Server} took a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
         observations.PublishSnapshotProgress(SnapshotActivity.Taken, default, index, bytes, bytes);
         RespondToWaiting(new SnapshotTaken(index, snapshot.Content.Term, bytes));

@@ -2,16 +2,16 @@
 namespace Raft.Actors.Protocol.Serialization;
 
 /// <summary>Identifies one scheduling of a timer by the command that scheduled it.</summary>
-/// <param name="Revision">The command's revision.</param>
+/// <param name="Number">The command's transaction number.</param>
 /// <param name="Position">The number of timers that the command had scheduled before.</param>
-internal readonly record struct TimerId(long Revision, int Position);
+internal readonly record struct TimerId(long Number, int Position);
 
 /// <summary>What an operator sees of an outbox message. The content is omitted, because it may be confidential.</summary>
 internal sealed record OutboxListEntry(OutboxId Id, string Key, string Type);
 
 /// <summary>
-/// Encodes the library's own commands and queries for timers and the outbox. They are bytes, whereas all commands of a typed
-/// state machine are objects, so the two cannot be confused.
+/// Encodes the library's own commands and queries for timers, the outbox and tables. They are bytes, whereas all commands of a
+/// typed state machine are objects, so the two cannot be confused.
 /// </summary>
 internal static class EffectFormat
 {
@@ -24,9 +24,16 @@ internal static class EffectFormat
     private const byte FireTimerTag = 0xE1;
     private const byte RemoveMessagesTag = 0xE2;
     private const byte ListMessagesTag = 0xE3;
+    private const byte UpkeepTag = 0xE4;
+    private const byte ListTablesTag = 0xE5;
 
     /// <summary>The query for the first message of each ordering key.</summary>
     public static ReadOnlyMemory<byte> ListQuery { get; } = new[] { ListMessagesTag };
+
+    /// <summary>The query for the names of the tables, and the layouts of their keys.</summary>
+    public static ReadOnlyMemory<byte> TablesQuery { get; } = new[] { ListTablesTag };
+
+    public static bool IsTablesQuery(object query) => query is ReadOnlyMemory<byte> { Span: [ListTablesTag] };
 
     public static bool IsListQuery(object query) => query is ReadOnlyMemory<byte> { Span: [ListMessagesTag] };
 
@@ -34,13 +41,43 @@ internal static class EffectFormat
     {
         [FireTimerTag, ..] => ReadFireTimer(bytes.ToArray()) is not null,
         [RemoveMessagesTag, ..] => ReadRemoval(bytes.ToArray()) is not null,
+        [UpkeepTag, ..] => ReadUpkeep(bytes.ToArray()) is not null,
         _ => false,
     };
 
-    public static byte[] WriteFireTimer(TimerId id) => Write(FireTimerTag, writer => Write(writer, id));
+    /// <summary>Returns the name under which one of the library's commands is logged.</summary>
+    public static string NameOf(ReadOnlyMemory<byte> command) => command.Span switch
+    {
+        [FireTimerTag, ..] => "(timer)",
+        [RemoveMessagesTag, ..] => "(outbox)",
+        _ => ReadUpkeep(command) is { Length: > 0 } table ? $"(backfill of {table})" : "(epoch)",
+    };
 
-    public static TimerId? ReadFireTimer(ReadOnlyMemory<byte> bytes) =>
-        TryRead(FireTimerTag, bytes, static reader => (TimerId?)ReadTimerId(reader));
+    public static byte[] WriteFireTimer(TimerId id, string name) => Write(FireTimerTag, writer =>
+    {
+        Write(writer, id);
+        WriteString(writer, name);
+    });
+
+    public static (TimerId Id, string Name)? ReadFireTimer(ReadOnlyMemory<byte> bytes) =>
+        TryRead<(TimerId, string)?>(FireTimerTag, bytes, static reader => (ReadTimerId(reader), ReadString(reader)));
+
+    /// <summary>Writes the command for the next step of a table's backfill, or, without a name, for a due epoch.</summary>
+    public static byte[] WriteUpkeep(string table) => Write(UpkeepTag, writer => WriteString(writer, table));
+
+    public static string? ReadUpkeep(ReadOnlyMemory<byte> bytes) => TryRead(UpkeepTag, bytes, ReadString);
+
+    public static ReadOnlyMemory<byte> WriteTables(IReadOnlyCollection<(string Name, string KeyLayout)> tables) =>
+        Write(ListTablesTag, writer => WriteAll(writer, tables, static (writer, table) =>
+        {
+            WriteString(writer, table.Name);
+            WriteString(writer, table.KeyLayout);
+        }));
+
+    /// <summary>Reads the result of <see cref="TablesQuery"/>; null if it came from a state machine without tables.</summary>
+    public static List<(string Name, string KeyLayout)>? ReadTables(object? result) => result is ReadOnlyMemory<byte> bytes
+        ? TryRead(ListTablesTag, bytes, static reader => ReadAll(reader, static one => (ReadString(one), ReadString(one))))
+        : null;
 
     public static byte[] WriteRemoval(IReadOnlyCollection<OutboxId> ids) =>
         Write(RemoveMessagesTag, writer => WriteAll(writer, ids, Write));
@@ -67,33 +104,33 @@ internal static class EffectFormat
             ListMessagesTag, bytes, static reader => (reader.Read7BitEncodedInt(), ReadAll(reader, ReadListEntry)))
         : null;
 
-    public static void Write(BinaryWriter writer, TimerId id)
+    private static void Write(BinaryWriter writer, TimerId id)
     {
-        writer.Write7BitEncodedInt64(id.Revision);
+        writer.Write7BitEncodedInt64(id.Number);
         writer.Write7BitEncodedInt(id.Position);
     }
 
-    public static TimerId ReadTimerId(BinaryReader reader) => new(reader.Read7BitEncodedInt64(), reader.Read7BitEncodedInt());
+    private static TimerId ReadTimerId(BinaryReader reader) => new(reader.Read7BitEncodedInt64(), reader.Read7BitEncodedInt());
 
-    public static void Write(BinaryWriter writer, OutboxId id)
+    private static void Write(BinaryWriter writer, OutboxId id)
     {
-        writer.Write7BitEncodedInt64(id.Revision);
+        writer.Write7BitEncodedInt64(id.Number);
         writer.Write7BitEncodedInt(id.Position);
         writer.Write7BitEncodedInt64(id.Timestamp);
         writer.Write7BitEncodedInt(id.Slot);
     }
 
-    public static OutboxId ReadOutboxId(BinaryReader reader) => new(
+    private static OutboxId ReadOutboxId(BinaryReader reader) => new(
         reader.Read7BitEncodedInt64(), reader.Read7BitEncodedInt(), reader.Read7BitEncodedInt64(), reader.Read7BitEncodedInt());
 
     /// <summary>Writes UTF-16 code units. UTF-8 would change a name that was cut in the middle of a surrogate pair.</summary>
-    public static void WriteString(BinaryWriter writer, string text) =>
+    private static void WriteString(BinaryWriter writer, string text) =>
         WriteAll(writer, text.ToCharArray(), static (writer, unit) => writer.Write7BitEncodedInt(unit));
 
-    public static string ReadString(BinaryReader reader) =>
+    private static string ReadString(BinaryReader reader) =>
         string.Concat(ReadAll(reader, static reader => (char)reader.Read7BitEncodedInt()));
 
-    public static void WriteAll<T>(BinaryWriter writer, IReadOnlyCollection<T> items, Action<BinaryWriter, T> write)
+    private static void WriteAll<T>(BinaryWriter writer, IReadOnlyCollection<T> items, Action<BinaryWriter, T> write)
     {
         writer.Write7BitEncodedInt(items.Count);
         foreach (var item in items)
@@ -102,7 +139,7 @@ internal static class EffectFormat
         }
     }
 
-    public static List<T> ReadAll<T>(BinaryReader reader, Func<BinaryReader, T> read)
+    private static List<T> ReadAll<T>(BinaryReader reader, Func<BinaryReader, T> read)
     {
         // The count may be forged, so it does not size the list.
         var items = new List<T>();

@@ -85,7 +85,7 @@ internal static class EntryFormat
         for (var i = 0; i < count; i++)
         {
             var term = reader.Index();
-            var kind = reader.Choice((byte)EntryKind.EraseResults, WithOrderedSession, "entry kind", out var flags);
+            var kind = reader.Choice((byte)EntryKind.Transaction, WithOrderedSession, "entry kind", out var flags);
             var timestamp = reader.Signed();
             var data = reader.Payload();
             entries[i] = new LogEntry(first + i, term, (EntryKind)kind, data, reader.Bytes(), timestamp)

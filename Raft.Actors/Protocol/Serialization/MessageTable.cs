@@ -171,7 +171,9 @@ internal static class MessageTable
         Reply<ChangesCompacted>("f.cf", (ref f, m) => new(f.Index(m?.CompactedIndex))),
         Reply<SkipRefused>("f.sr", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<CommandSkipped>("f.cs", (ref f, m) => new(f.Index(m?.Index))),
+        Reply<CommandFailed>("f.hf", (ref f, m) => new(f.Text(m?.ExceptionType), f.Text(m?.Reason))),
         Reply<OutboxFull>("f.of", (ref f, m) => new(f.Index(m?.Messages), f.Index(m?.Bytes))),
+        Reply<QuotaExceeded>("f.qe", (ref f, m) => new(f.Signed(m?.UsedBytes), f.Signed(m?.AddedBytes), f.Signed(m?.QuotaBytes))),
         Reply<DiskFull>("f.df", (ref f, m) => new(f.Server(m?.Server), f.Index(m?.FreeBytes), f.Index(m?.ReserveBytes))),
 
         JournalEvent<HardStateChanged>(

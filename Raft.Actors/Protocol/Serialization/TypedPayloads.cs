@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace Raft.Actors.Protocol.Serialization;
 
 /// <summary>
-/// The JSON codecs for timers, published changes and outbox messages. The application names their types in its code, as type
+/// The JSON codecs for timers and outbox messages. The application names their types in its code, as type
 /// arguments, so they are not listed in <c>raft.types</c>.
 /// </summary>
 internal static class TypedPayloads
@@ -23,9 +23,7 @@ internal static class TypedPayloads
     /// <summary>Returns whether a type must be listed. Bytes pass through a codec unchanged.</summary>
     public static bool IsObjectType(Type type) => type != typeof(byte[]) && type != typeof(ReadOnlyMemory<byte>);
 
-    /// <summary>
-    /// Serializes a copy of a value by the rules for results. Those for commands refuse more, and a refusal here stops the group.
-    /// </summary>
+    /// <summary>Serializes a copy of a value by the rules for results.</summary>
     /// <exception cref="PayloadException">The value's data would not be read back.</exception>
     public static EncodedPayload Encode<T>(T value)
     {

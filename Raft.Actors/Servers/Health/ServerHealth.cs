@@ -40,7 +40,8 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         {
             return Extension?.MetricsOf(group)
                 .Select(replica => HealthRules.FindOutboxProblem(replica.Outbox, replica.OutboxAge, _settings.Value.Outbox)
-                    ?? HealthRules.FindTimerProblem(replica.TimerFailure))
+                    ?? HealthRules.FindTimerProblem(replica.TimerFailure)
+                    ?? replica.FailingTimers)
                 .FirstOrDefault(static problem => problem is not null);
         }
 

@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Typed;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Servers.Maintenance;
@@ -235,7 +236,12 @@ internal sealed class JournalAudit
         _entries.Add(new StoredEntry(
             entry.Index, entry.Term, entry.Kind, entry.Data.Bytes.Length, entry.Extensions.Length, entry.Timestamp, sequenceNr)
         {
-            Command = entry.Kind == EntryKind.Command ? PayloadText.Of(entry.Data, CommandCharacters) : null,
+            Command = entry.Kind switch
+            {
+                EntryKind.Command => PayloadText.Of(entry.Data, CommandCharacters),
+                EntryKind.Transaction => TransactionText.Of(entry.Data),
+                _ => null,
+            },
         });
         if (entry.Kind != EntryKind.Configuration)
         {

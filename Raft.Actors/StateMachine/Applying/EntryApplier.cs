@@ -1,17 +1,15 @@
-using Akka.Event;
-using Raft.Actors.Api.Json;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Backups;
+using Raft.Actors.StateMachine.Evaluating;
 using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Sessions;
 using Raft.Actors.StateMachine.Timers;
+using Raft.Actors.StateMachine.Typed;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Restore;
-using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 
 namespace Raft.Actors.StateMachine.Applying;
 
@@ -21,16 +19,15 @@ namespace Raft.Actors.StateMachine.Applying;
 /// </summary>
 internal sealed class EntryApplier(
     ReplicaContext replica, StateCondition condition, AppliedState state, TimedCommands timedCommands, ReplicaChecks checks,
-    StateWitnesses witnesses, LogReader reader)
+    StateWitnesses witnesses, LogReader reader, Evaluator evaluator)
 {
+    private static readonly Unavailable Outdated = new("the state changed between the command's evaluation and its commit");
+
     private readonly CommandBatch _batch = new(replica.Decoder.CaptureResult);
     private readonly IRaftReply?[] _responses = new IRaftReply?[replica.Settings.StateMachineMaxBatchSize];
 
     // The entries of the batch, because the node may evict them from the log at any time.
     private readonly LogEntry?[] _entries = new LogEntry?[replica.Settings.StateMachineMaxBatchSize];
-
-    private readonly StateVerifier _verifier =
-        new(replica.Settings.Snapshots.IsEnabled ? replica.Settings.Snapshots.Verify : StateVerification.Off);
 
     /// <summary>Applies committed entries, until one fails or has to be read from the journal.</summary>
     public void ApplyBatches(ApplyCommitted committed, ref int nextReply)
@@ -46,8 +43,7 @@ internal sealed class EntryApplier(
 
             var lastIndex = CollectBatch(committed, nextReply);
             replica.Busy.BatchEnd = lastIndex;
-            if (condition.Fault is not null || condition.Isolation is not null || !TryApply(out var elapsed)
-                || !TryVerifyState(lastIndex))
+            if (condition.Fault is not null || condition.Isolation is not null || !TryApply(out var elapsed))
             {
                 break;
             }
@@ -145,7 +141,7 @@ internal sealed class EntryApplier(
 
     /// <summary>
     /// Returns whether an entry reads or changes the state while it is collected, so that all earlier commands must have been
-    /// applied. A skip does, because it may drop a timer.
+    /// applied.
     /// </summary>
     private bool MustStartBatch(LogEntry entry, ApplyCommitted committed) =>
         committed.IsSkipped(entry)
@@ -201,15 +197,84 @@ internal sealed class EntryApplier(
             return TryReplace(entry, out response);
         }
 
+        if (entry.Kind == EntryKind.Transaction)
+        {
+            return TryCollectTransaction(entry, hasClient: client is not null, out response);
+        }
+
         var verdict = Decide(entry);
         if (verdict.Kind == SessionVerdictKind.Apply)
         {
+            if (state.Router?.GetRoute(entry.Data.Bytes.Span, entry.Extensions.Span) == CommandRoute.AppendAndDrain)
+            {
+                state.Sessions.Head = TransactionId.OfEntry(entry.Index);
+            }
+
             return TryDecode(entry, client?.Decoded, hasClient: client is not null);
         }
 
         response ??= verdict.Response;
         return verdict.Kind != SessionVerdictKind.Wait;
     }
+
+    /// <summary>
+    /// Adds a transaction to the batch if its handler saw exactly the current state, and its session admits it. Otherwise it
+    /// leaves no trace, and its client may retry.
+    /// </summary>
+    private bool TryCollectTransaction(LogEntry entry, bool hasClient, out IRaftReply? response)
+    {
+        response = null;
+        if (!TryDecodeTransaction(entry, out var transaction))
+        {
+            return false;
+        }
+
+        var verdict = DecideTransaction(entry, isNext: transaction?.Predecessor == state.Sessions.Head);
+        if (verdict.Kind == SessionVerdictKind.Apply)
+        {
+            state.Sessions.Head = transaction!.Id;
+            Add(entry, new Command(entry.Index, entry.Term, default, transaction, entry.Extensions, entry.Timestamp), hasClient);
+        }
+        else if (verdict.Kind == SessionVerdictKind.Respond && transaction is not null)
+        {
+            evaluator.Drain();
+        }
+
+        response = verdict.Response;
+        return verdict.Kind != SessionVerdictKind.Wait;
+    }
+
+    private SessionVerdict DecideTransaction(LogEntry entry, bool isNext)
+    {
+        if (entry.Session is null)
+        {
+            return isNext ? SessionVerdict.Apply : SessionVerdict.Reply(Outdated);
+        }
+
+        return isNext ? state.Sessions.Decide(entry) : state.Sessions.Reject(entry.Session, Outdated);
+    }
+
+    private bool TryDecodeTransaction(LogEntry entry, out TransactionRecord? transaction)
+    {
+        try
+        {
+            transaction = state.Router is null
+                ? throw new MalformedMessageException("it is a transaction, but this server has no StateMachine<TState>")
+                : TransactionFormat.Decode(entry.Data);
+            return true;
+        }
+        catch (MalformedMessageException malformed)
+        {
+            transaction = null;
+            var cause = new PayloadException(malformed.Message, malformed);
+            replica.Control.Fail(new StateMachineFault(entry.Index, entry.Term, entry.Index, cause));
+            return false;
+        }
+    }
+
+    private void Add(LogEntry entry, Command command, bool hasClient) => _batch.Add(
+        command with { Version = state.Version, LogTime = state.Sessions.Time, RevisionOffset = state.Sessions.RevisionOffset },
+        isResultNeeded: hasClient || entry.Session is not null);
 
     private void AdvanceLogTime(LogEntry entry)
     {
@@ -229,11 +294,6 @@ internal sealed class EntryApplier(
         {
             // The client's next attempt would otherwise complete the same upload, and stop the state machines again.
             state.Replacement.Reset();
-        }
-
-        if (entry is { Kind: EntryKind.Command, Data.IsObject: false })
-        {
-            ITimerQueue.Of(state.Machine)?.OnSkipped(entry.Data.Bytes, entry.Extensions);
         }
 
         if (entry is not { Kind: EntryKind.Command, Session: not null })
@@ -358,19 +418,14 @@ internal sealed class EntryApplier(
             state.Sessions.Complete(entry, result);
         }
 
-        return new Applied(entry.Index, entry.Term, result);
+        return result is CommandFailed failure ? failure : new Applied(entry.Index, entry.Term, result);
     }
 
     private bool TryDecode(LogEntry entry, object? decoded, bool hasClient)
     {
         try
         {
-            var command = replica.Decoder.DecodeCommand(entry, state.Version, decoded) with
-            {
-                LogTime = state.Sessions.Time,
-                RevisionOffset = state.Sessions.RevisionOffset,
-            };
-            _batch.Add(command, isResultNeeded: hasClient || entry.Session is not null);
+            Add(entry, replica.Decoder.DecodeCommand(entry, state.Version, decoded), hasClient);
             return true;
         }
         catch (PayloadException exception)
@@ -400,39 +455,4 @@ internal sealed class EntryApplier(
     }
 
     private TimeSpan ReadClock() => replica.ApplyClock?.Invoke() ?? replica.Clock.HighResMonotonicClock;
-
-    /// <summary>Verifies the state after a batch if that is due. Returns false if this has faulted the replica.</summary>
-    private bool TryVerifyState(long lastIndex)
-    {
-        if (state.Disk is not null || !_verifier.IsDueAfter(_batch.Results.Length, lastIndex))
-        {
-            return true;
-        }
-
-        RoundTripException? refusal;
-        try
-        {
-            refusal = _verifier.Verify(state.Machine);
-        }
-        catch (Exception failure)
-        {
-            // The application did not ask for this snapshot, so a failure counts only when one is due.
-            replica.Log.Info("Stopped verifying the state, because its snapshot failed: {Reason}", failure.Message);
-            return true;
-        }
-
-        if (refusal is not null && replica.Settings.Snapshots.Verify == StateVerification.Always)
-        {
-            var cause = new NotSupportedException(refusal.StateMessage, refusal);
-            replica.Control.Fail(new StateMachineFault(_entries[0]!.Index, _entries[0]!.Term, lastIndex, cause));
-            return false;
-        }
-
-        if (replica.Settings.Snapshots.Verify == StateVerification.Early)
-        {
-            replica.Node.Tell(new StateVerified(refusal?.StateMessage));
-        }
-
-        return true;
-    }
 }

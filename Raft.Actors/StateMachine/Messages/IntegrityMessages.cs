@@ -2,7 +2,7 @@ namespace Raft.Actors.StateMachine.Messages;
 
 /// <summary>From the state machine's actor to the node: the state machine was created.</summary>
 internal sealed record StateMachineCreated(
-    ServerBuild Build, IOperatorRule? OperatorRule = null, ICommandFilter? CommandFilter = null);
+    ServerBuild Build, IOperatorRule? OperatorRule = null, ICommandFilter? CommandFilter = null, bool HasTransactions = false);
 
 /// <summary>From the node to the state machine's actor: report whether the state has a canonical snapshot.</summary>
 internal sealed record ProbeHashing

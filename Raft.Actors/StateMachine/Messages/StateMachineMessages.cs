@@ -71,23 +71,12 @@ internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore)
     /// </summary>
     public Func<ServerId, string?>? RemovalCheck { get; init; }
 
-    /// <summary>The commands to refuse; null unless the outbox is full at this index.</summary>
-    public FullOutbox? FullOutbox { get; init; }
-
     /// <summary>The total time that the state machine has spent applying commands since it was created.</summary>
     public TimeSpan ApplyTime { get; init; }
 
     /// <summary>Whether a state is arriving through the log, as the upload of a restore or as moved slots.</summary>
     public bool IsStaging { get; init; }
 }
-
-/// <summary>
-/// The leader's refusal of the commands that would add to a full outbox. The others go on, because a handler may need one of them
-/// to finish its message.
-/// </summary>
-/// <param name="Failure">The response.</param>
-/// <param name="Senders">The types of the commands that are known to send messages.</param>
-internal sealed record FullOutbox(OutboxFull Failure, ImmutableHashSet<Type> Senders);
 
 /// <summary>To the state machine actor: this server leads a term, or no longer leads if the term is null.</summary>
 internal sealed record LeadershipChanged(long? Term) : Akka.Event.IDeadLetterSuppression;

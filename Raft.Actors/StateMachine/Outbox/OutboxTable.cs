@@ -2,25 +2,22 @@ using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.StateMachine.Outbox;
 
-/// <summary>The replicated outbox of a typed state machine. A message stays until a log entry removes it.</summary>
+/// <summary>The messages among the applied rows, by ordering key. A message stays until a transaction deletes it.</summary>
 internal sealed class OutboxTable : IOutboxQueue
 {
     private static readonly Comparer<OutboxId> BySendOrder = Comparer<OutboxId>.Create(static (one, other) =>
-        (one.Revision, one.Position, one.Timestamp).CompareTo((other.Revision, other.Position, other.Timestamp)));
+        (one.Number, one.Position, one.Timestamp).CompareTo((other.Number, other.Position, other.Timestamp)));
 
     private readonly Dictionary<OutboxId, LinkedListNode<PendingMessage>> _byId = [];
     private readonly Dictionary<string, LinkedList<PendingMessage>> _byKey = new(StringComparer.Ordinal);
 
     // The first message of each key.
     private readonly SortedSet<OutboxId> _first = new(BySendOrder);
-    private readonly HashSet<Type> _senders = [];
     private long _bytes;
 
     public OutboxLevel Level => new(_byId.Count, _bytes, _byId.Count == 0 ? null : _first.Min);
 
     public IEnumerable<IEnumerable<PendingMessage>> Sequences => _first.Select(id => _byId[id].List!);
-
-    public IEnumerable<Type> Senders => _senders;
 
     /// <summary>Returns all messages, in an order that is the same on every replica and keeps each key's order.</summary>
     public PendingMessage[] ToArray() => [.. Sequences.SelectMany(static messages => messages)];
@@ -28,8 +25,6 @@ internal sealed class OutboxTable : IOutboxQueue
     public bool Contains(OutboxId id) => _byId.ContainsKey(id);
 
     public IEnumerable<Apply> CreateRemovals(IEnumerable<OutboxId> ids) => [new Apply(EffectFormat.WriteRemoval([.. ids]))];
-
-    public void NoteSender(Type command) => _senders.Add(command);
 
     public void Add(PendingMessage message)
     {

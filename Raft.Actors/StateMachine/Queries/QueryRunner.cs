@@ -1,6 +1,8 @@
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Tables;
+using Raft.Actors.StateMachine.Typed;
 using Raft.Actors.StateMachine.Workers;
 
 namespace Raft.Actors.StateMachine.Queries;
@@ -10,8 +12,14 @@ namespace Raft.Actors.StateMachine.Queries;
 /// </summary>
 internal sealed class QueryRunner(ReplicaContext replica, StateCondition condition, AppliedState state)
 {
+    private const int MaxWaiting = 1024;
+
     private readonly List<DiskWork> _startedQueries = [];
     private readonly List<(IActorRef Client, IRaftReply Response)> _queryResponses = [];
+
+    // The queries that wait for the transaction that begins an epoch, and the applied index at which they last ran.
+    private readonly List<(ClientQuery Query, GroupIdentity Group)> _waiting = [];
+    private long _waitingAt;
 
     /// <summary>
     /// Converts a query's exception to a failure. Damaged state is reported as <see cref="Unavailable"/>, so that the client
@@ -19,14 +27,42 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
     /// </summary>
     public static RaftFailure ToQueryFailure(Exception exception, IActorRef self)
     {
-        if (exception is not StateDamagedException damage)
+        // A lazy result reads its rows while it is serialized, which wraps their exceptions.
+        for (var cause = exception; cause is not null; cause = cause.InnerException)
         {
-            return new StateMachineFailed(0, exception.Message, Outcome.NotDone);
+            switch (cause)
+            {
+                case StateDamagedException damage:
+                    self.Tell(damage);
+                    return new Unavailable($"its state is damaged: {damage.Message}");
+                case CommandRefusedException refused:
+                    return refused.Refusal;
+            }
         }
 
-        self.Tell(damage);
-        return new Unavailable($"its state is damaged: {damage.Message}");
+        return new StateMachineFailed(0, exception.Message, Outcome.NotDone);
     }
+
+    public void RetryIfApplied()
+    {
+        if (_waiting.Count > 0 && _waitingAt != state.LastApplied)
+        {
+            RetryWaiting();
+        }
+    }
+
+    public void RetryWaiting()
+    {
+        if (_waiting is [.., var last])
+        {
+            var queries = new RunQueries([.. _waiting.Select(static waiting => waiting.Query)], last.Group);
+            _waiting.Clear();
+            OnQueries(queries);
+        }
+    }
+
+    public void RefuseWaiting() =>
+        _waiting.ForEach(static waiting => waiting.Query.Client.Tell(new Unavailable("its state machine has stopped")));
 
     public void OnQueries(RunQueries request)
     {
@@ -122,10 +158,32 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             _startedQueries.Add(CreateQueryWork(work, ResponseTo(request, group, null), request.Client));
             return null;
         }
+        catch (EpochDueException due)
+        {
+            return TryWait(request, group) ? null : new Unavailable(due.Message);
+        }
         catch (Exception exception)
         {
             return ToQueryFailure(exception, replica.Self);
         }
+    }
+
+    private bool TryWait(ClientQuery request, GroupIdentity group)
+    {
+        if (request.Deadline <= replica.Clock.HighResMonotonicClock || _waiting.Count >= MaxWaiting)
+        {
+            return false;
+        }
+
+        if (_waiting.Count == 0)
+        {
+            var interval = replica.Settings.HeartbeatInterval;
+            replica.Timers.StartSingleTimer(ReplicaTick.RetryQueries, ReplicaTick.RetryQueries, interval);
+        }
+
+        _waiting.Add((request, group));
+        _waitingAt = state.LastApplied;
+        return true;
     }
 
     /// <summary>

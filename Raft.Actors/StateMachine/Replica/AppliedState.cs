@@ -1,6 +1,8 @@
 using Akka.Event;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Sessions;
+using Raft.Actors.StateMachine.Tables;
+using Raft.Actors.StateMachine.Typed;
 using Raft.Actors.Storage.Restore;
 
 namespace Raft.Actors.StateMachine.Replica;
@@ -13,6 +15,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     private bool _isCommitDue;
     private long _lastSkip;
     private TimeSpan _applyTime;
+    private string? _build;
 
     public IStateMachine Machine { get; private set; } = NewMachine(replica);
 
@@ -45,8 +48,15 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public IOutboxQueue? Outbox => (Machine as ITypedSource)?.Outbox;
 
-    /// <summary>The commands to refuse; null unless the outbox is full.</summary>
-    public FullOutbox? FullOutbox { get; private set; }
+    /// <summary>The refusal of commands that send messages; null unless the outbox is full.</summary>
+    public OutboxFull? FullOutbox { get; private set; }
+
+    /// <summary>The state machine, if its commands are transactions.</summary>
+    public ITransactionRouter? Router => ITransactionRouter.Of(Machine);
+
+    public RowQuota Quota { get; } = new(replica.Settings.Transactions.Quota, replica.RowMemory);
+
+    public SchemaLevel Level => new(Version, _build ??= replica.FixedBuild ?? ServerBuilds.Describe(Machine, "").Build);
 
     public long Revision => LastApplied + Sessions.RevisionOffset;
 
@@ -165,7 +175,6 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     public AppliedUpTo DescribeProgress(long index) => new(index, Replacement.Status)
     {
         RemovalCheck = (Machine as IRemovalGuard)?.CreateRemovalCheck(),
-        FullOutbox = FullOutbox,
         ApplyTime = _applyTime,
         IsStaging = Replacement.Bytes > 0 || Machine is IStagingStateMachine { IsStaging: true },
     };
@@ -181,9 +190,17 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     /// <summary>Measures how much of its quota and of its outbox the state uses.</summary>
     public void MeasureUsage()
     {
-        replica.Metrics.Quota = (Machine as IQuotaReporter)?.Quota;
-        FullOutbox = Outbox is { Level: var level } outbox && level.Bytes >= replica.Settings.Outbox.MaxBytes
-            ? new FullOutbox(new OutboxFull(level.Count, level.Bytes), [.. outbox.Senders])
+        if (Router is not { } router)
+        {
+            replica.Metrics.Quota = (Machine as IQuotaReporter)?.Quota;
+            return;
+        }
+
+        Quota.SetUsed(router.RowBytes);
+        replica.Metrics.Quota = Quota.GetLevel();
+        replica.Metrics.FailingTimers = ITimerQueue.Of(Machine)?.Failure;
+        FullOutbox = Outbox is { Level: var level } && level.Bytes >= replica.Settings.Outbox.MaxBytes
+            ? new OutboxFull(level.Count, level.Bytes)
             : null;
     }
 
@@ -206,5 +223,5 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     public void PublishDispute() => replica.Node.Tell(new DisputeChanged(Sessions.Dispute?.Check, Sessions.ConfirmedBuild));
 
     private static IStateMachine NewMachine(ReplicaContext replica) =>
-        TypedStateMachine.Attach(replica.Factory(), replica.Changes, replica.Settings);
+        TypedStateMachine.Attach(replica.Factory(), replica.Changes);
 }

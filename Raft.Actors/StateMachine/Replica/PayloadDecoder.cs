@@ -45,7 +45,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
     /// <returns>A copy, a <see cref="CapturedObject"/>, or the <see cref="PayloadException"/> that prevents both.</returns>
     public object? CaptureResult(object? result)
     {
-        if (result is CommandRejected || !PayloadCodec.IsLiveObject(result))
+        if (result is CommandRejected or CommandFailed || !PayloadCodec.IsLiveObject(result))
         {
             return OwnedBytes.TryCopy(result) ?? result;
         }

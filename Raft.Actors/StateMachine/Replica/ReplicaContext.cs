@@ -31,7 +31,17 @@ namespace Raft.Actors.StateMachine.Replica;
 internal record ReplicaEnvironment(
     Func<IStateMachine> Factory, PayloadCodec Codec, RaftSettings Settings, SnapshotSource Snapshots, Func<string> Directory,
     FailedEntries? Failed, ServerMetrics Metrics, IReplicaFiles Files, string? FixedBuild, RestoreResources Resources,
-    RepairSpace Space, ChangeFeed? Changes, BusyMarker Busy, OutboxTarget Outbox, Func<TimeSpan>? ApplyClock);
+    RepairSpace Space, ChangeFeed? Changes, BusyMarker Busy, OutboxTarget Outbox, Func<TimeSpan>? ApplyClock)
+{
+    /// <summary>Runs the handlers of commands, and times them.</summary>
+    public HandlerRunner RunHandlers { get; init; } = HandlerThread.RunInline;
+
+    /// <summary>The memory that the rows of this process share.</summary>
+    public RowMemory RowMemory { get; init; } = new(long.MaxValue);
+
+    /// <summary>The size of the largest entry that can be replicated, in bytes.</summary>
+    public long MaxEntryBytes { get; init; } = long.MaxValue;
+}
 
 /// <summary>The environment and the actor's services, which all components of a <see cref="StateMachineActor"/> use.</summary>
 internal sealed record ReplicaContext : ReplicaEnvironment
@@ -96,4 +106,8 @@ internal enum ReplicaTick
     FetchTimeout,
     Scrub,
     ExpireQueries,
+    RetryQueries,
+    Evaluate,
+    Upkeep,
+    CheckHandlers,
 }

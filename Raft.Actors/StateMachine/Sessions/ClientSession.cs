@@ -35,6 +35,9 @@ internal sealed class ClientSession(long id, long timeout)
     /// <summary>The number of commands whose results are retained or pending.</summary>
     public int Count => _results.Count;
 
+    /// <summary>The sequence numbers of those commands, in no particular order.</summary>
+    public IEnumerable<long> Sequences => _results.Keys;
+
     /// <summary>The total size of the retained results in bytes.</summary>
     public long Bytes { get; private set; }
 
@@ -48,7 +51,7 @@ internal sealed class ClientSession(long id, long timeout)
         {
             if (result is { Size: > 0 } && result.Index <= index)
             {
-                _results[sequence] = result with { Result = null };
+                _results[sequence] = result.Erase();
                 Bytes -= result.Size;
             }
         }

@@ -13,9 +13,15 @@ internal sealed record RetainedResult(long Index, long Term, EncodedPayload? Res
     /// </summary>
     public bool IsSkipped => Term == 0;
 
-    public int Size => Result?.Length ?? 0;
+    /// <summary>The response in place of the result, if the command's transaction has failed.</summary>
+    public CommandFailed? Failure { get; init; }
+
+    public int Size => Result?.Length ?? Failure?.Reason.Length ?? 0;
 
     public static RetainedResult OfSkipped(long index) => new(index, 0, null);
+
+    /// <summary>Drops what may hold the application's data. An exception's message often quotes a key.</summary>
+    public RetainedResult Erase() => this with { Result = null, Failure = Failure is null ? null : Failure with { Reason = "" } };
 
     public void Write(ref WireWriter writer)
     {
@@ -26,8 +32,13 @@ internal sealed record RetainedResult(long Index, long Term, EncodedPayload? Res
         {
             writer.Payload(result);
         }
+
+        TransactionFormat.Write(ref writer, Failure);
     }
 
     public static RetainedResult Read(ref WireReader reader) =>
-        new(reader.Index(), reader.Index(), reader.Bool() ? reader.Payload() : null);
+        new(reader.Index(), reader.Index(), reader.Bool() ? reader.Payload() : null)
+        {
+            Failure = TransactionFormat.ReadFailure(ref reader),
+        };
 }

@@ -46,7 +46,7 @@ internal sealed class SessionTable(PayloadCodec codec)
     // Keeps session ids below 2^53, the largest exact integer in JavaScript, until the year 2039.
     private const long IdsPerMillisecond = 4096;
 
-    private const byte Version = 3;
+    private const byte Version = 4;
 
     // One byte each for the id, timeout, expiry time, lowest pending sequence number and result count.
     private const int MinimumSessionSize = 5;
@@ -73,6 +73,14 @@ internal sealed class SessionTable(PayloadCodec codec)
 
     /// <summary>The last <see cref="ConsistencyCheck.ConfirmedBuild"/>, kept here for the same reason.</summary>
     public ulong ConfirmedBuild { get; set; }
+
+    /// <summary>
+    /// The last transaction that was applied, which the next must name as its predecessor. It is kept here, because neither a
+    /// backup nor a moved slot may bring another group's along.
+    /// </summary>
+    public TransactionId Head { get; set; }
+
+    public SessionLimits Limits => _limits;
 
     /// <summary>
     /// The current log time in milliseconds: a replicated clock that is derived from the timestamps of log entries.
@@ -117,6 +125,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         var epoch = new Epoch(cause, 0, entry.Timestamp, _time) { Index = entry.Index, Term = entry.Term };
         var revision = epoch.ContinueAfter(entry.Index + RevisionOffset);
         RevisionOffset = revision - entry.Index;
+        Head = TransactionId.OfEntry(entry.Index);
         return epoch with { Revision = revision };
     }
 
@@ -151,8 +160,16 @@ internal sealed class SessionTable(PayloadCodec codec)
         EntryKind.KeepSessionAlive => KeepAlive(entry.Session!),
         EntryKind.CloseSession => Close(entry.Session!),
         EntryKind.EraseResults => EraseResults(entry),
-        _ => AdmitCommand(entry.Session!),
+        _ => AdmitCommand(entry.Session!, rejection: null),
     };
+
+    /// <summary>
+    /// Decides on a command that cannot be applied. A duplicate still gets its result; a command that would be admitted gets the
+    /// rejection instead, and is not recorded, so that its retry runs.
+    /// </summary>
+    public SessionVerdict Reject(CommandSession request, RaftFailure rejection) => AdmitCommand(request, rejection);
+
+    public ClientSession? Find(long id) => _sessions.GetValueOrDefault(id);
 
     /// <summary>
     /// Records the result of a command that <see cref="Decide"/> admitted. Duplicates of the command receive this result.
@@ -163,7 +180,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         if (_sessions.TryGetValue(entry.Session!.SessionId, out var session))
         {
             RetainedBytes -= session.Bytes;
-            session.Complete(entry.Session.Sequence, new RetainedResult(entry.Index, entry.Term, EncodeForRetention(result)));
+            session.Complete(entry.Session.Sequence, Retain(entry, result));
             RetainedBytes += session.Bytes;
         }
     }
@@ -189,6 +206,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         writer.Signed(_timestamp);
         writer.Index(_time);
         writer.Index(RevisionOffset);
+        TransactionFormat.Write(ref writer, Head);
         _limits.Write(ref writer);
         writer.Hash(ConfirmedBuild);
         writer.Bool(Dispute is not null);
@@ -214,6 +232,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         var writer = new WireWriter(1024);
         writer.Index(_time);
         writer.Index(RevisionOffset);
+        TransactionFormat.Write(ref writer, Head);
         writer.Index(_sessions.Count);
         foreach (var session in _sessions.Values.OrderBy(static session => session.Id))
         {
@@ -248,6 +267,7 @@ internal sealed class SessionTable(PayloadCodec codec)
             _timestamp = reader.Signed(),
             _time = reader.Index(),
             RevisionOffset = reader.Index(),
+            Head = TransactionFormat.ReadId(ref reader),
             _limits = SessionLimits.Read(ref reader),
             ConfirmedBuild = reader.Hash(),
             Dispute = reader.Bool() ? new Dispute(reader.Index(), IntegrityFormat.ReadCheck(ref reader)) : null,
@@ -341,7 +361,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         return SessionVerdict.Reply(new Applied(entry.Index, entry.Term, null));
     }
 
-    private SessionVerdict AdmitCommand(CommandSession request)
+    private SessionVerdict AdmitCommand(CommandSession request, RaftFailure? rejection)
     {
         if (!_sessions.TryGetValue(request.SessionId, out var session))
         {
@@ -370,7 +390,7 @@ internal sealed class SessionTable(PayloadCodec codec)
             return SessionVerdict.Reply(new ResultNotRetained(request.SessionId, request.Sequence, Outcome.Unknown));
         }
 
-        if (CheckOrder(session, request) is { } outOfOrder)
+        if (CheckOrder(request, session.HighestSequence) is { } outOfOrder)
         {
             return SessionVerdict.Reply(outOfOrder);
         }
@@ -389,12 +409,18 @@ internal sealed class SessionTable(PayloadCodec codec)
                 $"the retained session results total {RetainedBytes} bytes and have reached raft.sessions.max-retained-bytes"));
         }
 
+        if (rejection is not null)
+        {
+            return SessionVerdict.Reply(rejection);
+        }
+
         session.Begin(request.Sequence);
         _pending++;
         return SessionVerdict.Apply;
     }
 
-    private static CommandOutOfOrder? CheckOrder(ClientSession session, CommandSession request)
+    /// <summary>Returns why a command must not follow its session's highest sequence number, or null.</summary>
+    public static CommandOutOfOrder? CheckOrder(CommandSession request, long highest)
     {
         if (request.PreviousSequence is not { } previous)
         {
@@ -402,14 +428,14 @@ internal sealed class SessionTable(PayloadCodec codec)
         }
 
         // The client has given up on this command, and a later one no longer waited for it.
-        if (request.Sequence < session.HighestSequence)
+        if (request.Sequence < highest)
         {
-            return new CommandOutOfOrder($"command {session.HighestSequence} of session {session.Id} was applied first");
+            return new CommandOutOfOrder($"command {highest} of session {request.SessionId} was applied first");
         }
 
-        if (previous > session.HighestSequence)
+        if (previous > highest)
         {
-            return new CommandOutOfOrder($"command {previous} of session {session.Id} has not been applied yet");
+            return new CommandOutOfOrder($"command {previous} of session {request.SessionId} has not been applied yet");
         }
 
         return null;
@@ -420,6 +446,11 @@ internal sealed class SessionTable(PayloadCodec codec)
         if (retained.IsSkipped)
         {
             return new CommandSkipped(retained.Index);
+        }
+
+        if (retained.Failure is { } failure)
+        {
+            return failure;
         }
 
         if (retained.Result is { } result)
@@ -450,6 +481,17 @@ internal sealed class SessionTable(PayloadCodec codec)
             session.ExpiresAt = _time + session.Timeout;
             _expiry.Add((session.ExpiresAt, session.Id));
         }
+    }
+
+    private RetainedResult Retain(LogEntry entry, object? result)
+    {
+        if (result is not CommandFailed failure)
+        {
+            return new RetainedResult(entry.Index, entry.Term, EncodeForRetention(result));
+        }
+
+        var retained = new RetainedResult(entry.Index, entry.Term, null) { Failure = failure };
+        return retained.Size > _limits.MaxResultBytes ? retained.Erase() : retained;
     }
 
     private void Remove(ClientSession session)

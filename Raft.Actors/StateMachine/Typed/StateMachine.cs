@@ -1,3 +1,6 @@
+using System.Runtime.CompilerServices;
+using Raft.Actors.StateMachine.Tables;
+
 namespace Raft;
 
 /// <summary>
@@ -5,11 +8,13 @@ namespace Raft;
 /// Akka.NET's <c>ReceiveActor</c>. Snapshots, consistency checks, timers, watches and the outbox follow from that
 /// (docs/guide/state-machines.md).
 /// </summary>
-/// <typeparam name="TState">The type of the whole state. It is stored as JSON (docs/guide/serialization.md).</typeparam>
+/// <typeparam name="TState">
+/// The type of the whole state: a value, a <see cref="Table{TKey, TRow}"/>, or a class with tables and values.
+/// </typeparam>
 /// <remarks>
-/// Every server has its own instance, and applies the same commands in the same order. Handlers never run concurrently. They
-/// must be deterministic, so take the time from their <see cref="CommandContext"/>, and reach the outside world through its
-/// outbox.
+/// A command is a transaction. Only the leader runs its handler, and the log carries the rows that it wrote, as in ZooKeeper and
+/// CockroachDB. So an exception fails only that command, a handler may use clocks and random values, and a new release never
+/// changes the past. A handler may run without being committed, so reach the outside world through the outbox.
 /// <para>Only <see cref="State"/> is stored. A class with another field that can change is refused, unless that field is marked
 /// <see cref="NonSerializedAttribute"/>.</para>
 /// </remarks>
@@ -26,11 +31,9 @@ namespace Raft;
 public abstract class StateMachine<TState> : TypedStateMachine
     where TState : notnull
 {
-    private TState _state;
-
     /// <summary>Starts with a state from the parameterless constructor of <typeparamref name="TState"/>.</summary>
     /// <exception cref="RaftConfigurationException">
-    /// The state has no such constructor, or the class keeps data outside of its state.
+    /// The state has no such constructor, or a collection that is not a table, or the class keeps data outside of its state.
     /// </exception>
     protected StateMachine()
         : this(CreateState())
@@ -38,31 +41,121 @@ public abstract class StateMachine<TState> : TypedStateMachine
     }
 
     /// <summary>Starts with a given state.</summary>
-    /// <param name="initial">The state before the first command. It must be equal on all servers, and not be shared.</param>
-    /// <exception cref="RaftConfigurationException">The class keeps data outside of its state.</exception>
-    protected StateMachine(TState initial) => _state = initial ?? throw new ArgumentNullException(nameof(initial));
-
-    /// <summary>The replicated state. A command's handler may change or replace it; a query's handler may only read it.</summary>
-    /// <exception cref="InvalidOperationException">
-    /// It is used in the constructor. A restore replaces the state, so a reference that is kept from there would be stale.
+    /// <param name="initial">The state of a new group. It is stored once, so a later release's value has no effect.</param>
+    /// <exception cref="RaftConfigurationException">
+    /// The state has a collection that is not a table, or the class keeps data outside of its state.
     /// </exception>
-    protected TState State
+    protected StateMachine(TState initial)
+        : base(typeof(TState), initial ?? throw new ArgumentNullException(nameof(initial)))
     {
-        get => IsStarted ? _state : throw UsedTooEarly();
-        set => _state = IsStarted ? value ?? throw new ArgumentNullException(nameof(value)) : throw UsedTooEarly();
     }
 
-    internal override object BoxedState => _state;
+    /// <summary>The replicated state. A command's handler may change or replace it; a query's handler gets a copy.</summary>
+    /// <exception cref="InvalidOperationException">It is used outside of a handler, or a query replaces it.</exception>
+    protected TState State
+    {
+        get => (TState)Schema.GetState(Current);
+        set
+        {
+            var transaction = Current;
+            transaction.RequireWritable();
+            transaction.Root = value ?? throw new ArgumentNullException(nameof(value));
+        }
+    }
 
-    internal override ICanonicalSnapshot TakeStateSnapshot() => (ICanonicalSnapshot)JsonSnapshot.Of(_state);
+    /// <summary>
+    /// Declares a secondary index. Call this method in the constructor. A release may add, change or remove an index; the leader
+    /// then builds it in the background (docs/guide/tables.md, Indexes).
+    /// </summary>
+    /// <typeparam name="TKey">The type of the table's keys.</typeparam>
+    /// <typeparam name="TRow">The type of its rows.</typeparam>
+    /// <typeparam name="TValue">The type of the indexed value. It may be any type that a key may be.</typeparam>
+    /// <param name="table">Selects the table, such as <c>books => books.Orders</c>.</param>
+    /// <param name="name">The index's name within its table.</param>
+    /// <param name="value">Computes the indexed value from a row alone. Null leaves the row out.</param>
+    /// <param name="unique">
+    /// Whether a command fails, with a <see cref="System.Data.ConstraintException"/>, if it gives a row the value of another. In
+    /// a partitioned group, that holds only within a hash slot.
+    /// </param>
+    /// <param name="source">Leave this to the compiler. The index is rebuilt when the function's text changes.</param>
+    /// <returns>The index, for use in handlers.</returns>
+    /// <exception cref="RaftConfigurationException">The name is in use, or the value's type cannot be a key.</exception>
+    protected TableIndex<TValue, TKey, TRow> Index<TKey, TRow, TValue>(
+        Func<TState, Table<TKey, TRow>> table,
+        string name,
+        Func<TRow, TValue> value,
+        bool unique = false,
+        [CallerArgumentExpression(nameof(value))] string source = "")
+        where TKey : notnull
+        where TRow : notnull
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentNullException.ThrowIfNull(value);
+        var handle = Select(table);
+        var definition = handle.Definition;
+        if (definition.Indexes.Exists(other => other.Name == name))
+        {
+            throw new RaftConfigurationException($"{definition.Name} has two indexes named '{name}'; rename one");
+        }
 
-    internal override IStateMachineRestore BeginStateRestore() => JsonSnapshot.Restore<TState>(state => _state = state);
+        var index = Declare(() => new IndexDefinition(definition.Name, name, typeof(TValue), row => value((TRow)row), source, unique));
+        definition.Indexes.Add(index);
+        return new TableIndex<TValue, TKey, TRow>(handle, index);
+    }
+
+    /// <summary>
+    /// Declares that a table's rows have changed their type. Call this method in the constructor. Handlers see only the new type
+    /// from the start. Once all servers have the migration, the stored rows are converted in the background, and the release can
+    /// no longer be rolled back; <c>raft.state-machine.max-version</c> holds that back (docs/guide/releases.md).
+    /// </summary>
+    /// <typeparam name="TKey">The type of the table's keys.</typeparam>
+    /// <typeparam name="TRow">The type of its rows in this release.</typeparam>
+    /// <typeparam name="TOld">The type before the migration. Its properties matter, but not its name.</typeparam>
+    /// <typeparam name="TNew">The type after it: <typeparamref name="TRow"/>, or the old type of the next migration.</typeparam>
+    /// <param name="table">Selects the table, such as <c>books => books.Orders</c>.</param>
+    /// <param name="version">1 for the state machine's first migration, then 2, and so on. Keep the earlier ones.</param>
+    /// <param name="up">Converts an old row, also one from an old backup. The result must depend only on the row.</param>
+    /// <param name="down">
+    /// Converts a row back, without changing its argument, so that writing goes on while old servers run. A row that would lose
+    /// something in that is refused with <see cref="CommandNotSupported"/> until the migration has begun.
+    /// </param>
+    protected void Migrate<TKey, TRow, TOld, TNew>(
+        Func<TState, Table<TKey, TRow>> table, int version, Func<TOld, TNew> up, Func<TNew, TOld> down)
+        where TKey : notnull
+        where TRow : notnull => Select(table).Definition.Rows.Add(CreateMigration(version, up, down));
+
+    /// <summary>
+    /// Declares that the state's members other than its tables have changed their types. The functions need not copy tables.
+    /// </summary>
+    /// <typeparam name="TOld">A type with the earlier members.</typeparam>
+    /// <typeparam name="TNew"><typeparamref name="TState"/>, or the old type of the next migration.</typeparam>
+    /// <inheritdoc cref="Migrate{TKey, TRow, TOld, TNew}" path="/param[@name!='table']"/>
+    /// <exception cref="RaftConfigurationException">The state is a table.</exception>
+    protected void Migrate<TOld, TNew>(int version, Func<TOld, TNew> up, Func<TNew, TOld> down)
+    {
+        RequireConstructor();
+        var root = Schema.Root ?? throw new RaftConfigurationException(
+            $"the state of {GetType().Name} is a table; use Migrate(state => state, {version}, up, down)");
+        root.Add(CreateMigration(version, up, down));
+    }
+
+    private static RowMigration CreateMigration<TOld, TNew>(int version, Func<TOld, TNew> up, Func<TNew, TOld> down)
+    {
+        ArgumentNullException.ThrowIfNull(up);
+        ArgumentNullException.ThrowIfNull(down);
+        return new RowMigration(version, typeof(TOld), typeof(TNew), old => up((TOld)old), row => down((TNew)row));
+    }
 
     private static TState CreateState() => typeof(TState).IsValueType || typeof(TState).GetConstructor([]) is not null
         ? Activator.CreateInstance<TState>()
         : throw new RaftConfigurationException(
             $"the state {typeof(TState)} has no parameterless constructor; pass the initial state to the base constructor");
 
-    private InvalidOperationException UsedTooEarly() => new(
-        $"{GetType().Name} uses State outside of a handler. To start with another state, pass it to the base constructor.");
+    private TableHandle Select(Func<TState, object> table)
+    {
+        ArgumentNullException.ThrowIfNull(table);
+        RequireConstructor();
+        return Schema.Select(state => table((TState)state)) ?? throw new RaftConfigurationException(
+            $"{GetType().Name} selects a table that is not a member of its state; pass a function like state => state.Orders");
+    }
 }

@@ -10,21 +10,32 @@ namespace Raft.Actors.StateMachine.Typed;
 /// <param name="Command">The serialized command.</param>
 internal sealed record PendingTimer(TimerId Id, string Name, long Due, bool IsWallClock, EncodedPayload Command)
 {
+    /// <summary>How often its command has failed. Each failure has postponed it.</summary>
+    public int Failures { get; init; }
+
+    public CommandFailed? LastFailure { get; init; }
+
     public long DueInLogTime(long clockOffset) => IsWallClock ? Due - clockOffset : Due;
 }
 
 /// <summary>
-/// The replicated timers of a typed state machine. Each fires in a log entry of its own, so that its command has its own
-/// revision. The entry names the timer, so a duplicate of it has no effect.
+/// The timers among the applied rows, by their due time. Each fires in a transaction of its own, which deletes its row, so a
+/// duplicate of that command has no effect.
 /// </summary>
 internal sealed class TimerTable : ITimerQueue
 {
     private static readonly Comparer<PendingTimer> ByDueTime = Comparer<PendingTimer>.Create(static (one, other) =>
-        (one.Due, one.Id.Revision, one.Id.Position).CompareTo((other.Due, other.Id.Revision, other.Id.Position)));
+        (one.Due, one.Id.Number, one.Id.Position).CompareTo((other.Due, other.Id.Number, other.Id.Position)));
 
     private readonly Dictionary<string, PendingTimer> _byName = new(StringComparer.Ordinal);
     private readonly SortedSet<PendingTimer> _byLogTime = new(ByDueTime);
     private readonly SortedSet<PendingTimer> _byWallClock = new(ByDueTime);
+    private readonly SortedSet<PendingTimer> _failing = new(ByDueTime);
+
+    public string? Failure => _failing.Min is { LastFailure: { } failure } timer
+        ? $"{_failing.Count} timers fail, and are retried; '{timer.Name}' has failed {timer.Failures} times, last with "
+            + $"{failure.ExceptionType}: {failure.Reason}"
+        : null;
 
     /// <summary>Returns all timers, in an order that is the same on every replica.</summary>
     public PendingTimer[] ToArray() => [.. _byLogTime, .. _byWallClock];
@@ -35,20 +46,19 @@ internal sealed class TimerTable : ITimerQueue
         Remove(timer.Name);
         _byName.Add(timer.Name, timer);
         QueueOf(timer).Add(timer);
+        if (timer.LastFailure is not null)
+        {
+            _failing.Add(timer);
+        }
     }
 
-    public bool Remove(string name) => _byName.Remove(name, out var timer) && QueueOf(timer).Remove(timer);
-
-    /// <summary>Removes and returns a timer if it is the next to fire and is due; otherwise returns null.</summary>
-    public PendingTimer? TakeIfDue(TimerId id, long logTime, long clockOffset)
+    public void Remove(string name)
     {
-        if (FindNext(id) is not { } timer || timer.DueInLogTime(clockOffset) > logTime)
+        if (_byName.Remove(name, out var timer))
         {
-            return null;
+            QueueOf(timer).Remove(timer);
+            _failing.Remove(timer);
         }
-
-        Remove(timer.Name);
-        return timer;
     }
 
     public long? GetNextDue(long clockOffset) =>
@@ -62,7 +72,7 @@ internal sealed class TimerTable : ITimerQueue
         var time = Next(times);
         while (Earlier(delay, time, clockOffset) is { } timer && timer.DueInLogTime(clockOffset) <= logTime)
         {
-            yield return new Apply(EffectFormat.WriteFireTimer(timer.Id));
+            yield return new Apply(EffectFormat.WriteFireTimer(timer.Id, timer.Name));
             if (timer.IsWallClock)
             {
                 time = Next(times);
@@ -76,26 +86,8 @@ internal sealed class TimerTable : ITimerQueue
         static PendingTimer? Next(IEnumerator<PendingTimer> timers) => timers.MoveNext() ? timers.Current : null;
     }
 
-    public void OnSkipped(ReadOnlyMemory<byte> command, ReadOnlyMemory<byte> extensions)
-    {
-        if (EffectFormat.ReadFireTimer(command) is { } id && FindNext(id) is { } timer)
-        {
-            Remove(timer.Name);
-        }
-    }
-
     private static PendingTimer? Earlier(PendingTimer? one, PendingTimer? other, long clockOffset) =>
         one is null || other?.DueInLogTime(clockOffset) < one.DueInLogTime(clockOffset) ? other : one;
 
     private SortedSet<PendingTimer> QueueOf(PendingTimer timer) => timer.IsWallClock ? _byWallClock : _byLogTime;
-
-    private PendingTimer? FindNext(TimerId id)
-    {
-        if (_byLogTime.Min?.Id == id)
-        {
-            return _byLogTime.Min;
-        }
-
-        return _byWallClock.Min?.Id == id ? _byWallClock.Min : null;
-    }
 }

@@ -11,6 +11,14 @@ internal sealed class BusyMarker
     private long _since = Idle;
     private long _querySince = Idle;
     private long _batchEnd;
+    private volatile bool _isEvaluating;
+
+    /// <summary>Whether the handlers of commands are running. They have a time limit of their own.</summary>
+    public bool IsEvaluating
+    {
+        get => _isEvaluating;
+        set => _isEvaluating = value;
+    }
 
     /// <summary>The time on the monotonic clock at which the current message or query began; null while idle.</summary>
     public TimeSpan? Since

@@ -20,8 +20,8 @@ internal struct LogSlot(LogEntry entry)
     /// <summary>
     /// Whether the entry comes from a client. The others are few and small, and the node reads them at any time.
     /// </summary>
-    public readonly bool IsEvictable => Kind is EntryKind.Command or EntryKind.RestoreBlock or EntryKind.Barrier
-        or EntryKind.RegisterSession or EntryKind.KeepSessionAlive or EntryKind.CloseSession;
+    public readonly bool IsEvictable => Kind is EntryKind.Command or EntryKind.Transaction or EntryKind.RestoreBlock
+        or EntryKind.Barrier or EntryKind.RegisterSession or EntryKind.KeepSessionAlive or EntryKind.CloseSession;
 
     public void Evict() => _entry = null;
 }

@@ -86,10 +86,6 @@ internal sealed record SnapshotStored(StoredSnapshot Snapshot);
 /// </summary>
 internal sealed record SnapshotFailed(long Number, string Reason);
 
-/// <summary>Notifies the node whether the state would be read back from a snapshot as it is.</summary>
-/// <param name="Problem">The member that would change, and the remedy; null if there is none.</param>
-internal sealed record StateVerified(string? Problem);
-
 /// <summary>Instructs the snapshotter to delete all chunks that belong to no retained snapshot.</summary>
 /// <param name="Retained">The numbers of the retained snapshots.</param>
 /// <param name="Highest">

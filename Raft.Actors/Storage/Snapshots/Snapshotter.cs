@@ -1,6 +1,5 @@
 using Akka.Event;
 using Akka.Persistence;
-using Raft.Actors.Api.Json;
 using Raft.Actors.Common.Dispatch;
 using Raft.Settings;
 
@@ -171,9 +170,9 @@ internal sealed class Snapshotter : UntypedActor
         {
             // This code enumerates the application's snapshot blocks. An exception from the application fails only this
             // snapshot.
-            if (RoundTripException.FindIn(exception) is { } refusal)
+            if (exception is StateDamagedException)
             {
-                Context.Parent.Tell(new StateVerified(refusal.StateMessage));
+                Context.Parent.Tell(exception);
             }
 
             Fail(exception.Message);

@@ -25,7 +25,7 @@ internal static class FailureResponse
         ConfigurationRefused or SnapshotNotTaken or SkipRefused or CommandSkipped
             or RestoreRefused { Outcome: Outcome.NotDone }
             or LeadershipTransferFailed { Outcome: Outcome.NotDone } => StatusCodes.Status409Conflict,
-        StateMachineFailed or WrongResultType => StatusCodes.Status500InternalServerError,
+        StateMachineFailed or CommandFailed or WrongResultType => StatusCodes.Status500InternalServerError,
         StorageFailed { Outcome: Outcome.Unknown } => StatusCodes.Status500InternalServerError,
         { Outcome: Outcome.Unknown } => StatusCodes.Status504GatewayTimeout,
         { Outcome: Outcome.NotDone } => StatusCodes.Status503ServiceUnavailable,

@@ -30,7 +30,6 @@ internal sealed partial class SectionReader(
     [
         "tls.default-role",
         "apply-on-follower", "object-formats", "remoting.transport", "tls.identities", "tls.clients", "discovery.join-as",
-        "snapshots.verify",
         "storage.provider",
     ];
 
@@ -179,7 +178,6 @@ internal sealed partial class SectionReader(
             Children(section).Select(static client => $"{Quote(client.Key)} = {Quote(client.Value?.ToLowerInvariant() ?? "")}")),
         "tls.servers" => Block(Children(section).Select(server => $"{Quote(server.Key)} = {List(server, path)}")),
         "tls.authority" when section.GetChildren().Any() => List(section, path),
-        "snapshots.verify" => Quote(Text(section).ToLowerInvariant()),
         _ when defaultValue.IsObject() => Section(section, defaultValue.GetObject(), path + ".", isGroupSection),
         _ when !defaultValue.IsString() => List(section, path),
         _ when defaultValue.GetString() is "on" or "off" => Flag(section),

@@ -28,8 +28,7 @@ internal sealed class EntitySettings
         ResendAfter = Duration("resend-after");
         MaxBatchesInFlight = Read("max-batches-in-flight", key => _section.GetInt(key));
         MaxCommandBytes = GroupSections.Read(config, Group, ReadMaxCommandBytes);
-        RejectsChangedPayloads = GroupSections.Read(
-            config, Group, static group => new SnapshotSettings(group.GetConfig("raft")).Verify == StateVerification.Always);
+        RejectsChangedPayloads = Read("reject-changed-payloads", key => _section.GetBoolean(key));
         MaxWaitingBytes = Bytes("max-waiting-bytes", MaxCommandBytes, 1 << 30);
         PageBytes = Bytes("page-bytes", 1 << 10, Math.Min(MaxCommandBytes / 2, Messages.EntityLimits.MaxPageBytes));
 

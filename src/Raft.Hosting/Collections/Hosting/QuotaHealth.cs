@@ -27,7 +27,7 @@ internal sealed class QuotaHealth(IReadOnlyList<string> dictionaries, long heapB
     public string? FindProblem(IReadOnlyList<(string Group, QuotaLevel? Quota)> replicas)
     {
         var problems = replicas.Select(replica => Describe(replica.Group, replica.Quota)).Append(DescribeSum(replicas));
-        return string.Join("; ", problems.OfType<string>()) is { Length: > 0 } all ? all : null;
+        return string.Join("; ", problems.OfType<string>().Distinct()) is { Length: > 0 } all ? all : null;
     }
 
     private string? Describe(string group, QuotaLevel? level)
@@ -44,8 +44,9 @@ internal sealed class QuotaHealth(IReadOnlyList<string> dictionaries, long heapB
 
         if (100 * (Int128)level.UsedBytes / level.QuotaBytes is var percent && percent >= WarningPercent)
         {
+            var source = level.IsOfRows ? "raft.transactions.quota" : "docs/guide/collections.md, Quota";
             return $"{NameOf(level.Slot)}{level.UsedBytes} bytes of the quota of {level.QuotaBytes} are in use ({percent}%); "
-                + "remove data, or raise the quota if every server has the memory (docs/guide/collections.md, Quota)";
+                + $"remove data, or raise the quota if every server has the memory ({source})";
         }
 
         return null;

@@ -17,6 +17,8 @@ internal static class PartitionJson
         RespectRequiredConstructorParameters = true,
     };
 
+    public static bool IsChunk(ReadOnlySpan<byte> bytes) => bytes is [ChunkTag, ..];
+
     public static byte[] Write<T>(T value) => value switch
     {
         SlotChunk chunk => WriteChunk(chunk),

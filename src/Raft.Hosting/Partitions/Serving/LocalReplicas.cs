@@ -2,6 +2,8 @@ using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers;
 using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Workers;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport.Peers;
@@ -106,6 +108,8 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
                 LogCache = RaftExtension.Get(_system).Process.LogCache,
                 ArePeersAuthenticated = _arePeersAuthenticated,
                 HasGauges = true,
+                RunHandlers = HandlerThread.TryRun,
+                RowMemory = RowMemory.OfProcess,
                 Files = _directories.FilesOf(partition),
                 RestoreResources = RestoreResources.In(_directories.DirectoryOf(partition)),
                 MeasureDisk = _directories.Disk.Read,

@@ -24,12 +24,14 @@ internal sealed partial class PartitionMachine
     /// <exception cref="RaftConfigurationException">The state machine does not support partitioning.</exception>
     public PartitionMachine(Func<IStateMachine> factory, PayloadCodec codec)
     {
-        _factory = factory;
+        _factory = () => InitializeLazily(factory());
         _codec = codec;
-        _blank = factory();
+        _blank = _factory();
         var reason = _blank is IDurableStateMachine ? "it keeps its state on disk"
             : _blank is IConfigurationObserver ? "it observes the members of one group"
             : ReferenceEquals(_blank, factory()) ? "the factory returns one instance, and each slot needs its own"
+            : HasVaryingInitialState() ? "its initial state has a random value or a time, so a query could see one that its "
+                + "slot never gets; set those in a command"
             : null;
         if (reason is not null)
         {

@@ -29,7 +29,7 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, RaftSet
     public IStateMachine CreateMachine()
     {
         var feed = new ChangeFeed(settings.Watch.MaxBytes / FeedSizeDivisor);
-        var machine = TypedStateMachine.Attach(factory(feed), feed, settings);
+        var machine = TypedStateMachine.Attach(factory(feed), feed);
         _feeds.AddOrUpdate(machine, feed);
         return machine;
     }

@@ -45,8 +45,6 @@ internal sealed class SlotOutboxes(SlotRotation slots) : IOutboxQueue
         }
     }
 
-    public IEnumerable<Type> Senders => slots.Filled().SelectMany(static filled => OutboxOf(filled.Slot.Machine)!.Senders);
-
     public bool Contains(OutboxId id) => OutboxOf(slots.FindServed(id.Slot))?.Contains(id with { Slot = 0 }) == true;
 
     public IEnumerable<Apply> CreateRemovals(IEnumerable<OutboxId> ids) =>

@@ -5,6 +5,11 @@ namespace Raft.Partitions.StateMachine;
 /// <summary>The timers of all slots that a partition serves, in the partition's log time.</summary>
 internal sealed class SlotTimers(SlotRotation slots) : ITimerQueue
 {
+    public string? Failure => slots.Filled()
+        .Select(static filled =>
+            ITimerQueue.Of(filled.Slot.Machine)?.Failure is { } failure ? $"in slot {filled.Number}, {failure}" : null)
+        .FirstOrDefault(static failure => failure is not null);
+
     public long? GetNextDue(long clockOffset)
     {
         long? first = null;
@@ -32,12 +37,4 @@ internal sealed class SlotTimers(SlotRotation slots) : ITimerQueue
             .GetDue(logTime + filled.Slot.TimeOffset, clockOffset - filled.Slot.TimeOffset)
         where slots.Serves(filled.Number)
         select command with { Extensions = SlotEnvelope.Wrap(filled.Number, []) };
-
-    public void OnSkipped(ReadOnlyMemory<byte> command, ReadOnlyMemory<byte> extensions)
-    {
-        if (SlotEnvelope.SlotOf(extensions.Span) is { } number)
-        {
-            ITimerQueue.Of(slots.FindServed(number))?.OnSkipped(command, default);
-        }
-    }
 }

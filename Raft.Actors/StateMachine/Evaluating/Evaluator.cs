@@ -1,0 +1,307 @@
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.StateMachine.Workers;
+
+namespace Raft.Actors.StateMachine.Evaluating;
+
+/// <summary>
+/// Turns the leader's admitted commands into transactions (docs/internals/architecture.md, Transactions). Each handler sees the
+/// applied rows and the pending writes, and its transaction names its predecessor. Replicas apply only an unbroken chain, so a
+/// wrong guess here costs retries, but never a wrong state.
+/// </summary>
+internal sealed class Evaluator(ReplicaContext replica, StateCondition condition, AppliedState state, HandlerFaults faults)
+{
+    // Committed entries and queries get their turn between two batches.
+    private const int MaxBatchSize = 256;
+    private const long UnknownIndex = long.MaxValue;
+
+    private static readonly TimeSpan MaxBatchDuration = TimeSpan.FromMilliseconds(2);
+
+    private readonly IScheduler _clock = replica.Clock;
+    private readonly Queue<AdmittedProposal> _queue = new();
+    private readonly List<EvaluatedProposal> _output = [];
+    private readonly List<(string Command, Exception Cause)> _failures = [];
+    private PendingTransactions _pending = new();
+    private EvaluationRound? _round;
+    private long _lastCounter;
+    private bool _isScheduled;
+
+    // The index that must be applied before anything else is evaluated; null unless the evaluator drains.
+    private long? _drainIndex;
+    private bool _mustDrain;
+
+    // The run of the first proposal in the queue.
+    private (CommandRun Run, int Slot)? _running;
+
+    private bool CanEvaluate => _queue.Count > 0 && _drainIndex is null && !_mustDrain
+        && _pending.Bytes < replica.Settings.Admission.MaxBytesInFlight;
+
+    private TransactionId CurrentId => new(_round!.Term, _lastCounter);
+
+    public void OnProposals(EvaluateProposals request)
+    {
+        if (request.Round != _round)
+        {
+            EndRound();
+            _round = request.Round;
+            _drainIndex = request.Round.After;
+        }
+
+        foreach (var proposal in request.Proposals)
+        {
+            _queue.Enqueue(proposal);
+        }
+    }
+
+    public void OnDrainIndex(DrainUpTo drain)
+    {
+        if (drain.Round == _round)
+        {
+            _drainIndex = drain.Index;
+        }
+    }
+
+    public void EndRound()
+    {
+        _round = null;
+        _mustDrain = false;
+        _queue.Clear();
+        _pending = new PendingTransactions();
+    }
+
+    /// <summary>Discards the pending transactions, because one of them was rejected, or the state was replaced.</summary>
+    public void Drain() => _mustDrain = _round is not null && _drainIndex is null;
+
+    public void OnTick() => _isScheduled = false;
+
+    /// <summary>Evaluates the next batch, if there is one. Called after each message.</summary>
+    /// <exception cref="StateDamagedException">A handler has read a damaged row. Its command is not decided.</exception>
+    public void Run()
+    {
+        if (_round is null || _isScheduled)
+        {
+            return;
+        }
+
+        try
+        {
+            Advance();
+        }
+        finally
+        {
+            Emit();
+            replica.Busy.IsEvaluating = false;
+        }
+
+        if (CanEvaluate)
+        {
+            _isScheduled = true;
+            replica.Self.Tell(ReplicaTick.Evaluate);
+        }
+    }
+
+    private void Advance()
+    {
+        if ((condition.Fault?.Cause.Message ?? condition.Isolation?.Reason) is { } reason)
+        {
+            // What an untrusted state computes would reach all replicas, and no comparison would find it.
+            _output.AddRange(_queue.Select(_ => new EvaluatedProposal(Refusal: new Unavailable(reason))));
+            _queue.Clear();
+        }
+
+        if (condition.IsUnavailable)
+        {
+            Drain();
+            return;
+        }
+
+        if (state.LastApplied >= _drainIndex)
+        {
+            _drainIndex = null;
+            _pending = new PendingTransactions();
+        }
+
+        _pending.RemoveUpTo(state.Sessions.Head);
+        if (CanEvaluate)
+        {
+            RunBatch();
+        }
+    }
+
+    private void RunBatch()
+    {
+        var watch = new HandlerWatch();
+        var limit = replica.Settings.Transactions.Timeout;
+        replica.Busy.IsEvaluating = true;
+        if (replica.RunHandlers(() => EvaluateBatch(watch), watch, limit))
+        {
+            return;
+        }
+
+        var (run, slot) = _running!.Value;
+        faults.OnAbandoned(run.Name, watch);
+        Complete(slot, run.Abandon(new TimeoutException(
+            $"the handler did not return within {limit.TotalSeconds:0.###} s (raft.transactions.timeout); let it wait for "
+            + "nothing, and split long work into several commands")));
+    }
+
+    /// <summary>Runs on the handlers' thread, so it must not use the actor's context.</summary>
+    private void EvaluateBatch(HandlerWatch watch)
+    {
+        var end = _clock.HighResMonotonicClock + MaxBatchDuration;
+        while (TryEvaluateNext(watch) && CanEvaluate && _output.Count < MaxBatchSize)
+        {
+            if (_clock.HighResMonotonicClock >= end)
+            {
+                break;
+            }
+        }
+    }
+
+    /// <summary>Returns false if the handler was abandoned.</summary>
+    private bool TryEvaluateNext(HandlerWatch watch)
+    {
+        var proposal = _queue.Peek();
+        var route = GetRoute(proposal);
+        if (route != CommandRoute.Evaluate)
+        {
+            _mustDrain = route == CommandRoute.AppendAndDrain;
+            Complete(default);
+            return true;
+        }
+
+        var sessions = state.Sessions;
+        var timestamp = Math.Max(proposal.Timestamp, sessions.Timestamp);
+        var logTime = sessions.Time + (timestamp - sessions.Timestamp);
+        if (proposal.Session is { } session && !_pending.Sessions.WillAdmit(sessions, session, logTime))
+        {
+            // The session table responds to the empty entry, for example with the result of the command's first attempt.
+            Complete(new EvaluatedProposal(EncodedPayload.None));
+            return true;
+        }
+
+        _lastCounter++;
+        if (state.Router!.FindTarget(proposal.Extensions.Span) is not { } target)
+        {
+            // The partition's refusal is a logged result, because the router keeps a sender's order by it.
+            Complete(slot: 0, new Evaluation(string.Empty, [], Evaluation.NoResult));
+            return true;
+        }
+
+        var run = new CommandRun(target.Machine, CreateInput(proposal, target, timestamp, logTime));
+        return TryRun(run, target.Slot, watch);
+    }
+
+    private bool TryRun(CommandRun run, int slot, HandlerWatch watch)
+    {
+        if (faults.HasHungTooOften(run.Name))
+        {
+            Complete(slot, run.Abandon(new TimeoutException(
+                $"the handler was not run, because {HandlerFaults.MaxHangingPerType} earlier ones of this command still hang; fix "
+                + "it, and restart the server")));
+            return true;
+        }
+
+        _running = (run, slot);
+        var handler = watch.Enter();
+        Evaluation evaluation;
+        bool isInTime;
+        try
+        {
+            evaluation = run.Evaluate();
+        }
+        finally
+        {
+            isInTime = watch.TryExit(handler);
+        }
+
+        if (isInTime)
+        {
+            Complete(slot, evaluation);
+        }
+
+        return isInTime;
+    }
+
+    private CommandRoute GetRoute(AdmittedProposal proposal) => proposal.Kind switch
+    {
+        EntryKind.Command => state.Router!.GetRoute(proposal.Data.Bytes.Span, proposal.Extensions.Span),
+        EntryKind.CompleteRestore => CommandRoute.AppendAndDrain,
+        _ => CommandRoute.Append,
+    };
+
+    private TransactionInput CreateInput(AdmittedProposal proposal, TransactionTarget target, long timestamp, long logTime)
+    {
+        var fitting = replica.MaxEntryBytes - TransactionFormat.MaxOverhead - proposal.Extensions.Length;
+        var maxBytes = (int)Math.Min(replica.Settings.Transactions.MaxBytes, fitting);
+        var rows = _pending.GetRows(target);
+        return new(CurrentId, proposal.Data, rows, timestamp, logTime + target.TimeOffset, state.Level, replica.Codec, maxBytes)
+        {
+            Decoded = proposal.Decoded,
+            Quota = state.Quota.GetLevel(_pending.Growth),
+            FullOutbox = state.FullOutbox,
+        };
+    }
+
+    private void Complete(int slot, Evaluation evaluation)
+    {
+        if (evaluation.Refusal is not null)
+        {
+            Complete(new EvaluatedProposal(Refusal: evaluation.Refusal));
+            return;
+        }
+
+        if (evaluation.Exception is not null)
+        {
+            _failures.Add((evaluation.Name, evaluation.Exception));
+        }
+
+        // A failure and a result without writes join the chain too, because they depend on what the handler has read.
+        var data = TransactionFormat.Encode(evaluation.ToRecord(CurrentId, _pending.Last ?? state.Sessions.Head));
+        _pending.Add(CurrentId, slot, _queue.Peek().Session, evaluation, data.Length);
+        Complete(new EvaluatedProposal(data));
+    }
+
+    private void Complete(EvaluatedProposal outcome)
+    {
+        _running = null;
+        _queue.Dequeue();
+        _output.Add(outcome);
+    }
+
+    private void Emit()
+    {
+        if (_output.Count == 0 && !_mustDrain)
+        {
+            return;
+        }
+
+        foreach (var (command, cause) in _failures)
+        {
+            faults.OnFailed(command, cause);
+        }
+
+        var evaluated = new ProposalsEvaluated(_round!, [.. _output], _mustDrain);
+        _failures.Clear();
+        _output.Clear();
+        if (_mustDrain)
+        {
+            _mustDrain = false;
+            _drainIndex = UnknownIndex;
+        }
+
+        // With nothing else to do here, the node may continue on this thread.
+        if (_queue.Count == 0)
+        {
+            using var turn = Turn.Begin();
+            replica.Node.Tell(evaluated);
+        }
+        else
+        {
+            replica.Node.Tell(evaluated);
+        }
+    }
+}

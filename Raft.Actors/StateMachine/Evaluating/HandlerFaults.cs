@@ -1,0 +1,90 @@
+using Akka.Event;
+using Raft.Actors.Common.Logging;
+using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Workers;
+
+namespace Raft.Actors.StateMachine.Evaluating;
+
+/// <summary>Logs and counts failed commands, and reports the faults that outlast a request to the server's status.</summary>
+internal sealed class HandlerFaults(ReplicaContext replica)
+{
+    /// <summary>The number of threads that one type of command may occupy before it is no longer run.</summary>
+    public const int MaxHangingPerType = 8;
+
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+
+    private readonly LogRateLimiter _logLimiter = new();
+    private readonly List<(string Command, HandlerWatch Watch)> _hanging = [];
+    private string? _upkeepFailure;
+    private string? _reported;
+
+    public bool HasHungTooOften(string command) =>
+        _hanging.Count >= MaxHangingPerType && _hanging.Count(one => one.Command == command) >= MaxHangingPerType;
+
+    public void OnFailed(string command, Exception cause)
+    {
+        replica.Metrics.RecordCommandFailure();
+        if (_logLimiter.ShouldLog((command, cause.GetType()), replica.Clock.HighResMonotonicClock, out var suppressed))
+        {
+            replica.Log.Warning(
+                cause, "{Server} failed to run {Command}, and rolled it back: {Reason}{Suppressed}",
+                replica.Settings.PersistenceId, command, cause.Message, LogRateLimiter.FormatSuppressed(suppressed));
+        }
+    }
+
+    public void OnAbandoned(string command, HandlerWatch watch)
+    {
+        _hanging.Add((command, watch));
+        CheckHanging();
+    }
+
+    /// <summary>Forgets the abandoned handlers that have returned after all.</summary>
+    public void CheckHanging()
+    {
+        _hanging.RemoveAll(static one => !one.Watch.IsHanging);
+        if (_hanging.Count > 0)
+        {
+            replica.Timers.StartSingleTimer(ReplicaTick.CheckHandlers, ReplicaTick.CheckHandlers, CheckInterval);
+        }
+
+        Report();
+    }
+
+    public void SetUpkeepFailure(string? reason)
+    {
+        if (reason != _upkeepFailure)
+        {
+            _upkeepFailure = reason;
+            Report();
+        }
+    }
+
+    private void Report()
+    {
+        var problem = Describe();
+        if (problem != _reported)
+        {
+            _reported = problem;
+            replica.Node.Tell(new HandlerProblemChanged(problem));
+        }
+    }
+
+    private string? Describe()
+    {
+        if (_upkeepFailure is not null)
+        {
+            return "it fails to store the initial state, to run OnEpochStarted, to build an index or to migrate a table, and "
+                + $"keeps trying; fix the code or the row: {_upkeepFailure}";
+        }
+
+        if (_hanging.Count > 0)
+        {
+            var commands = string.Join(", ", _hanging.Select(static one => one.Command).Distinct());
+            return $"{_hanging.Count} handlers of {commands} have timed out, but still occupy a thread each; fix them, and "
+                + "restart the server";
+        }
+
+        return null;
+    }
+}

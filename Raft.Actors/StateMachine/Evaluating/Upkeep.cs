@@ -1,0 +1,123 @@
+using Akka.Event;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Common.Logging;
+using Raft.Actors.StateMachine.Replica;
+
+namespace Raft.Actors.StateMachine.Evaluating;
+
+/// <summary>To the state machine actor: the node's response to a step of the upkeep.</summary>
+internal sealed record UpkeepEnded(string Step, long Attempt, object Response) : IDeadLetterSuppression;
+
+/// <summary>
+/// Proposes the transactions that no client asks for, while this server leads: the start of an epoch, and the backfill of indexes
+/// and migrations. One runs at a time, so the clients' commands keep their share.
+/// </summary>
+internal sealed class Upkeep(ReplicaContext replica, StateCondition condition, AppliedState state, HandlerFaults faults)
+{
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FailureInterval = TimeSpan.FromSeconds(10);
+
+    private readonly LogRateLimiter _logLimiter = new();
+
+    // A step that fails waits here, so that the other tables and slots go on.
+    private readonly SortedDictionary<string, (TimeSpan RetryAt, string Reason)> _failed = new(StringComparer.Ordinal);
+    private long _attempt;
+    private bool _isWaiting;
+    private long? _checkedIndex;
+
+    /// <summary>Proposes the next step, if one is due. Called after each message.</summary>
+    public void Run()
+    {
+        if (state.Router is not { } router)
+        {
+            return;
+        }
+
+        if (!state.IsLeader || condition is not { Fault: null, IsUnavailable: false })
+        {
+            _failed.Clear();
+            faults.SetUpkeepFailure(null);
+            OnTick();
+        }
+        else if (!_isWaiting && _checkedIndex != state.LastApplied)
+        {
+            _checkedIndex = state.LastApplied;
+            ProposeNext(router.GetUpkeep(state.Level));
+        }
+    }
+
+    public void OnTick()
+    {
+        _isWaiting = false;
+        _checkedIndex = null;
+    }
+
+    public void OnEnded(UpkeepEnded ended)
+    {
+        switch (ended.Response)
+        {
+            case Applied applied:
+                _failed.Remove(ended.Step);
+                WarnOfDuplicate(applied.Result as string);
+                break;
+            case RaftFailure failure when failure.IsPermanent || failure is CommandNotSupported:
+                _failed[ended.Step] = (replica.Clock.HighResMonotonicClock + FailureInterval, failure.Message);
+                break;
+            default:
+                // The leader is overloaded, or is transferring its leadership. The timer repeats the step.
+                return;
+        }
+
+        if (ended.Attempt == _attempt)
+        {
+            replica.Timers.Cancel(ReplicaTick.Upkeep);
+            OnTick();
+        }
+    }
+
+    private static string Identify(Apply step) => Convert.ToHexString([.. step.Extensions.Span, .. (byte[])step.Command]);
+
+    private void ProposeNext(IEnumerable<Apply> steps)
+    {
+        var now = replica.Clock.HighResMonotonicClock;
+        var isAnyDue = false;
+        foreach (var step in steps)
+        {
+            isAnyDue = true;
+            if (_failed.GetValueOrDefault(Identify(step)).RetryAt <= now)
+            {
+                Propose(step);
+                break;
+            }
+        }
+
+        if (isAnyDue)
+        {
+            _isWaiting = true;
+            replica.Timers.StartSingleTimer(ReplicaTick.Upkeep, ReplicaTick.Upkeep, RetryInterval);
+        }
+        else
+        {
+            _failed.Clear();
+        }
+
+        faults.SetUpkeepFailure(_failed.Count == 0 ? null : _failed.First().Value.Reason);
+    }
+
+    private void Propose(Apply step)
+    {
+        var attempt = ++_attempt;
+        var replyTo = new WrappingRef(replica.Self, "upkeep", response => new UpkeepEnded(Identify(step), attempt, response));
+        replica.Node.Tell(new CommandDue(step), replyTo);
+    }
+
+    private void WarnOfDuplicate(string? duplicate)
+    {
+        if (duplicate is not null && _logLimiter.ShouldLog(replica.Clock.HighResMonotonicClock, out var suppressed))
+        {
+            replica.Log.Warning(
+                "{Server} found that {Duplicate}. They were written without it, and stay until a command changes one{Suppressed}",
+                replica.Settings.PersistenceId, duplicate, LogRateLimiter.FormatSuppressed(suppressed));
+        }
+    }
+}

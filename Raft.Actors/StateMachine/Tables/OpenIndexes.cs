@@ -1,0 +1,181 @@
+using System.Data;
+using Raft.Actors.StateMachine.Rows;
+
+namespace Raft.Actors.StateMachine.Tables;
+
+/// <summary>The secondary indexes of a table within one transaction.</summary>
+internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
+{
+    /// <summary>Up to this size, a table is scanned in place of an index that is still being built.</summary>
+    public const int MaxScannedRows = 10_000;
+
+    private List<(IndexDefinition Index, byte[] Key)>? _toCheck;
+    private Dictionary<IndexDefinition, MemoryRowStore>? _scanned;
+
+    /// <summary>Describes two rows of an earlier release that violate a unique index, if a backfill has found any.</summary>
+    public string? OldDuplicate { get; private set; }
+
+    private TableDefinition Definition => table.Definition;
+
+    /// <summary>Lazily reads an index: each entry's key after the index's prefix, and its row.</summary>
+    public IEnumerable<(ReadOnlyMemory<byte> Position, StoredRow Row)> Read(IndexDefinition index, KeyRange range)
+    {
+        table.Save();
+
+        // A handler may move a row ahead in the index that it is reading, and must not meet it again (the Halloween problem).
+        var seen = transaction.IsReadOnly ? null : new HashSet<string>(StringComparer.Ordinal);
+        foreach (var entry in range.Read(GetEntries(index), index.Prefix))
+        {
+            byte[] key = [.. Definition.Prefix, .. IndexDefinition.RowKeyOf(entry)];
+            var row = transaction.Seek(key, SeekMode.At)
+                ?? throw new InvalidOperationException($"the index {index.Name} lists a row that {Definition.Name} lacks");
+            if (seen?.Add(Convert.ToBase64String(key)) != false)
+            {
+                yield return (entry.Key[index.Prefix.Length..], row);
+            }
+        }
+    }
+
+    /// <summary>Returns the <see cref="RowValue.IndexKeys"/> of an object.</summary>
+    public ReadOnlyMemory<byte>[] GetKeys(object row) => Definition.Indexes.Count == 0
+        ? []
+        : [.. Definition.Indexes.Select(index => index.FindKey(row)).OfType<byte[]>()];
+
+    /// <summary>Replaces the entries of a row, before the row itself is written.</summary>
+    public void Update(ReadOnlySpan<byte> key, RowValue? before, RowValue? after)
+    {
+        var rowKey = key[Definition.Prefix.Length..];
+        foreach (var indexKey in before?.IndexKeys ?? [])
+        {
+            if (after?.HasIndexKey(indexKey) != true)
+            {
+                transaction.Delete([.. indexKey.Span, .. rowKey]);
+            }
+        }
+
+        foreach (var indexKey in after?.IndexKeys ?? [])
+        {
+            if (before?.HasIndexKey(indexKey) != true)
+            {
+                transaction.Write(IndexDefinition.CreateEntry(indexKey.Span, rowKey));
+            }
+        }
+
+        if (_scanned is not null)
+        {
+            UpdateScanned(rowKey, before, after);
+        }
+    }
+
+    /// <summary>Remembers a row's new values in unique indexes. They are checked at the end, so that rows can swap them.</summary>
+    public void CheckLater(RowValue? before, RowValue after)
+    {
+        foreach (var (index, key) in FindNewUniqueKeys(before, after))
+        {
+            // The backfill has not reached this row, but its value stays the same, so it need not wait for the index.
+            var isUnchanged = before is { } old && !table.IsComplete(index)
+                && index.FindKey(Definition.Rows.Read(old)).AsSpan().SequenceEqual(key);
+            if (!isUnchanged)
+            {
+                (_toCheck ??= []).Add((index, key));
+            }
+        }
+    }
+
+    /// <exception cref="ConstraintException">The transaction has given a row the value of another.</exception>
+    public void RequireUnique()
+    {
+        foreach (var (index, key) in _toCheck ?? [])
+        {
+            if (FindDuplicate(GetEntries(index), index, key) is { } duplicate)
+            {
+                throw new ConstraintException($"{duplicate}; look the value up in the index before you write it");
+            }
+        }
+    }
+
+    public void NoteDuplicates(RowValue before, RowValue after)
+    {
+        foreach (var (index, key) in FindNewUniqueKeys(before, after))
+        {
+            OldDuplicate ??= FindDuplicate(transaction, index, key);
+        }
+    }
+
+    private IEnumerable<(IndexDefinition Index, byte[] Key)> FindNewUniqueKeys(RowValue? before, RowValue after)
+    {
+        foreach (var key in after.IndexKeys)
+        {
+            if (before?.HasIndexKey(key) != true
+                && Definition.Indexes.Find(index => key.Span.StartsWith(index.Prefix)) is { IsUnique: true } unique)
+            {
+                yield return (unique, key.ToArray());
+            }
+        }
+    }
+
+    private string? FindDuplicate(IRowReader entries, IndexDefinition index, byte[] key)
+    {
+        if (KeyRange.All.Read(entries, key).Take(2).ToList() is not [var first, var second])
+        {
+            return null;
+        }
+
+        return $"the rows {Definition.Keys.Describe(IndexDefinition.RowKeyOf(first))} and "
+            + $"{Definition.Keys.Describe(IndexDefinition.RowKeyOf(second))} of {Definition.Name} both have "
+            + $"{index.Keys.Describe(key.AsSpan(index.Prefix.Length))} in the unique index {index.Name}";
+    }
+
+    private IRowReader GetEntries(IndexDefinition index)
+    {
+        if (table.IsComplete(index))
+        {
+            return transaction;
+        }
+
+        _scanned ??= [];
+        if (!_scanned.TryGetValue(index, out var entries))
+        {
+            entries = Scan(index);
+            _scanned.Add(index, entries);
+        }
+
+        return entries;
+    }
+
+    private MemoryRowStore Scan(IndexDefinition index)
+    {
+        if (table.Count > MaxScannedRows)
+        {
+            throw transaction.Abort(new CommandRefusedException(new Unavailable(
+                $"the index {index.Name} of {Definition.Name} is not built yet; a leader builds it if its release declares it")));
+        }
+
+        var entries = new MemoryRowStore();
+        foreach (var row in table.Read(KeyRange.All))
+        {
+            if (index.FindKey(table.Decode(row)) is { } key)
+            {
+                entries.Put(IndexDefinition.CreateEntry(key, row.KeySpan[Definition.Prefix.Length..]));
+            }
+        }
+
+        return entries;
+    }
+
+    private void UpdateScanned(ReadOnlySpan<byte> rowKey, RowValue? before, RowValue? after)
+    {
+        foreach (var (index, entries) in _scanned!)
+        {
+            if (before is { } old && index.FindKey(Definition.Rows.Read(old)) is { } oldKey)
+            {
+                entries.Delete([.. oldKey, .. rowKey]);
+            }
+
+            if (after is { } next && index.FindKey(Definition.Rows.Read(next)) is { } newKey)
+            {
+                entries.Put(IndexDefinition.CreateEntry(newKey, rowKey));
+            }
+        }
+    }
+}

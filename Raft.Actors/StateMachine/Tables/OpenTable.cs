@@ -1,0 +1,325 @@
+using System.Buffers.Binary;
+using Raft.Actors.StateMachine.Rows;
+
+namespace Raft.Actors.StateMachine.Tables;
+
+/// <summary>
+/// A table within one transaction. It remembers the objects that it has handed out, like Entity Framework's change tracker, so a
+/// handler gets the same object for the same key, and a change in place is saved. All keys include the table's prefix.
+/// </summary>
+internal sealed class OpenTable
+{
+    private const int MaxRowsPerBackfill = 512;
+
+    private readonly Transaction _transaction;
+    private readonly Dictionary<ReadOnlyMemory<byte>, TrackedRow> _tracked = new(BytesComparer.Instance);
+
+    // The rows whose objects may differ from what is stored.
+    private readonly List<TrackedRow> _unsaved = [];
+    private CatalogEntry? _catalog;
+
+    /// <exception cref="NotSupportedException">The stored keys have another type.</exception>
+    public OpenTable(Transaction transaction, TableDefinition definition)
+    {
+        _transaction = transaction;
+        Definition = definition;
+        Indexes = new OpenIndexes(transaction, this);
+        _catalog = definition.ReadCatalog(transaction, transaction.Level);
+        if (_catalog is not null && _catalog.KeyType != Target.KeyType && Count > 0)
+        {
+            throw new NotSupportedException(
+                $"the table {definition.Name} has keys of type {_catalog.KeyType}, but this release declares {Target.KeyType}; "
+                + "roll back, or add a table with another name and move the rows with commands");
+        }
+    }
+
+    public TableDefinition Definition { get; }
+
+    public OpenIndexes Indexes { get; }
+
+    public int Count => _transaction.Seek(Definition.CountKey, SeekMode.At) is { } row
+        ? BinaryPrimitives.ReadInt32LittleEndian(row.Value.Span)
+        : 0;
+
+    private CatalogEntry Target => Definition.GetTarget(_transaction.Level);
+
+    public bool IsComplete(IndexDefinition index) => _catalog?.CompleteIndexes.Contains(index.Id) != false;
+
+    public bool Contains(byte[] key) => _transaction.Seek(key, SeekMode.At) is not null;
+
+    public IEnumerable<StoredRow> Read(KeyRange range) => range.Read(_transaction, Definition.Prefix);
+
+    public object? Find(byte[] key) => _transaction.Seek(key, SeekMode.At) is { } row ? Load(row) : null;
+
+    /// <summary>Returns the object of a row for the handler.</summary>
+    public object Load(StoredRow row)
+    {
+        if (_tracked.TryGetValue(row.Key, out var tracked))
+        {
+            return tracked.Value;
+        }
+
+        var value = Decode(row);
+        if (!_transaction.IsReadOnly)
+        {
+            tracked = new TrackedRow(row.Key, value) { Stored = RowValue.Decode(row.Value) };
+            _tracked.Add(row.Key, tracked);
+            if (!Definition.Rows.Codec.IsImmutable)
+            {
+                MarkUnsaved(tracked);
+            }
+        }
+
+        return value;
+    }
+
+    /// <summary>Returns a new object for a row that is saved.</summary>
+    public object Decode(StoredRow row)
+    {
+        try
+        {
+            return Definition.Rows.Read(RowValue.Decode(row.Value));
+        }
+        catch (Exception cause)
+        {
+            throw new NotSupportedException($"{Definition.DescribeRow(row.KeySpan)} cannot be read: {cause.Message}", cause);
+        }
+    }
+
+    public void Set(byte[] key, object value)
+    {
+        _transaction.RequireWritable();
+        if (!_tracked.TryGetValue(key, out var tracked))
+        {
+            tracked = new TrackedRow(key, value);
+            if (_transaction.Seek(key, SeekMode.At) is { } row)
+            {
+                tracked.Stored = RowValue.Decode(row.Value);
+            }
+            else
+            {
+                // The handler may still change the object, so an empty row holds its place in ranges until it is saved.
+                _transaction.Put(key, []);
+                AddToCount(1);
+            }
+
+            _tracked.Add(key, tracked);
+        }
+
+        tracked.Value = value;
+        MarkUnsaved(tracked);
+    }
+
+    public bool Remove(ReadOnlyMemory<byte> key)
+    {
+        _transaction.RequireWritable();
+        if (_transaction.Seek(key.Span, SeekMode.At) is not { } row)
+        {
+            return false;
+        }
+
+        _tracked.Remove(key, out var tracked);
+        tracked?.IsUnsaved = false;
+        if (!row.Value.IsEmpty)
+        {
+            var stored = RowValue.Decode(row.Value);
+            Indexes.Update(key.Span, stored, after: null);
+            if (tracked is not null)
+            {
+                _transaction.RemovedRows.Add((Definition.Rows, tracked.Value, stored));
+            }
+        }
+
+        AdoptPlan();
+        _transaction.Delete(key.Span);
+        AddToCount(-1);
+        return true;
+    }
+
+    /// <summary>Writes the rows and index entries of the objects that have changed.</summary>
+    public void Save()
+    {
+        for (var i = 0; i < _unsaved.Count; i++)
+        {
+            if (_unsaved[i].IsUnsaved)
+            {
+                Save(_unsaved[i]);
+            }
+        }
+
+        _unsaved.RemoveAll(static row => !row.IsUnsaved);
+    }
+
+    /// <summary>Migrates and indexes the next rows that an earlier release has written.</summary>
+    /// <param name="maxBytes">The size of the rows after which to stop.</param>
+    /// <returns>Whether the backfill is complete.</returns>
+    public bool Backfill(int maxBytes)
+    {
+        AdoptPlan();
+        var count = 0;
+        var readBytes = 0L;
+        foreach (var row in _catalog!.BackfillFrom is { } from ? Read(KeyRange.All.StartingAt(from)) : [])
+        {
+            readBytes += row.Bytes.Length;
+            if (count == MaxRowsPerBackfill || (count > 0 && Math.Max(readBytes, _transaction.Bytes) > maxBytes))
+            {
+                SetCatalog(_catalog with { BackfillFrom = row.KeySpan[Definition.Prefix.Length..].ToArray() });
+                return false;
+            }
+
+            Backfill(row);
+            count++;
+        }
+
+        SetCatalog(Target);
+        return true;
+    }
+
+    private void Backfill(StoredRow row)
+    {
+        var stored = RowValue.Decode(row.Value);
+        var version = _transaction.Level.Version;
+        var isMigrationDue = stored.Version < Definition.Rows.GetWrittenVersion(version);
+        var value = isMigrationDue || Definition.Indexes.Count > 0 ? Decode(row) : null;
+        try
+        {
+            var next = isMigrationDue ? Definition.Rows.Convert(value!, stored, version)!.Value : stored;
+            next = next with { IndexKeys = value is null ? [] : Indexes.GetKeys(value) };
+            var bytes = next.Encode();
+            if (!row.Value.Span.SequenceEqual(bytes))
+            {
+                Indexes.Update(row.KeySpan, stored, next);
+                Indexes.NoteDuplicates(stored, next);
+                _transaction.Put(row.KeySpan, bytes);
+            }
+        }
+        catch (Exception cause)
+        {
+            throw Unstorable(row.KeySpan, cause);
+        }
+    }
+
+    private void Save(TrackedRow row)
+    {
+        try
+        {
+            var version = _transaction.Level.Version;
+            var moved = FindMovedRow(row);
+            if ((Definition.Rows.Write(row.Value, moved ?? row.Stored, version) ?? moved) is { } changed)
+            {
+                var next = changed with { IndexKeys = Indexes.GetKeys(row.Value) };
+                AdoptPlan();
+                Indexes.Update(row.Key.Span, row.Stored, next);
+                Indexes.CheckLater(row.Stored, next);
+                _transaction.Put(row.Key.Span, next.Encode());
+                row.Stored = next;
+            }
+
+            row.IsUnsaved = !Definition.Rows.Codec.IsImmutable;
+        }
+        catch (Exception cause)
+        {
+            // Reading an index saves rows, so a handler could catch this and continue with half of a row's entries.
+            throw _transaction.Abort(Unstorable(row.Key.Span, cause));
+        }
+    }
+
+    /// <summary>Returns the removed row that a new row continues, if that has properties which this release lacks.</summary>
+    private RowValue? FindMovedRow(TrackedRow row)
+    {
+        if (row.Stored is not null)
+        {
+            return null;
+        }
+
+        var removed = _transaction.RemovedRows;
+        removed.RemoveAll(static one => one.Type.FindUnknown(one.Stored) is null);
+        foreach (var (type, value, stored) in removed)
+        {
+            var isStoredAlike = type == Definition.Rows
+                || (type.Type == Definition.Rows.Type && type.LatestVersion == 0 && Definition.Rows.LatestVersion == 0);
+            if (ReferenceEquals(value, row.Value) && isStoredAlike)
+            {
+                return stored;
+            }
+        }
+
+        foreach (var (type, value, stored) in removed)
+        {
+            if (value.GetType() == row.Value.GetType() && !_unsaved.Exists(other => other != row && other.Value == value))
+            {
+                throw new NotSupportedException(
+                    $"it seems to replace a removed row with the property '{type.FindUnknown(stored)}', which this release "
+                    + "lacks and would drop; run the release that has it, or name it with [RemovedProperty]");
+            }
+        }
+
+        return null;
+    }
+
+    private Exception Unstorable(ReadOnlySpan<byte> key, Exception cause) => cause is CommandRefusedException
+        ? cause
+        : new NotSupportedException($"{Definition.DescribeRow(key)} cannot be stored: {cause.Message}", cause);
+
+    private void MarkUnsaved(TrackedRow row)
+    {
+        if (!row.IsUnsaved)
+        {
+            row.IsUnsaved = true;
+            _unsaved.Add(row);
+        }
+    }
+
+    private void AddToCount(int change)
+    {
+        Span<byte> count = stackalloc byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32LittleEndian(count, checked(Count + change));
+        _transaction.Put(Definition.CountKey, count);
+    }
+
+    /// <summary>Records in the catalog how this server writes rows. Every change of a row begins with it.</summary>
+    private void AdoptPlan()
+    {
+        // The key's type can differ only if the table was empty.
+        if (_catalog?.KeyType != Target.KeyType)
+        {
+            SetCatalog(Target);
+        }
+        else if (_catalog.Plan != Target.Plan)
+        {
+            SetCatalog(_catalog.SwitchTo(Target));
+        }
+    }
+
+    private void SetCatalog(CatalogEntry entry)
+    {
+        _transaction.Put(Definition.CatalogKey, entry.Encode());
+        _catalog = entry;
+    }
+
+    private sealed class TrackedRow(ReadOnlyMemory<byte> key, object value)
+    {
+        public ReadOnlyMemory<byte> Key => key;
+
+        public object Value { get; set; } = value;
+
+        /// <summary>The row as it was last saved; null if it is new.</summary>
+        public RowValue? Stored { get; set; }
+
+        public bool IsUnsaved { get; set; }
+    }
+
+    private sealed class BytesComparer : IEqualityComparer<ReadOnlyMemory<byte>>
+    {
+        public static readonly BytesComparer Instance = new();
+
+        public bool Equals(ReadOnlyMemory<byte> x, ReadOnlyMemory<byte> y) => x.Span.SequenceEqual(y.Span);
+
+        public int GetHashCode(ReadOnlyMemory<byte> obj)
+        {
+            var hash = default(HashCode);
+            hash.AddBytes(obj.Span);
+            return hash.ToHashCode();
+        }
+    }
+}

@@ -1,0 +1,200 @@
+using System.Collections;
+using System.Reflection;
+using Raft.Actors.Api.Json;
+using Raft.Actors.StateMachine.Rows;
+
+namespace Raft.Actors.StateMachine.Tables;
+
+/// <summary>Maps the state's type to rows: each table has its own, and all other members share the root row.</summary>
+internal sealed class StateSchema
+{
+    /// <summary>The name of a table that is the whole state.</summary>
+    public const string WholeState = "State";
+
+    private const BindingFlags Declared =
+        BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+
+    private readonly object _initial;
+    private readonly List<TableMember> _members = [];
+
+    /// <param name="type">The state's type.</param>
+    /// <param name="initial">The initial state. It is only ever copied.</param>
+    /// <param name="current">Returns the running transaction.</param>
+    /// <exception cref="NotSupportedException">The type cannot be mapped.</exception>
+    public StateSchema(Type type, object initial, Func<Transaction> current)
+    {
+        _initial = initial;
+        if (initial is IUntypedTable)
+        {
+            AddTable(WholeState, field: null, initial, current);
+            return;
+        }
+
+        RefuseCollection(type, "the state");
+        Root = new RowType("the state", type, RowCodec.OfRoot);
+        for (var level = type; level is not null; level = level.BaseType)
+        {
+            foreach (var field in level.GetFields(Declared))
+            {
+                var name = RowCodec.StoredNameOf(field);
+                if (field.FieldType.IsAssignableTo(typeof(IUntypedTable)))
+                {
+                    AddTable(name, field, field.GetValue(initial), current);
+                }
+                else
+                {
+                    RefuseCollection(field.FieldType, $"{type.Name}.{name}");
+                }
+            }
+        }
+    }
+
+    /// <summary>The type of the root row; null if the state is a table.</summary>
+    public RowType? Root { get; }
+
+    public List<TableDefinition> Tables { get; } = [];
+
+    /// <summary>The number of the last migration; 0 if there is none.</summary>
+    public int Version => RowTypes.Max(static type => type.LatestVersion);
+
+    private IEnumerable<RowType> RowTypes => Tables.Select(static table => table.Rows).Append(Root).OfType<RowType>();
+
+    /// <summary>Returns the table that a function selects from the state; null if it is none of the state's.</summary>
+    public TableHandle? Select(Func<object, object> selector)
+    {
+        var selected = selector(_initial);
+        return _members.Find(member => member.Initial == selected)?.Table.Handle;
+    }
+
+    /// <exception cref="NotSupportedException">A type cannot be stored, or a migration is missing.</exception>
+    public void Validate()
+    {
+        foreach (var type in RowTypes)
+        {
+            type.Validate();
+        }
+
+        // A number that the group has already passed would begin at once, while old servers still run.
+        var numbers = RowTypes.SelectMany(static type => type.Migrations).Select(static one => one.Version).Order().ToList();
+        if (!numbers.SequenceEqual(Enumerable.Range(1, numbers.Count)))
+        {
+            throw new NotSupportedException(
+                $"its migrations have the versions {string.Join(", ", numbers)}; number them 1, 2, 3 and so on across all "
+                + "tables, and keep the old ones, because a backup may need them");
+        }
+    }
+
+    public void WriteInitialState(Transaction transaction)
+    {
+        foreach (var member in _members)
+        {
+            var source = member.Initial.Handle.Open();
+            var target = transaction.Open(member.Table.Handle.Definition);
+            foreach (var row in source.Read(KeyRange.All))
+            {
+                target.Set([.. target.Definition.Prefix, .. row.KeySpan[source.Definition.Prefix.Length..]], source.Load(row));
+            }
+        }
+
+        transaction.SaveTables();
+        WriteRoot(transaction, _initial);
+    }
+
+    /// <summary>Returns the state for a transaction's handler.</summary>
+    public object GetState(Transaction transaction)
+    {
+        transaction.RequireActive();
+        return transaction.Root ??= Root is null ? _members[0].Table : ReadRoot(transaction);
+    }
+
+    /// <summary>Writes all that a handler has changed.</summary>
+    public void Save(Transaction transaction)
+    {
+        transaction.SaveTables();
+        if (transaction.Root is not { } state)
+        {
+            return;
+        }
+
+        foreach (var (field, _, table) in _members)
+        {
+            if ((field is null ? state : field.GetValue(state)) != table)
+            {
+                throw new InvalidOperationException(
+                    $"the handler has replaced the table {table.Handle.Definition.Name}; keep it, and call Clear() to empty it");
+            }
+        }
+
+        WriteRoot(transaction, state);
+        transaction.Root = null;
+    }
+
+    private static void RefuseCollection(Type type, string name)
+    {
+        if (type.IsAssignableTo(typeof(IEnumerable)) && type != typeof(string) && type != typeof(byte[]))
+        {
+            throw new NotSupportedException(
+                $"{name} is a collection ({type.Name.Split('`')[0]}), so every command would read and replicate all of it; use "
+                + "a Table<TKey, TRow>, which works like a sorted Dictionary (docs/guide/tables.md)");
+        }
+    }
+
+    private static RowValue? FindRoot(Transaction transaction) =>
+        transaction.Seek(RowKeys.Root, SeekMode.At) is { } row ? RowValue.Decode(row.Value) : null;
+
+    private void AddTable(string name, FieldInfo? field, object? initial, Func<Transaction> current)
+    {
+        if (initial is null || _members.Exists(other => other.Initial == initial || other.Table.Handle.Definition.Name == name))
+        {
+            throw new NotSupportedException($"the table {name} needs a name and an instance of its own; initialize it with new()");
+        }
+
+        var types = initial.GetType().GenericTypeArguments;
+        var table = (IUntypedTable)Activator.CreateInstance(initial.GetType())!;
+        table.Handle = new TableHandle(new TableDefinition(name, types[0], types[1]), current);
+        Tables.Add(table.Handle.Definition);
+        _members.Add(new TableMember(field, (IUntypedTable)initial, table));
+    }
+
+    private object ReadRoot(Transaction transaction)
+    {
+        // There is no root row if the state of an earlier release was a single table.
+        var stored = FindRoot(transaction) ?? new RowValue(Root!.LatestVersion, [], Root.Codec.Write(_initial));
+        object state;
+        try
+        {
+            state = Root!.Read(stored);
+        }
+        catch (Exception cause)
+        {
+            throw new NotSupportedException($"the state cannot be read: {cause.Message}", cause);
+        }
+
+        foreach (var (field, _, table) in _members)
+        {
+            field!.SetValue(state, table);
+        }
+
+        return state;
+    }
+
+    private void WriteRoot(Transaction transaction, object state)
+    {
+        try
+        {
+            if (Root?.Write(state, FindRoot(transaction), transaction.Level.Version) is { } changed)
+            {
+                transaction.Put(RowKeys.Root, changed.Encode());
+            }
+        }
+        catch (Exception cause) when (cause is not CommandRefusedException)
+        {
+            throw new NotSupportedException($"the state cannot be stored: {cause.Message}", cause);
+        }
+    }
+
+    /// <param name="Field">The state's field; null if the table is the whole state.</param>
+    /// <param name="Initial">The table in the initial state.</param>
+    /// <param name="Table">The table that handlers see.</param>
+    private sealed record TableMember(FieldInfo? Field, IUntypedTable Initial, IUntypedTable Table);
+}

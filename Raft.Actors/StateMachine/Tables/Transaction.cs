@@ -1,0 +1,155 @@
+using System.Runtime.ExceptionServices;
+using Raft.Actors.StateMachine.Rows;
+
+namespace Raft.Actors.StateMachine.Tables;
+
+/// <summary>
+/// One run of a handler. It reads its own writes on top of rows that it never changes, so discarding it is the whole rollback.
+/// </summary>
+internal sealed class Transaction : IRowReader
+{
+    private readonly int _thread = Environment.CurrentManagedThreadId;
+    private readonly MemoryRowStore _writes = new();
+    private readonly List<OpenTable> _tables = [];
+    private readonly RowOverlay _rows;
+    private readonly long _maxBytes;
+    private volatile bool _hasEnded;
+
+    /// <param name="rows">The rows before the transaction.</param>
+    /// <param name="level">How rows are stored.</param>
+    /// <param name="maxBytes">The limit of <see cref="Bytes"/>.</param>
+    public Transaction(IRowReader rows, SchemaLevel level, long maxBytes = long.MaxValue)
+    {
+        _rows = new RowOverlay(_writes, rows);
+        _maxBytes = maxBytes;
+        Level = level;
+    }
+
+    public SchemaLevel Level { get; }
+
+    /// <summary>Whether the handler is a query's.</summary>
+    public bool IsReadOnly { get; set; }
+
+    /// <summary>Whether this only holds the rows of a table outside of any state, which any thread may use.</summary>
+    public bool IsDetached { get; init; }
+
+    /// <summary>The size of the writes and the result.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>The exception that ends this transaction even if the handler has caught it; null if there is none.</summary>
+    public Exception? AbortCause { get; private set; }
+
+    /// <summary>The state as the handler sees it; null until it is used.</summary>
+    public object? Root { get; set; }
+
+    /// <summary>The rows that the handler has read and then removed. It may add them again elsewhere.</summary>
+    public List<(RowType Type, object Value, RowValue Stored)> RemovedRows => field ??= [];
+
+    public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
+    {
+        RequireActive();
+        try
+        {
+            return _rows.Seek(key, mode);
+        }
+        catch (StateDamagedException damage)
+        {
+            AbortCause = damage;
+            throw;
+        }
+    }
+
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Write(StoredRow.Of(key, value));
+
+    public void Delete(ReadOnlySpan<byte> key) => Write(StoredRow.TombstoneOf(key));
+
+    public void Write(StoredRow row)
+    {
+        RequireWritable();
+        var replaced = _writes.Put(row);
+        AddBytes(row.Bytes.Length - (replaced?.Bytes.Length ?? 0));
+    }
+
+    /// <exception cref="InvalidOperationException">The transaction has become too large.</exception>
+    public void AddBytes(int count)
+    {
+        Bytes += count;
+        if (Bytes > _maxBytes)
+        {
+            throw Abort(new InvalidOperationException(
+                $"the transaction's rows, messages and result have at least {Bytes} bytes, but the limit is {_maxBytes} "
+                + "(raft.transactions.max-bytes, or the frame size); split the work into several commands"));
+        }
+    }
+
+    public OpenTable Open(TableDefinition table)
+    {
+        RequireActive();
+        foreach (var open in _tables)
+        {
+            if (open.Definition == table)
+            {
+                return open;
+            }
+        }
+
+        _tables.Add(new OpenTable(this, table));
+        return _tables[^1];
+    }
+
+    /// <summary>Writes the objects that have changed, checks the unique indexes, and forgets all objects.</summary>
+    public void SaveTables()
+    {
+        for (var i = 0; i < _tables.Count; i++)
+        {
+            _tables[i].Save();
+            _tables[i].Indexes.RequireUnique();
+        }
+
+        _tables.Clear();
+    }
+
+    /// <summary>Returns the writes in the order of their keys.</summary>
+    public StoredRow[] GetWrites()
+    {
+        ThrowIfAborted();
+        return [.. _writes.TakeView()];
+    }
+
+    /// <summary>Records an exception as the <see cref="AbortCause"/>, and returns it.</summary>
+    public Exception Abort(Exception cause)
+    {
+        AbortCause ??= cause;
+        return cause;
+    }
+
+    public void ThrowIfAborted()
+    {
+        if (AbortCause is not null)
+        {
+            ExceptionDispatchInfo.Throw(AbortCause);
+        }
+    }
+
+    /// <summary>Makes every later use throw. Another thread may call this while the handler still runs.</summary>
+    public void End() => _hasEnded = true;
+
+    public void RequireActive()
+    {
+        if (_hasEnded || (_thread != Environment.CurrentManagedThreadId && !IsDetached))
+        {
+            throw new InvalidOperationException(
+                "the state or a command's context was used after its handler had ended, or on another thread; use them only "
+                + "in the handler itself, and send an outbox message for later work");
+        }
+    }
+
+    public void RequireWritable()
+    {
+        RequireActive();
+        if (IsReadOnly)
+        {
+            throw new InvalidOperationException("a query tried to change the state; make the change in a command");
+        }
+    }
+}

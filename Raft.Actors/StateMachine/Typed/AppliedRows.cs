@@ -1,0 +1,110 @@
+using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Tables;
+
+namespace Raft.Actors.StateMachine.Typed;
+
+/// <summary>
+/// A replica's rows, and the queues of timers and messages that follow from them. Nothing here runs the application's code, so
+/// every release computes the same state from the same log.
+/// </summary>
+internal sealed class AppliedRows
+{
+    // The last transaction number before the latest load, which an older backup must not rewind.
+    private long _numberBeforeLoad;
+
+    public IRowStore Store { get; private set; } = new MemoryRowStore();
+
+    public TimerTable Timers { get; private set; } = new();
+
+    public OutboxTable Outbox { get; private set; } = new();
+
+    public StateHeader Header { get; private set; }
+
+    /// <summary>The level at which no table was found to need a backfill; null since the catalog last changed.</summary>
+    public SchemaLevel? BackfilledFor { get; set; }
+
+    /// <summary>Applies a write, and returns the new row or a tombstone; null if there was nothing to delete.</summary>
+    public StoredRow? Apply(RowWrite write)
+    {
+        if (write.Value is not { } value)
+        {
+            return Delete(write.Key.Span);
+        }
+
+        var row = StoredRow.Of(write.Key.Span, value.Span);
+        Store.Put(row);
+        OnStored(row);
+        return row;
+    }
+
+    /// <summary>Records a rewind. The next transaction passes it to the application.</summary>
+    public void StartEpoch(Epoch epoch)
+    {
+        // A new state has no header, and so its epoch is due already.
+        if (epoch.Cause == EpochCause.Bootstrap)
+        {
+            return;
+        }
+
+        // Only a restore's load happens at the same entry on every replica.
+        var known = epoch.Cause == EpochCause.Restore ? Math.Max(Header.LastNumber, _numberBeforeLoad) : Header.LastNumber;
+        var number = Math.Max(epoch.ContinueAfter(known), epoch.Revision);
+        Apply(new StateHeader(Header.IsInitialized, number, epoch).ToRow().ToWrite());
+    }
+
+    public IStateMachineRestore BeginLoad()
+    {
+        var loaded = new AppliedRows();
+        return new RowSnapshot.Reader(loaded.OnStored, store =>
+        {
+            _numberBeforeLoad = Header.LastNumber;
+            Store = store;
+            Timers = loaded.Timers;
+            Outbox = loaded.Outbox;
+            Header = loaded.Header;
+            BackfilledFor = null;
+        });
+    }
+
+    private StoredRow? Delete(ReadOnlySpan<byte> key)
+    {
+        if (Store.Delete(key) is null)
+        {
+            return null;
+        }
+
+        switch (RowKeys.KindOf(key))
+        {
+            case RowKind.Timer:
+                Timers.Remove(EffectRows.TimerNameOf(key));
+                break;
+            case RowKind.Outbox:
+                Outbox.Remove(EffectRows.MessageIdOf(key));
+                break;
+        }
+
+        return StoredRow.TombstoneOf(key);
+    }
+
+    private void OnStored(StoredRow row)
+    {
+        switch (RowKeys.KindOf(row.KeySpan))
+        {
+            case RowKind.Header:
+                Header = StateHeader.Decode(row);
+                break;
+            case RowKind.Catalog:
+                // A backup with an unreadable entry is rejected here, before it replaces the state.
+                _ = CatalogEntry.Decode(row.Value);
+                BackfilledFor = null;
+                break;
+            case RowKind.Timer:
+                Timers.Set(EffectRows.ReadTimer(row));
+                break;
+            case RowKind.Outbox:
+                Outbox.Add(EffectRows.ReadMessage(row));
+                break;
+        }
+    }
+}

@@ -1,0 +1,280 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Tables;
+
+namespace Raft.Actors.StateMachine.Typed;
+
+/// <summary>All that a transaction depends on, besides its handler.</summary>
+/// <param name="Id">The ID that the transaction gets.</param>
+/// <param name="Command">The application's command, or the bytes of one of the library's.</param>
+/// <param name="Rows">The applied rows, with the writes of the earlier transactions that are not applied yet.</param>
+/// <param name="Timestamp">See <see cref="CommandContext.Timestamp"/>; in milliseconds since the Unix epoch.</param>
+/// <param name="LogTime">See <see cref="CommandContext.LogTime"/>; in milliseconds.</param>
+/// <param name="Level">How rows are stored.</param>
+/// <param name="Codec">Decodes the command, and encodes the result.</param>
+/// <param name="MaxBytes">The size limit of the writes and the result.</param>
+internal readonly record struct TransactionInput(
+    TransactionId Id, EncodedPayload Command, IRowReader Rows, long Timestamp, long LogTime, SchemaLevel Level, PayloadCodec Codec,
+    int MaxBytes)
+{
+    /// <summary>A copy of the command that nothing else refers to; null if it must be decoded.</summary>
+    public object? Decoded { get; init; }
+
+    /// <summary>The memory of the group's rows, and its limit; null if there is none.</summary>
+    public QuotaLevel? Quota { get; init; }
+
+    /// <summary>The refusal of a command that sends a message; null while the outbox has room.</summary>
+    public OutboxFull? FullOutbox { get; init; }
+}
+
+/// <summary>The outcome of a <see cref="CommandRun"/>.</summary>
+/// <param name="Name">The command's type.</param>
+/// <param name="Writes">The rows and tombstones, in the order of their keys.</param>
+/// <param name="Result">The result for the client.</param>
+internal sealed record Evaluation(string Name, StoredRow[] Writes, EncodedPayload Result)
+{
+    public static readonly EncodedPayload NoResult = new(PayloadFormat.Null, ReadOnlyMemory<byte>.Empty);
+
+    /// <summary>Why the handler's work was discarded; null if it succeeded.</summary>
+    public Exception? Exception { get; init; }
+
+    /// <summary>The failure to log, and to return in place of the result.</summary>
+    public CommandFailed? Failure { get; init; }
+
+    /// <summary>The failure to return without a log entry.</summary>
+    public RaftFailure? Refusal { get; init; }
+
+    /// <summary>The change of the rows' memory, in bytes.</summary>
+    public long Growth { get; init; }
+
+    public bool IsBackfill { get; init; }
+
+    public TransactionRecord ToRecord(TransactionId id, TransactionId predecessor) =>
+        new(id, predecessor, Name, Array.ConvertAll(Writes, static row => row.ToWrite()), Result)
+        {
+            Failure = Failure,
+            IsBackfill = IsBackfill,
+        };
+}
+
+/// <summary>Runs one command as a transaction. It changes nothing, so it may be abandoned at any point.</summary>
+internal sealed class CommandRun
+{
+    private const int MaxBackfillBytes = 256 * 1024;
+
+    private static readonly TimeSpan MaxTimerBackoff = TimeSpan.FromMinutes(5);
+
+    // Each attempt of such a timer stalls the group for the time limit, and costs a thread.
+    private static readonly TimeSpan HungTimerBackoff = TimeSpan.FromHours(1);
+
+    private readonly TypedStateMachine _machine;
+    private readonly TransactionInput _input;
+    private readonly Transaction _transaction;
+    private readonly CommandContext _context;
+    private readonly PendingTimer? _timer;
+    private bool _isBackfill;
+
+    /// <summary>Begins the transaction on this thread. It runs none of the application's code yet.</summary>
+    /// <exception cref="StateDamagedException">A row is damaged.</exception>
+    public CommandRun(TypedStateMachine machine, TransactionInput input)
+    {
+        _machine = machine;
+        _input = machine.Observer is { } observer ? input with { Rows = observer.OnEvaluating(input) } : input;
+        _transaction = machine.Begin(new Transaction(_input.Rows, input.Level, input.MaxBytes));
+        _context = new CommandContext(_transaction, machine.Handlers, input.Timestamp, input.LogTime);
+        _timer = FindDueTimer();
+        Name = Truncate(FindName(), TransactionFormat.MaxNameLength);
+    }
+
+    /// <summary>The type of the command, or of the timer's command.</summary>
+    public string Name { get; }
+
+    private bool IsLibraryCommand => _input.Command.Format == PayloadFormat.Bytes;
+
+    /// <summary>Runs the handler. Whatever it throws becomes the outcome.</summary>
+    /// <exception cref="StateDamagedException">A row is damaged, so this replica must not decide anything.</exception>
+    public Evaluation Evaluate()
+    {
+        Evaluation evaluation;
+        try
+        {
+            // A lazy result still reads rows, and may even change them.
+            var result = EncodeResult(IsLibraryCommand ? RunLibraryCommand() : RunHandler(DecodeCommand()));
+            _machine.Schema.Save(_transaction);
+            _transaction.AddBytes(result.Length);
+            evaluation = new Evaluation(Name, _transaction.GetWrites(), result) { IsBackfill = _isBackfill };
+        }
+        catch (Exception exception)
+        {
+            if (_transaction.AbortCause is StateDamagedException)
+            {
+                _transaction.ThrowIfAborted();
+            }
+
+            return Fail(_transaction.AbortCause ?? exception, hasHung: false);
+        }
+        finally
+        {
+            _transaction.End();
+        }
+
+        return ApplyLimits(evaluation);
+    }
+
+    /// <summary>Returns the outcome for a handler that does not return. If it still runs, it can no longer use the state.</summary>
+    public Evaluation Abandon(TimeoutException cause)
+    {
+        _transaction.End();
+        return Fail(cause, hasHung: true);
+    }
+
+    private static string Truncate(string? text, int length) => text?.Length > length ? $"{text[..(length - 1)]}…" : text ?? "";
+
+    private string FindName()
+    {
+        if (_timer is not null)
+        {
+            return TypedPayloads.TypeNameIn(_timer.Command);
+        }
+
+        return IsLibraryCommand ? EffectFormat.NameOf(_input.Command.Bytes) : TypedPayloads.TypeNameIn(_input.Command);
+    }
+
+    private object DecodeCommand() => _input.Decoded ?? _input.Codec.Decode(_input.Command)!;
+
+    private object? RunHandler(object command)
+    {
+        var handlers = _machine.Handlers;
+        var handler = handlers.FindCommand(command) ?? throw new NotSupportedException(handlers.DescribeMissing("command", command));
+        _machine.RunDueEpoch(_transaction, _input.Timestamp, _input.LogTime);
+        return handler(command, _context);
+    }
+
+    private object? RunLibraryCommand()
+    {
+        if (_timer is not null)
+        {
+            _transaction.Delete(EffectRows.TimerKey(_timer.Name));
+            RunHandler(_machine.Handlers.DecodeTimerCommand(_timer));
+            return null;
+        }
+
+        if (EffectFormat.ReadRemoval(_input.Command.Bytes) is { } ids)
+        {
+            return ids.Count(RemoveMessage);
+        }
+
+        return EffectFormat.ReadUpkeep(_input.Command.Bytes) is { } table ? RunUpkeep(table) : null;
+    }
+
+    /// <summary>Returns what the operator should know about the step, or null.</summary>
+    private string? RunUpkeep(string name)
+    {
+        if (_machine.Schema.Tables.Find(table => table.Name == name) is not { } definition)
+        {
+            _machine.RunDueEpoch(_transaction, _input.Timestamp, _input.LogTime);
+            return null;
+        }
+
+        _isBackfill = true;
+        var table = _transaction.Open(definition);
+
+        // The last row of a step may grow, and gains index entries.
+        table.Backfill(Math.Min(MaxBackfillBytes, _input.MaxBytes / 4));
+        return table.Indexes.OldDuplicate is { } duplicate ? Truncate(duplicate, TransactionFormat.MaxReasonLength) : null;
+    }
+
+    private bool RemoveMessage(OutboxId id)
+    {
+        var key = EffectRows.MessageKey(id);
+        if (_transaction.Seek(key, SeekMode.At) is null)
+        {
+            return false;
+        }
+
+        _transaction.Delete(key);
+        return true;
+    }
+
+    /// <summary>Returns the timer that the command fires, unless it was cancelled, replaced or fired meanwhile.</summary>
+    private PendingTimer? FindDueTimer()
+    {
+        if (!IsLibraryCommand || EffectFormat.ReadFireTimer(_input.Command.Bytes) is not var (id, name)
+            || _input.Rows.Seek(EffectRows.TimerKey(name), SeekMode.At) is not { } row)
+        {
+            return null;
+        }
+
+        var timer = EffectRows.ReadTimer(row);
+        var now = timer.IsWallClock ? _input.Timestamp : _input.LogTime;
+        return timer.Id == id && timer.Due <= now ? timer : null;
+    }
+
+    private EncodedPayload EncodeResult(object? result)
+    {
+        try
+        {
+            return _input.Codec.EncodeResult(result).Payload;
+        }
+        catch (PayloadException cause)
+        {
+            throw new NotSupportedException($"the result cannot be returned: {cause.Message}", cause);
+        }
+    }
+
+    private Evaluation ApplyLimits(Evaluation evaluation)
+    {
+        if (_context.HasSent && _timer is null && _input.FullOutbox is { } full)
+        {
+            return Fail(new CommandRefusedException(full), hasHung: false);
+        }
+
+        var growth = 0L;
+        foreach (var row in evaluation.Writes)
+        {
+            // The outbox has its own limit, and a deletion that sends a message must work when the quota is used up.
+            if (RowKeys.KindOf(row.KeySpan) != RowKind.Outbox)
+            {
+                growth += row.IsTombstone ? 0 : row.MemoryBytes;
+                growth -= _input.Rows.Seek(row.KeySpan, SeekMode.At)?.MemoryBytes ?? 0;
+            }
+        }
+
+        if (growth > 0 && _input.Quota is { } quota && quota.UsedBytes + growth > quota.QuotaBytes)
+        {
+            return Fail(new CommandRefusedException(new QuotaExceeded(quota.UsedBytes, growth, quota.QuotaBytes)), hasHung: false);
+        }
+
+        return evaluation with { Growth = growth };
+    }
+
+    private Evaluation Fail(Exception cause, bool hasHung)
+    {
+        var discarded = new Evaluation(Name, [], Evaluation.NoResult);
+        if (_timer is null && cause is CommandRefusedException refused)
+        {
+            return discarded with { Refusal = refused.Refusal };
+        }
+
+        var type = (cause as CommandRefusedException)?.Refusal.GetType() ?? cause.GetType();
+        var failure = new CommandFailed(
+            Truncate(type.ToString(), TransactionFormat.MaxNameLength), Truncate(cause.Message, TransactionFormat.MaxReasonLength));
+        if (_timer is null)
+        {
+            return discarded with { Exception = cause, Failure = failure };
+        }
+
+        // A timer that was only rolled back would stay first in line, and no other would fire.
+        var backoff = hasHung
+            ? HungTimerBackoff.TotalMilliseconds
+            : Math.Min(MaxTimerBackoff.TotalMilliseconds, 1000 * Math.Pow(2, _timer.Failures));
+        var postponed = _timer with
+        {
+            Due = _input.LogTime + (long)backoff,
+            IsWallClock = false,
+            Failures = _timer.Failures + 1,
+            LastFailure = failure,
+        };
+        return discarded with { Exception = cause, Writes = [EffectRows.ToRow(postponed)] };
+    }
+}

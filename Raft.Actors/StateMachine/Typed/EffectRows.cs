@@ -1,0 +1,71 @@
+using System.Buffers.Binary;
+using System.Text;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Rows;
+
+namespace Raft.Actors.StateMachine.Typed;
+
+/// <summary>Converts timers and outbox messages to rows, and back. Their payloads are slices of the rows.</summary>
+internal static class EffectRows
+{
+    private const int PositionOffset = 1 + sizeof(long);
+    private const int TimestampOffset = PositionOffset + sizeof(int);
+
+    public static byte[] TimerKey(string name) => RowKeys.Named(RowKind.Timer, name);
+
+    public static string TimerNameOf(ReadOnlySpan<byte> key) => Encoding.UTF8.GetString(key[1..]);
+
+    public static StoredRow ToRow(PendingTimer timer)
+    {
+        var writer = new WireWriter(timer.Command.Length + 48);
+        writer.Index(timer.Id.Number);
+        writer.Index(timer.Id.Position);
+        writer.Signed(timer.Due);
+        writer.Bool(timer.IsWallClock);
+        writer.Payload(timer.Command);
+        writer.Index(timer.Failures);
+        TransactionFormat.Write(ref writer, timer.LastFailure);
+        return StoredRow.Of(TimerKey(timer.Name), writer.ToArray());
+    }
+
+    public static PendingTimer ReadTimer(StoredRow row)
+    {
+        var reader = new WireReader(row.Value);
+        var id = new TimerId(reader.Index(), reader.Int());
+        return new PendingTimer(id, TimerNameOf(row.KeySpan), reader.Signed(), reader.Bool(), reader.Payload())
+        {
+            Failures = reader.Int(),
+            LastFailure = TransactionFormat.ReadFailure(ref reader),
+        };
+    }
+
+    /// <summary>Returns a key that sorts in the order sent.</summary>
+    public static byte[] MessageKey(OutboxId id)
+    {
+        var key = new byte[TimestampOffset + sizeof(long)];
+        key[0] = (byte)RowKind.Outbox;
+        BinaryPrimitives.WriteInt64BigEndian(key.AsSpan(1), id.Number);
+        BinaryPrimitives.WriteInt32BigEndian(key.AsSpan(PositionOffset), id.Position);
+        BinaryPrimitives.WriteInt64BigEndian(key.AsSpan(TimestampOffset), id.Timestamp);
+        return key;
+    }
+
+    public static OutboxId MessageIdOf(ReadOnlySpan<byte> key) => new(
+        BinaryPrimitives.ReadInt64BigEndian(key[1..]),
+        BinaryPrimitives.ReadInt32BigEndian(key[PositionOffset..]),
+        BinaryPrimitives.ReadInt64BigEndian(key[TimestampOffset..]));
+
+    public static StoredRow ToRow(PendingMessage message)
+    {
+        var writer = new WireWriter(message.Payload.Length + 48);
+        writer.Text(message.Key);
+        writer.Payload(message.Payload);
+        return StoredRow.Of(MessageKey(message.Id), writer.ToArray());
+    }
+
+    public static PendingMessage ReadMessage(StoredRow row)
+    {
+        var reader = new WireReader(row.Value);
+        return new PendingMessage(MessageIdOf(row.KeySpan), reader.Text(), reader.Payload());
+    }
+}

@@ -1,0 +1,54 @@
+using Raft.Actors.StateMachine.Rows;
+
+namespace Raft.Actors.StateMachine.Typed;
+
+/// <summary>How the leader of a group with transactions treats a command.</summary>
+internal enum CommandRoute
+{
+    /// <summary>It runs the handler, and appends a transaction.</summary>
+    Evaluate,
+
+    /// <summary>It appends the command, which changes nothing that a handler sees.</summary>
+    Append,
+
+    /// <summary>It appends the command, which may change rows or their owner, and evaluates nothing until it is applied.</summary>
+    AppendAndDrain,
+}
+
+/// <summary>The state on which a transaction runs.</summary>
+/// <param name="Machine">The state machine with the applied rows.</param>
+/// <param name="Slot">The hash slot; 0 in an unpartitioned group.</param>
+/// <param name="TimeOffset">The slot's log time minus the group's.</param>
+internal readonly record struct TransactionTarget(TypedStateMachine Machine, int Slot = 0, long TimeOffset = 0);
+
+/// <summary>A typed state machine, or a wrapper that may contain some, such as a partition.</summary>
+internal interface ITransactionRouter
+{
+    /// <summary>Whether the application's state machine is typed. If not, no other member is used.</summary>
+    bool HasTransactions { get; }
+
+    /// <summary>The memory that all applied rows take, in bytes.</summary>
+    long RowBytes { get; }
+
+    /// <summary>Returns a command's route. It depends only on the arguments, because every replica must agree on it.</summary>
+    CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions);
+
+    /// <summary>Returns the state for a command's extensions; null if this group does not serve it.</summary>
+    TransactionTarget? FindTarget(ReadOnlySpan<byte> extensions);
+
+    /// <summary>Returns the library's commands that are due: those that begin an epoch, and the steps of backfills.</summary>
+    IEnumerable<Apply> GetUpkeep(Tables.SchemaLevel level);
+
+    static ITransactionRouter? Of(IStateMachine? machine) =>
+        machine is ITransactionRouter { HasTransactions: true } router ? router : null;
+}
+
+/// <summary>Lets a test compare what a transaction has read with the rows to which it is applied.</summary>
+internal interface ITransactionObserver
+{
+    /// <summary>Returns the reader through which a transaction reads its rows. The transaction may never be applied.</summary>
+    IRowReader OnEvaluating(TransactionInput input);
+
+    /// <summary>Called on every replica, and in every replay, just before a transaction's writes are applied.</summary>
+    void OnApplying(TypedStateMachine machine, TransactionRecord transaction, in Command command);
+}

@@ -1,0 +1,71 @@
+using Raft.Actors.StateMachine.Tables;
+using Raft.Actors.StateMachine.Typed;
+using Raft.Partitions.Messages;
+
+namespace Raft.Partitions.StateMachine;
+
+/// <summary>
+/// Routes transactions to the slots of a typed state machine. All slots share the partition's chain, and every command that may
+/// change their owner ends it, so a transaction is applied to the slot on which it was evaluated.
+/// </summary>
+internal sealed partial class PartitionMachine : ITransactionRouter
+{
+    public bool HasTransactions => ITransactionRouter.Of(_blank) is not null;
+
+    public long RowBytes => _slots.Sum(static slot => ((ITransactionRouter?)slot?.Machine)?.RowBytes ?? 0);
+
+    public CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions)
+    {
+        if (SlotEnvelope.SlotOf(extensions) is not null)
+        {
+            return CommandRoute.Evaluate;
+        }
+
+        // A move has thousands of chunks, and no handler sees them until it is concluded.
+        return PartitionJson.IsChunk(command) ? CommandRoute.Append : CommandRoute.AppendAndDrain;
+    }
+
+    public TransactionTarget? FindTarget(ReadOnlySpan<byte> extensions)
+    {
+        if (SlotEnvelope.SlotOf(extensions) is not { } number || !Serves(number))
+        {
+            return null;
+        }
+
+        var slot = _slots[number]!;
+        return new TransactionTarget(FindTyped(slot.Machine ?? _blank)!, number, slot.TimeOffset);
+    }
+
+    public IEnumerable<Apply> GetUpkeep(SchemaLevel level)
+    {
+        for (var number = 0; number < _slots.Length; number++)
+        {
+            if (_slots[number]?.Machine is not ITransactionRouter slot)
+            {
+                continue;
+            }
+
+            foreach (var step in slot.GetUpkeep(level))
+            {
+                if (Serves(number))
+                {
+                    yield return step with { Extensions = SlotEnvelope.Wrap(number, []) };
+                }
+            }
+        }
+    }
+
+    private static TypedStateMachine? FindTyped(IStateMachine machine) => ITransactionRouter.Of(machine)?.FindTarget([])?.Machine;
+
+    private static IStateMachine InitializeLazily(IStateMachine machine)
+    {
+        FindTyped(machine)?.IsInitializedLazily = true;
+        return machine;
+    }
+
+    private bool HasVaryingInitialState() =>
+        HasTransactions && !GetInitialBytes(_blank).SequenceEqual(GetInitialBytes(_factory()));
+
+    private static IEnumerable<byte> GetInitialBytes(IStateMachine machine) =>
+        FindTyped(machine)!.GetInitialRows().SelectMany(static row => row.Bytes.ToArray());
+}
