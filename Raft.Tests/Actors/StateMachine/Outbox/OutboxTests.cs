@@ -100,7 +100,7 @@ public sealed class OutboxTests
 
         static void DropAll(SimulatedGroup group, List<WeakReference> dropped)
         {
-            var outbox = ((TypedStateMachine)group.Leader!.StateMachine!).Outbox;
+            var outbox = ((TypedStateMachine)group.Leader!.StateMachine!).Rows.Outbox;
             dropped.AddRange(outbox.ToArray().Select(static message => new WeakReference(message.Key)));
             var removal = outbox.CreateRemovals(outbox.ToArray().Select(static message => message.Id)).Single();
             group.Ask(group.Leader, removal, static _ => { });
@@ -114,19 +114,17 @@ public sealed class OutboxTests
 
         group.Apply(new Forget("any"));
 
-        Assert.Equal(["object", "", "published"], group.GetDelivered<Letter>().Select(static message => message.Body.Text));
+        Assert.Equal(["object", ""], group.GetDelivered<Letter>().Select(static message => message.Body.Text));
     }
 
-    /// <summary>The node takes a <see cref="PayloadException"/> for an unreadable entry, and advises a rollback.</summary>
     [Fact]
-    public void Value_that_cannot_be_stored_is_reported_as_an_exception_of_its_handler()
+    public void Value_that_cannot_be_stored_fails_its_command()
     {
-        IStateMachine machine = new Sender();
+        var group = new RaftTestGroup(1, static () => new Sender());
 
-        var failure = Assert.Throws<ArgumentException>(
-            () => machine.Apply(new Command(1, 1, default, new Remind("null"), default, 0)));
+        var failure = Assert.Throws<RaftRequestException>(() => group.Apply(new Remind("null"))).Failure;
 
-        Assert.Contains("'Ring.Name' is null", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("'Ring.Name' is null", Assert.IsType<CommandFailed>(failure).Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -162,8 +160,6 @@ public sealed class OutboxTests
             {
                 context.Send<object>(new Letter("object"));
                 context.Send(new Letter(null!));
-                context.Publish("key", new Letter(null!));
-                context.Send(new Letter("published"));
                 return true;
             });
             Command<Ring>(static _ => { });

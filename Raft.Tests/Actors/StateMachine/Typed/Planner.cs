@@ -12,16 +12,22 @@ internal sealed record Post(string Text, string Key = "") : ICommand;
 
 internal sealed record Announce(string Key, int? Value, string? OtherKey = null) : ICommand<long>;
 
-internal sealed record AnnounceText(string Key, int Length) : ICommand;
-
 internal sealed record GetRung : IQuery<IReadOnlyList<Rung>>;
 
-internal sealed record Rung(string Name, long Revision, DateTimeOffset Timestamp);
+internal sealed record Rung(string Name, long Number, DateTimeOffset Timestamp);
 
 internal sealed record Letter(string Text);
 
-/// <summary>A typed state machine whose commands drive each feature of the context. Its state is the timers that fired.</summary>
-internal sealed class Planner : StateMachine<List<Rung>>
+internal sealed class Agenda
+{
+    /// <summary>The timers that have fired.</summary>
+    public Table<long, Rung> Rung { get; } = new();
+
+    public Table<string, int> Numbers { get; } = new();
+}
+
+/// <summary>A typed state machine whose commands drive each feature of the context.</summary>
+internal sealed class Planner : StateMachine<Agenda>
 {
     public const string Poison = "poison";
 
@@ -48,21 +54,32 @@ internal sealed class Planner : StateMachine<List<Rung>>
             }
         });
         Command<Forget, bool>((forget, context) => context.Cancel(forget.Name));
-        Command<Ring>((ring, context) => State.Add(ring.Name == Poison
+        Command<Ring>((ring, context) => State.Rung.Add(context.TransactionNumber, ring.Name == Poison
             ? throw new InvalidOperationException("a poison timer")
-            : new Rung(ring.Name, context.Revision, context.Timestamp)));
+            : new Rung(ring.Name, context.TransactionNumber, context.Timestamp)));
         Command<Post>((post, context) => context.Send(new Letter(post.Text), post.Key));
         Command<Announce, long>((announce, context) =>
         {
-            context.Publish(announce.Key, announce.Value);
+            Set(announce.Key, announce.Value);
             if (announce.OtherKey is not null)
             {
-                context.Publish(announce.OtherKey, announce.Value);
+                Set(announce.OtherKey, announce.Value);
             }
 
-            return context.Revision;
+            return context.TransactionNumber;
         });
-        Command<AnnounceText>((announce, context) => context.Publish(announce.Key, new string('x', announce.Length)));
-        Query<GetRung, IReadOnlyList<Rung>>(_ => [.. State]);
+        Query<GetRung, IReadOnlyList<Rung>>(_ => [.. State.Rung.Values]);
+    }
+
+    private void Set(string key, int? value)
+    {
+        if (value is { } number)
+        {
+            State.Numbers[key] = number;
+        }
+        else
+        {
+            State.Numbers.Remove(key);
+        }
     }
 }

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging;
 using Raft.Hosting;
 using Raft.Partitions;
 using Raft.TestKit;
-using Raft.Tests.Actors.StateMachine.Integrity;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Typed;
@@ -15,10 +14,15 @@ public sealed class TypedStateMachineTests
     {
         { static () => new WithField(), "WithField._count can change, but is not part of State" },
         { static () => new WithCollection(), "WithCollection.Seen can change, but is not part of State" },
-        { static () => new Declared(static machine => machine.UseState()), "uses State outside of a handler" },
+        { static () => new Declared(static machine => machine.UseState()), "uses its state outside of a handler" },
         { static () => new Declared(static machine => machine.HandleTwice()), "which overlap" },
         { static () => new Declared(static machine => machine.DropResult()), "use Command<Forget, Boolean>" },
         { static () => new Declared(static machine => machine.HandleAsynchronously()), "is async" },
+        { static () => new Scripted<Dictionary<string, int>>(), "the state is a collection (Dictionary)" },
+        { static () => new Scripted<(int, List<int>)>(), "Item2 is a collection (List)" },
+        { static () => new Scripted<Table<int[], int>>(), "cannot be a key" },
+        { static () => new Scripted<Table<int, Agenda>>().Validate(), "Agenda.Rung" },
+        { static () => new RaftTestPartitionedGroup(1, 1, static () => new Scripted<Guid>(Guid.NewGuid())), "a random value" },
         { static () => new WithoutInitialState(), "pass the initial state to the base constructor" },
     };
 
@@ -28,11 +32,11 @@ public sealed class TypedStateMachineTests
         Assert.Contains(message, Assert.ThrowsAny<Exception>(create).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void Command_without_a_handler_never_enters_the_log()
+    public async Task Command_without_a_handler_never_enters_the_log()
     {
         var group = new RaftTestGroup(3, static () => new Planner());
         var slots = new RaftTestPartitionedGroup(1, 1, static () => new Planner());
-        var before = group.Apply(new Announce("a", 1));
+        var (_, before) = await group.Client().ReadWithRevisionAsync(new GetRung());
 
         // These are a result's type, a query, a string and bytes, which the codec all knows.
         foreach (var command in new object[] { new Rung("a", 1, default), new GetRung(), "text", new byte[] { 0xE1 } })
@@ -44,20 +48,7 @@ public sealed class TypedStateMachineTests
                 StringComparison.Ordinal));
         }
 
-        Assert.Equal(before + 1, group.Apply(new Announce("a", 2)));
-    }
-
-    [Fact]
-    public void Release_without_the_handler_of_a_pending_timer_refuses_the_snapshot()
-    {
-        IStateMachine planner = new Planner();
-        planner.Apply(new Command(1, 1, default, new Remind("nightly", TimeSpan.FromDays(1)), default, 0));
-        using var snapshot = planner.TakeSnapshot();
-        IStateMachine next = new Declared(static _ => { });
-
-        var refusal = Assert.ThrowsAny<Exception>(() => CanonicalHash.Restore(snapshot, next.BeginRestore()));
-
-        Assert.Contains("the pending timer 'nightly'", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(before, (await group.Client().ReadWithRevisionAsync(new GetRung())).Revision);
     }
 
     [Fact]
@@ -65,7 +56,6 @@ public sealed class TypedStateMachineTests
     {
         var simulation = new RaftSimulation(static () => new Planner()) { Queries = [new GetRung()] };
 
-        new StateMachineCheck(static () => new Planner()) { Queries = [new GetRung()] }.Run(Any);
         Assert.True(simulation.Run(seed: 1, Any).Restores > 0);
 
         static ICommand Any(Random random) => random.Next(4) switch
@@ -96,49 +86,6 @@ public sealed class TypedStateMachineTests
         await host.StopAsync();
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Query_that_changes_the_state_fails_and_is_undone(bool thenThrows)
-    {
-        var group = new RaftTestGroup(3, static () => new Careless());
-        var slots = new RaftTestPartitionedGroup(1, 1, static () => new Careless());
-        group.Apply(new Post("a"));
-        slots.Apply("key", new Post("a"));
-        var check = new StateMachineCheck(static () => new Careless()) { Queries = [new Pop(thenThrows)] };
-
-        Action[] attempts =
-        [
-            () => group.Read(new Pop(thenThrows)),
-            () => slots.Read("key", new Pop(thenThrows)),
-            () => check.Run(static _ => new Post("a")),
-        ];
-
-        Assert.All(attempts, static attempt => Assert.Contains(
-            "the query Pop has changed the state", Assert.ThrowsAny<Exception>(attempt).Message, StringComparison.Ordinal));
-        group.WaitForAgreement();
-    }
-
-    [Fact]
-    public void Replicas_that_differ_have_no_agreement()
-    {
-        var group = new RaftTestGroup(3, static () => new Careless());
-        group.Apply(new Post("random"));
-
-        Assert.Contains("states differ", Assert.Throws<InvalidOperationException>(group.WaitForAgreement).Message);
-    }
-
-    private sealed record Pop(bool ThenThrows) : IQuery<bool>;
-
-    private sealed class Careless : StateMachine<Queue<string>>
-    {
-        public Careless()
-        {
-            Command<Post>(post => State.Enqueue(post.Text == "random" ? $"{Guid.NewGuid()}" : post.Text));
-            Query<Pop, bool>(pop => State.TryDequeue(out _) && pop.ThenThrows ? throw new FormatException() : true);
-        }
-    }
-
     private sealed record Greet : ICommand<byte[]>;
 
     private sealed class Greeter : StateMachine<int>
@@ -161,7 +108,7 @@ public sealed class TypedStateMachineTests
 
     private sealed class WithoutInitialState : StateMachine<Letter>;
 
-    private sealed class Declared : StateMachine<List<Rung>>
+    private sealed class Declared : StateMachine<Table<int, Rung>>
     {
         public Declared(Action<Declared> declare) => declare(this);
 

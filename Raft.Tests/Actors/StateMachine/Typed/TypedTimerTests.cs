@@ -1,6 +1,6 @@
+using Raft.Actors.Common.Telemetry;
 using Raft.TestKit;
-using Raft.TestKit.Groups;
-using Raft.TestKit.World;
+using Raft.Tests.Actors.StateMachine.Tables;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Typed;
@@ -81,7 +81,7 @@ public sealed class TypedTimerTests
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public void Timers_that_are_due_together_fire_promptly_with_their_own_revisions()
+    public void Timers_that_are_due_together_fire_promptly_with_their_own_numbers()
     {
         _group.Apply(new RemindMany(2000));
 
@@ -89,32 +89,49 @@ public sealed class TypedTimerTests
 
         var rung = _group.Read(new GetRung());
         Assert.Equal(Enumerable.Range(0, 2000).Select(static number => $"{number}"), rung.Select(static one => one.Name));
-        Assert.Distinct(rung.Select(static one => one.Revision));
+        Assert.Distinct(rung.Select(static one => one.Number));
     }
 
     [Fact]
-    public void Skipping_a_poison_timer_drops_it()
+    public void Failing_timer_delays_no_other_and_commits_once_when_it_can()
     {
-        var world = new SimulatedWorld(1, new Trace(false), new Planner().MessageTypes) { Logged = static (_, _) => { } };
-        var group = new SimulatedGroup(world, new GroupPlan { Servers = 1 }, static _ => new Planner());
-        Ask<RaftStatus>(new GetStatus());
-        Ask<Applied>(new Apply(new Remind("later", 1.5 * Minute)));
-        Ask<Applied>(new Apply(new Remind(Planner.Poison, TimeSpan.FromSeconds(1))));
-        var failure = Ask<RaftStatus>(new GetStatus()).Failure!;
-
-        Ask<EntrySkipped>(new SkipEntry(failure.Index, failure.Term));
-        world.RunUntil(world.Elapsed + (2 * Minute));
-
-        Assert.Equal("later", Assert.Single((IReadOnlyList<Rung>)Ask<ReadResult>(new Read(new GetRung())).Result!).Name);
-
-        T Ask<T>(IRaftRequest request)
+        ServerMetrics? metrics = null;
+        var group = new ScriptedGroup(1, static () => new Depot(), environment =>
         {
-            object? response = null;
-            world.RunUntil(world.Elapsed + TimeSpan.FromSeconds(20));
-            group.Ask(group.Servers[0], request, received => response = received);
-            world.RunUntil(world.Elapsed + Minute, () => response is not null);
-            return Assert.IsType<T>(response);
-        }
+            metrics = environment.Metrics;
+            return environment;
+        });
+        var failing = Scripts.Command<Depot>(static (depot, _) => $"{depot.Data.Total += 10} {depot.Data.Notes["needed"]}");
+        group.Do((Depot _, CommandContext context) =>
+        {
+            context.Schedule("failing", TimeSpan.FromSeconds(1), failing);
+            context.Schedule("later", TimeSpan.FromSeconds(2), Scripts.Command<Depot>(static (all, _) => $"{all.Data.Total++}"));
+        });
+
+        group.Advance(seconds: 10);
+
+        Assert.Equal(1, group.Get(static (Depot depot) => depot.Data.Total));
+        Assert.Contains("'failing' has failed 4 times, last with System.Collections.Generic.KeyNotFound", metrics!.FailingTimers);
+
+        group.Do(static (Depot depot) => depot.Data.Notes["needed"] = "there");
+        group.Advance(seconds: 30);
+
+        Assert.Equal(11, group.Get(static (Depot depot) => depot.Data.Total));
+        Assert.Null(metrics.FailingTimers);
+    }
+
+    [Fact]
+    public void Timer_outlasts_a_release_without_its_handler()
+    {
+        var group = new ScriptedGroup(1, static () => new Planner());
+        group.Ask(new Apply(new Remind("nightly", TimeSpan.FromSeconds(1))));
+        group.Deploy(static () => new Scripted<Agenda>());
+        group.Advance(seconds: 10);
+
+        group.Deploy(static () => new Planner());
+        group.Advance(seconds: 30);
+
+        Assert.Single((IReadOnlyList<Rung>)Assert.IsType<ReadResult>(group.Ask(new Read(new GetRung()))).Result!);
     }
 
     [Fact]
@@ -136,18 +153,7 @@ public sealed class TypedTimerTests
         Assert.All(keys, key => Assert.Equal(["at a time", "delayed"], group.Read(key, new GetRung()).Select(one => one.Name)));
     }
 
-    [Fact]
-    public void Check_fires_timers()
-    {
-        var check = new StateMachineCheck(static () => new Planner());
-
-        var failure = Assert.Throws<StateMachineCheckException>(
-            () => check.Run([new Remind(Planner.Poison, TimeSpan.FromSeconds(1)), new Forget("a"), new Forget("b")]));
-
-        Assert.Contains("a poison timer", failure.Message, StringComparison.Ordinal);
-    }
-
-    private sealed class AlarmClock : StateMachine<List<Rung>>
+    private sealed class AlarmClock : StateMachine<Table<string, Rung>>
     {
         public AlarmClock(DateTimeKind kind)
         {
@@ -158,8 +164,8 @@ public sealed class TypedTimerTests
                 context.Schedule(remind.Name, time, new Ring(remind.Name));
                 return due;
             });
-            Command<Ring>((ring, context) => State.Add(new Rung(ring.Name, context.Revision, context.Timestamp)));
-            Query<GetRung, IReadOnlyList<Rung>>(_ => State);
+            Command<Ring>((ring, context) => State.Add(ring.Name, new Rung(ring.Name, 0, context.Timestamp)));
+            Query<GetRung, IReadOnlyList<Rung>>(_ => [.. State.Values]);
         }
     }
 }

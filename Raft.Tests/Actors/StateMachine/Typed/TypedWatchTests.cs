@@ -11,63 +11,47 @@ public sealed class TypedWatchTests
     {
         _group.Apply(new Announce("n/before", 1));
         var (_, revision) = await _group.Client().ReadWithRevisionAsync(new GetRung());
-        var both = _group.Apply(new Announce("n/a", 0, OtherKey: "n/b"));
-        _group.Apply(new AnnounceText("text", 1));
+        _group.Apply(new Announce("n/a", 0, OtherKey: "n/b"));
+        _group.Apply(new Ring("another table"));
+        _group.Apply(new Announce("n/before", 1));
         _group.Apply(new Announce("n/a", null));
         _group.Kill(_group.Leader);
 
-        var changes = await TakeAsync(_group.Client().WatchAsync<int>("n/", revision), 3);
+        var changes = await TakeAsync(_group.Client().WatchAsync<string, int>("Numbers", revision), 3);
 
         Assert.Equal([("n/a", false), ("n/b", false), ("n/a", true)], changes.Select(static one => (one.Key, one.IsRemoved)));
-        Assert.Equal([both - 1, both], changes.Take(2).Select(static one => one.ResumeAfter));
+        Assert.Equal([revision, revision + 1], changes.Take(2).Select(static one => one.ResumeAfter));
     }
 
     [Fact]
     public async Task Watch_from_before_a_restored_snapshot_ends_instead_of_skipping_changes()
     {
         var group = new RaftTestGroup(1, static () => new Planner());
-        var revision = group.Apply(new Announce("a", 1));
+        var (_, revision) = await group.Client().ReadWithRevisionAsync(new GetRung());
         group.Apply(new Announce("a", 2));
         group.TakeSnapshot("n1");
         group.Restart("n1");
         group.Apply(new Announce("a", 3));
 
         var failure = await Assert.ThrowsAsync<RaftRequestException>(
-            () => TakeAsync(group.Client().WatchAsync<int>("a", revision), 1));
+            () => TakeAsync(group.Client().WatchAsync<string, int>("Numbers", revision), 1));
 
         Assert.IsType<ChangesCompacted>(failure.Failure);
     }
 
     [Fact]
-    public void Key_that_watchers_would_get_changed_is_refused()
+    public async Task Watch_of_another_table_key_or_row_type_fails_instead_of_staying_silent()
     {
-        IStateMachine machine = new Planner();
+        var client = _group.Client();
+        var (_, revision) = await client.ReadWithRevisionAsync(new GetRung());
+        _group.Apply(new Announce("a", 1));
 
-        Assert.Throws<ArgumentException>(
-            "key", () => machine.Apply(new Command(1, 1, default, new Announce("a\uD83D", 1), default, 0)));
-    }
+        Assert.Contains("it has 'Rung', 'Numbers'", (await FailAsync(client.WatchAsync<string, int>("numbers"))).Message);
+        Assert.IsType<WrongResultType>(await FailAsync(client.WatchAsync<Guid, int>("Numbers", revision)));
+        Assert.IsType<WrongResultType>(await FailAsync(client.WatchAsync<string, Letter>("Numbers", revision)));
 
-    [Fact]
-    public async Task Value_of_another_type_ends_the_watch()
-    {
-        var revision = _group.Apply(new Announce("a", 1));
-
-        var failure = await Assert.ThrowsAsync<RaftRequestException>(
-            () => TakeAsync(_group.Client().WatchAsync<Letter>("a", revision - 1), 1));
-
-        Assert.IsType<WrongResultType>(failure.Failure);
-    }
-
-    [Fact]
-    public async Task Change_that_no_response_can_carry_ends_the_watch()
-    {
-        var revision = _group.Apply(new Announce("a", 1));
-        _group.Apply(new AnnounceText("a", 1 << 20));
-
-        var failure = await Assert.ThrowsAsync<RaftRequestException>(
-            () => TakeAsync(_group.Client().WatchAsync<string>("a", revision), 1));
-
-        Assert.IsType<ChangesCompacted>(failure.Failure);
+        static async Task<RaftFailure> FailAsync<T>(IAsyncEnumerable<T> watch) =>
+            (await Assert.ThrowsAsync<RaftRequestException>(() => TakeAsync(watch, 1))).Failure;
     }
 
     [Fact]
@@ -83,7 +67,7 @@ public sealed class TypedWatchTests
             var (_, revision) = await group.Client(key).ReadWithRevisionAsync(new GetRung());
             group.Apply(key, new Announce(key, 2));
 
-            Assert.Equal(2, (await TakeAsync(group.Client(key).WatchAsync<int>(key, revision), 1))[0].Value);
+            Assert.Equal(2, (await TakeAsync(group.Client(key).WatchAsync<string, int>("Numbers", revision), 1))[0].Value);
         }
     }
 

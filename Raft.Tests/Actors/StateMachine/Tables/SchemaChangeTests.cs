@@ -1,0 +1,249 @@
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Tables;
+using Raft.Tests.Actors.StateMachine.Typed;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Actors.StateMachine.Tables;
+
+/// <summary>Tests deploys and rollbacks of releases that declare their tables differently.</summary>
+public sealed class SchemaChangeTests
+{
+    [Fact]
+    public void Changed_initial_state_has_no_effect_on_a_group_that_exists()
+    {
+        var group = new ScriptedGroup(3, static () => new Scripted<Guid>(Guid.NewGuid()));
+        var first = group.Get(static (Scripted<Guid> machine) => machine.Data);
+
+        group.Deploy(static () => new Scripted<Guid>(Guid.NewGuid()));
+
+        Assert.Equal(first, group.Get(static (Scripted<Guid> machine) => machine.Data));
+    }
+
+    [Fact]
+    public void Rolled_back_release_carries_over_what_it_does_not_know_or_names_it()
+    {
+        var group = new ScriptedGroup(1, static () => new Release<Noted>());
+        group.Do(static (Release<Noted> release) => release.Add(3, static key => new Noted(key, $"note {key}")));
+        group.Deploy(static () => new Release<Euros>());
+
+        group.Do(static (Release<Euros> old) =>
+        {
+            old.Prices[0] = old.Prices[0] with { Amount = 50 };
+            old.Prices.Remove(1, out var moved);
+            old.Prices.Add(11, moved!);
+        });
+        var failure = group.Fail(static (Release<Euros> old) =>
+        {
+            old.Prices.Remove(2, out var copied);
+            old.Prices.Add(12, copied! with { Amount = 1 });
+        });
+        group.Deploy(static () => new Release<Noted>());
+
+        Assert.Contains("Note", failure.Reason);
+        Assert.Equal([new(50, "note 0"), new(2, "note 2"), new(1, "note 1")], ValuesOf<Noted>(group));
+    }
+
+    [Fact]
+    public void Release_without_a_table_keeps_it_and_one_with_other_keys_does_not_misread_it()
+    {
+        var group = Start(servers: 1, rows: 1);
+
+        group.Deploy(static () => new Depot());
+        group.Do(static (Depot depot) => depot.Data.Total++);
+        group.Ask(new TakeSnapshot());
+        group.Deploy(static () => new Scripted<Books<string, Euros>>());
+        var failure = group.Fail(static (Scripted<Books<string, Euros>> other) => other.Data.Prices.ContainsKey("0"));
+        group.Deploy(static () => new Release<Euros>());
+
+        Assert.Contains("Prices has keys of type integer, but this release declares string", failure.Reason);
+        Assert.Single(ValuesOf<Euros>(group));
+    }
+
+    [Fact]
+    public void Index_is_right_whichever_release_has_led_before()
+    {
+        var group = Start(servers: 3, rows: 600);
+        var old = group.Leader;
+        var upgraded = group.Group.Servers.First(server => server != old);
+        group.Deploy(static () => new Indexed(), upgraded);
+
+        for (var round = 1; round <= 2; round++)
+        {
+            group.Do((Release<Euros> release) => release.Prices[round] = new(-round));
+            group.MakeLeader(upgraded);
+            Assert.Equal(600, group.RowsOf(RowKind.Index).Count);
+            Assert.Equal(round, group.Get(static (Indexed indexed) => indexed.ByAmount.Keys.First()));
+            group.MakeLeader(old);
+            Assert.Empty(group.RowsOf(RowKind.Index));
+        }
+    }
+
+    [Fact]
+    public void Small_table_is_scanned_until_its_index_is_built()
+    {
+        var group = Start(servers: 1, rows: 3000);
+        group.Deploy(static () => new Indexed());
+
+        var failure = group.Fail(static (Indexed indexed) =>
+        {
+            indexed.Prices.Remove(indexed.ByAmount.Reverse().Keys.First());
+            Assert.Equal(2998, indexed.ByAmount.Reverse().Keys.First());
+            indexed.Prices.Add(-1, new(2998));
+        });
+
+        Assert.InRange(group.RowsOf(RowKind.Index).Count, 0, 2000);
+        Assert.Contains("'-1' and '2998'", failure.Reason);
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public void Index_of_a_large_table_is_unavailable_until_it_is_built_even_if_the_handler_catches_that()
+    {
+        var group = Start(servers: 1, rows: OpenIndexes.MaxScannedRows + 1);
+        group.Deploy(static () => new Indexed());
+
+        var early = group.Try(static (Indexed indexed) => Record.Exception(() => indexed.ByAmount.Contains(10_000)));
+        group.Advance(seconds: 5);
+
+        Assert.Contains("by-amount of Prices is not built yet", Assert.IsType<Unavailable>(early).Reason);
+        Assert.True(group.Get(static (Indexed indexed) => indexed.ByAmount.Contains(10_000)));
+    }
+
+    [Fact]
+    public void Old_duplicates_in_a_new_unique_index_are_reported_and_kept()
+    {
+        var group = Start(servers: 1, rows: 2);
+        group.Do(static (Release<Euros> release) => release.Prices[1] = new(0));
+
+        group.Deploy(static () => new Indexed());
+        group.Advance(seconds: 5);
+
+        Assert.Contains(group.Log, static entry => $"{entry.Message}".Contains("both have '0' in the unique index by-amount"));
+        Assert.Contains("both have", group.Fail(static (Indexed indexed) => indexed.ByAmount.TryGetValue(0, out _)).Reason);
+    }
+
+    [Fact]
+    public void Migration_begins_only_when_all_servers_have_it_and_writing_never_stops()
+    {
+        var group = Start(servers: 3, rows: 600);
+        var old = group.Leader;
+        var upgraded = group.Group.Servers.Where(server => server != old).ToArray();
+        group.Deploy(static () => new Migrated(), upgraded);
+        group.MakeLeader(upgraded[0]);
+
+        group.Do(static (Migrated release) => release.Prices[1] = new(release.Prices[1].Value + 500));
+        var lossy = group.Try(static (Migrated release) => release.Prices[2] = new(199));
+        group.MakeLeader(old);
+
+        Assert.Contains("until migration 1 has begun", Assert.IsType<CommandNotSupported>(lossy).Reason);
+        Assert.Equal([new(0), new(6), new(2)], ValuesOf<Euros>(group)[..3]);
+
+        group.Deploy(static () => new Migrated(), old);
+        group.Advance(seconds: 10);
+        group.Do(static (Migrated release) => release.Prices[2] = new(199));
+
+        Assert.Equal([new(0), new(600), new(199), new(300)], ValuesOf<Cents>(group)[..4]);
+        Assert.All(group.RowsOf(RowKind.Table), static row => Assert.Equal(1, RowValue.Decode(row.Value).Version));
+    }
+
+    [Fact]
+    public void Migration_that_is_held_back_can_be_rolled_back()
+    {
+        var group = Start(servers: 1, rows: 2);
+        group.Configure = ScriptedGroup.With(static settings => settings with { StateMachineMaxVersion = 0 });
+        group.Deploy(static () => new Migrated());
+        group.Advance(seconds: 10);
+        group.Do(static (Migrated release) => release.Prices[0] = new(700));
+
+        group.Deploy(static () => new Release<Euros>());
+
+        Assert.Equal([new(7), new(1)], ValuesOf<Euros>(group));
+    }
+
+    [Fact]
+    public void Row_that_cannot_be_migrated_fails_only_its_requests_and_shows_in_the_status()
+    {
+        var group = Start(servers: 1, rows: 3);
+        group.Do(static (Release<Euros> release) => release.Prices[1] = new(int.MaxValue));
+        group.Deploy(static () => new Migrated());
+        group.Advance(seconds: 5);
+
+        Assert.Contains("the row '1' of Prices cannot be read", group.Status.Integrity.Problem);
+        Assert.Equal(200, group.Get(static (Migrated release) => release.Prices[2].Value));
+
+        group.Do(static (Migrated release) => release.Prices.Remove(1));
+        group.Advance(seconds: 15);
+
+        Assert.Null(group.Status.Integrity.Problem);
+    }
+
+    [Fact]
+    public void Migration_of_the_root_converts_it_once()
+    {
+        var group = new ScriptedGroup(1, static () => new Scripted<int>());
+        group.Do(static (Scripted<int> machine) => machine.Data = 7);
+        group.Deploy(static () => new Grown());
+        group.Advance(seconds: 5);
+
+        group.Do(static (Grown grown) => grown.Data.Notes.Add("total", $"{++grown.Data.Total}"));
+
+        Assert.Equal((71, "71"), group.Get(static (Grown grown) => (grown.Data.Total, grown.Data.Notes["total"])));
+    }
+
+    [Fact]
+    public void Gap_in_the_migrations_is_refused_at_startup() =>
+        Assert.Contains("number them 1, 2, 3", Assert.Throws<RaftConfigurationException>(new Migrated(2).Validate).Message);
+
+    private static ScriptedGroup Start(int servers, int rows)
+    {
+        var group = new ScriptedGroup(servers, static () => new Release<Euros>());
+        group.Do((Release<Euros> release) => release.Add(rows, static key => new Euros(key)));
+        return group;
+    }
+
+    private static List<TRow> ValuesOf<TRow>(ScriptedGroup group)
+        where TRow : notnull => group.Get(static (Release<TRow> release) => release.Prices.Values.ToList());
+
+    private sealed record Euros(int Amount);
+
+    private sealed record Noted(int Amount, string? Note);
+
+    private sealed record Cents(int Value);
+
+    private sealed class Books<TKey, TRow>
+        where TKey : notnull
+        where TRow : notnull
+    {
+        public Table<TKey, TRow> Prices { get; } = new();
+    }
+
+    private class Release<TRow> : Scripted<Books<int, TRow>>
+        where TRow : notnull
+    {
+        public Table<int, TRow> Prices => Data.Prices;
+
+        public void Add(int count, Func<int, TRow> create) =>
+            Enumerable.Range(0, count).ToList().ForEach(key => Prices.Add(key, create(key)));
+    }
+
+    private sealed class Indexed : Release<Euros>
+    {
+        public Indexed() => ByAmount = Index(static books => books.Prices, "by-amount", static row => row.Amount, unique: true);
+
+        public TableIndex<int, int, Euros> ByAmount { get; }
+    }
+
+    private sealed class Migrated : Release<Cents>
+    {
+        public Migrated(int version = 1) => Migrate(
+            static books => books.Prices,
+            version,
+            up: static (Euros old) => new Cents(checked(100 * old.Amount)),
+            down: static cents => new Euros(cents.Value / 100));
+    }
+
+    private sealed class Grown : Scripted<Shelves>
+    {
+        public Grown() => Migrate(1, static (int old) => new Shelves { Total = 10 * old }, static all => (int)all.Total / 10);
+    }
+}
