@@ -66,7 +66,7 @@ public sealed class RaftTestGroup
 
         // Retain no log entries behind a snapshot, so that a lagging server always has to install a snapshot if one was taken
         // in the meantime.
-        var snapshots = new SnapshotSettings { TrailingEntries = 0, Verify = StateVerification.Always };
+        var snapshots = new SnapshotSettings { TrailingEntries = 0 };
         var plan = new GroupPlan
         {
             Servers = servers,

@@ -66,7 +66,6 @@ public sealed class RaftTestPartitionedGroup
         _ = new PartitionMachine(factory, RaftSerialization.CodecOf(_world.System));
         var settings = new PartitionSettings { SlotsPerMove = 256, RetireAfter = TimeSpan.FromSeconds(1) };
         var plan = new PartitionPlan(servers, partitions) { Settings = settings, Configure = Configure };
-        plan = plan with { Snapshots = plan.Snapshots with { Verify = StateVerification.Always } };
         _state = new PartitionedState(_world, plan, _ => factory());
         _send = _state.StartClient();
         Settle();

@@ -6,16 +6,16 @@ using Raft.TestKit.Checking;
 namespace Raft.TestKit;
 
 /// <summary>
-/// Checks that a state machine is deterministic, that its snapshots contain its whole state, and that it never throws. A
-/// check takes milliseconds and needs no Raft group.
+/// Checks that a low-level state machine is deterministic, that its snapshots contain its whole state, and that it never
+/// throws. A check takes milliseconds and needs no Raft group.
 /// </summary>
 /// <param name="factory">Creates an empty state machine, as for a new server.</param>
 /// <remarks>
 /// The same commands are applied to several instances: one at a time; in batches, slightly later and on another thread with
 /// another culture, as on a different server; and with snapshots taken and restored in between. Command results, query
 /// results, fields and snapshots must be identical, as must the bytes of an <see cref="ICanonicalSnapshot"/>.
-/// <para>Each command advances the time by a second, and the timers of a <see cref="StateMachine{TState}"/> fire in
-/// between.</para>
+/// <para>Each command advances the time by a second. A <see cref="StateMachine{TState}"/> has none of these rules, and is
+/// refused with a <see cref="NotSupportedException"/>.</para>
 /// </remarks>
 /// <example>
 /// Checking a state machine with 200 random commands:

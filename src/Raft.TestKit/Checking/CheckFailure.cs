@@ -1,6 +1,3 @@
-using Raft.Actors.Api.Json;
-using Raft.Actors.StateMachine.Typed;
-
 namespace Raft.TestKit.Checking;
 
 /// <summary>Describes a rule violation that the test kit found in a state machine.</summary>
@@ -25,23 +22,8 @@ internal sealed record CheckFailure(
     public static CheckFailure FromException(IReadOnlyList<string> commands, ThrownByMachineException exception)
     {
         var location = exception.Index == 0 ? "At the beginning" : $"At {DescribeCommand(commands, exception.Index)}";
-        if (exception.InnerException is QueryChangedStateException changed)
-        {
-            return new("a query changes its state", location, [changed.Message], "That replica would diverge.", changed);
-        }
-
-        return RoundTripException.FindIn(exception) is { } refusal && !exception.IsFromApply
-            ? FromRefusal(location, refusal)
-            : FromException(location, exception);
+        return FromException(location, exception);
     }
-
-    /// <summary>Creates the failure for a state that a snapshot cannot store.</summary>
-    public static CheckFailure FromRefusal(string location, RoundTripException refusal) => new(
-        "its state would not be read back as it was written",
-        location,
-        [refusal.Message],
-        "A server with this state takes no snapshot and no backup, so it never compacts its log.",
-        refusal);
 
     /// <summary>Describes a command by its one-based position and its text.</summary>
     public static string DescribeCommand(IReadOnlyList<string> commands, int index) => $"command {index} ({commands[index - 1]})";

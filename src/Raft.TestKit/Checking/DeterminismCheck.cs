@@ -33,7 +33,6 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
             for (var index = 1; index <= commands.Count; index++)
             {
                 results[index - 1] = first.Apply(index, commands[index - 1]);
-                first.VerifyState(index);
             }
 
             Reference = (results, first.Observe(commands.Count));
@@ -227,7 +226,7 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
         differences,
         """
         The second instance ran slightly later, on another thread with another culture, and received the commands in batches.
-        Apply may depend only on the command and the state: no clock (use Command.Timestamp or CommandContext.Timestamp),
+        Apply may depend only on the command and the state: no clock (use Command.Timestamp),
         no Random, no Guid.NewGuid, no culture, no order of a HashSet or Dictionary.
         """);
 

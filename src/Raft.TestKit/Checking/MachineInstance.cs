@@ -1,20 +1,13 @@
-using Raft.Actors.StateMachine.Applying;
 using Raft.Actors.StateMachine.Hashing;
-using Raft.Actors.StateMachine.Typed;
-using Raft.Settings;
 
 namespace Raft.TestKit.Checking;
 
 /// <summary>Wraps one instance of the state machine under test, and calls it as a Raft server would.</summary>
 internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine machine)
 {
-    // Leaves room for the revisions of the timers that fire between two commands.
-    private const long RevisionsPerCommand = 1000;
-
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     private readonly int _version = subject.Version ?? (machine as IVersionedStateMachine)?.SupportedVersion ?? 0;
-    private readonly StateVerifier _verifier = new(StateVerification.Always);
 
     /// <summary>The <see cref="Command.Version"/> of the commands applied to this instance.</summary>
     public int Version => _version;
@@ -28,7 +21,6 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
         var entry = ToCommand(index, command);
         try
         {
-            FireTimersBefore(entry);
             return ValueFormatter.Format(machine.Apply(in entry));
         }
         catch (Exception exception)
@@ -40,12 +32,6 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     /// <summary>Applies a batch of commands starting at a log index, and returns the formatted results.</summary>
     public string[] ApplyBatch(int index, IEnumerable<object> commands)
     {
-        if (machine is TypedStateMachine)
-        {
-            // It has no batches of its own, and its timers fire between the commands.
-            return [.. commands.Select((command, offset) => Apply(index + offset, command))];
-        }
-
         Command[] entries = [.. commands.Select((command, offset) => ToCommand(index + offset, command))];
         var results = new object?[entries.Length];
         try
@@ -60,29 +46,13 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
         return Array.ConvertAll(results, ValueFormatter.Format);
     }
 
-    /// <summary>Verifies that a snapshot could store the state after a command, as a server does in development.</summary>
-    public void VerifyState(int index)
-    {
-        try
-        {
-            if (_verifier.IsDueAfter(1, index) && _verifier.Verify(machine) is { } refusal)
-            {
-                throw refusal;
-            }
-        }
-        catch (Exception exception)
-        {
-            throw new ThrownByMachineException("reading its snapshot", index, exception);
-        }
-    }
-
     /// <summary>Captures the observable state: query results, fields and a snapshot.</summary>
     /// <param name="index">The index of the last applied command.</param>
     public StateObservation Observe(int index)
     {
-        (machine as TypedStateMachine)?.VerifyQueries();
-        var queryResults = subject.Queries.Select(query => ($"result of {ValueFormatter.Format(query)}", Query(query, index)));
-        var fields = FormatState().Select(static field => ($"field {field.Name}", field.Text));
+        var queryResults = subject.Queries.Select(query => ($"result of {ValueFormatter.Format(query)}", Query(query)));
+        var fields = ValueFormatter.FormatFields(machine, subject.IgnoredFields)
+            .Select(static field => ($"field {field.Name}", field.Text));
         return new StateObservation([.. queryResults, .. fields], TakeSnapshot(index, static () => { }));
     }
 
@@ -177,42 +147,16 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     }
 
     /// <summary>Runs a query, and returns the formatted result or exception.</summary>
-    /// <param name="query">The query.</param>
-    /// <param name="index">The index of the last applied command.</param>
-    public string Query(object query, int index = 0)
+    public string Query(object query)
     {
         try
         {
             return ValueFormatter.Format(machine.Query(query is byte[] bytes ? new ReadOnlyMemory<byte>(bytes) : query));
         }
-        catch (QueryChangedStateException exception)
-        {
-            throw new ThrownByMachineException("Query", index, exception);
-        }
         catch (Exception exception)
         {
             // As in a real group, the exception is reported to the caller and has no other effect.
             return $"{exception.GetType().Name}: {exception.Message}";
-        }
-    }
-
-    // The other fields of a typed state machine are services, and its timers and outbox are compared in its snapshot.
-    private IEnumerable<(string Name, string Text)> FormatState() => machine is TypedStateMachine typed
-        ? ValueFormatter.FormatState(typed.BoxedState, subject.IgnoredFields)
-        : ValueFormatter.FormatFields(machine, subject.IgnoredFields);
-
-    /// <summary>Fires a typed state machine's timers that are due by the time of a command, each with its own revision.</summary>
-    private void FireTimersBefore(Command next)
-    {
-        for (var remaining = RevisionsPerCommand - 1; remaining > 0 && machine is TypedStateMachine typed; remaining--)
-        {
-            if (typed.Timers.GetDue(next.LogTime, next.Timestamp - next.LogTime).FirstOrDefault() is not { } due)
-            {
-                return;
-            }
-
-            var offset = next.RevisionOffset - remaining;
-            machine.Apply(next with { Value = null, Bytes = (byte[])due.Command, RevisionOffset = offset });
         }
     }
 
@@ -231,7 +175,6 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     {
         Version = _version,
         LogTime = index * 1000L,
-        RevisionOffset = machine is TypedStateMachine ? index * (RevisionsPerCommand - 1) : 0,
     };
 }
 

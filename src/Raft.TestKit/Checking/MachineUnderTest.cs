@@ -29,7 +29,7 @@ internal sealed record MachineUnderTest(
     }
 
     /// <summary>Creates an empty state machine instance.</summary>
-    public MachineInstance StartEmpty() => new(this, RequireInMemory(Factory()));
+    public MachineInstance StartEmpty() => new(this, RequireLowLevel(RequireInMemory(Factory())));
 
     /// <summary>
     /// Rejects a durable state machine, because the test kit compares in-memory fields, which do not reflect state on disk.
@@ -37,5 +37,11 @@ internal sealed record MachineUnderTest(
     public static IStateMachine RequireInMemory(IStateMachine machine) => machine is IDurableStateMachine
         ? throw new NotSupportedException(
             $"{machine.GetType().Name} keeps its state on disk; test it in a RaftTestGroup with a StateDirectory")
+        : machine;
+
+    private static IStateMachine RequireLowLevel(IStateMachine machine) => machine is TypedStateMachine
+        ? throw new NotSupportedException(
+            $"{machine.GetType().Name} need not be deterministic, because only the leader runs the handlers of a "
+            + "StateMachine<TState>; test it with RaftTestGroup, RaftSimulation and ReleaseCheck.ReadState")
         : machine;
 }

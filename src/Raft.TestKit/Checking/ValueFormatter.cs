@@ -35,10 +35,6 @@ internal sealed class ValueFormatter
             .Where(field => !ignored.Contains(NameOf(field)))
             .Select(field => (NameOf(field), Format(field.GetValue(value))));
 
-    /// <summary>Formats the state of a typed state machine: by field if it is the application's class, else as a whole.</summary>
-    public static IEnumerable<(string Name, string Text)> FormatState(object state, IReadOnlyCollection<string> ignored) =>
-        IsFrameworkType(state.GetType()) ? [("State", Format(state))] : FormatFields(state, ignored);
-
     /// <summary>Formats bytes as a quoted string if they are printable UTF-8, and as hexadecimal otherwise.</summary>
     public static string Format(ReadOnlySpan<byte> bytes)
     {

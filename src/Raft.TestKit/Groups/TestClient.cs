@@ -1,5 +1,5 @@
-using System.Text;
 using Raft.Actors.Client;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.TestKit.Groups;
 
@@ -28,9 +28,9 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
         IQuery<TResult> query, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         Run(() => Read(query, ReadConsistency.Linearizable, timeout, cancellationToken));
 
-    public IAsyncEnumerable<Change<TValue>> WatchAsync<TValue>(
-        string prefix, long? after = null, CancellationToken cancellationToken = default) =>
-        Watch<TValue>(prefix, after, cancellationToken).ToAsyncEnumerable();
+    public IAsyncEnumerable<Change<TKey, TRow>> WatchAsync<TKey, TRow>(
+        string table, long? after = null, CancellationToken cancellationToken = default) =>
+        Watch<TKey, TRow>(table, after, cancellationToken).ToAsyncEnumerable();
 
     private static Task<T> Run<T>(Func<T> run)
     {
@@ -51,23 +51,26 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
         return (TypedResults.Cast<TResult>(read.Result, Outcome.NotDone), read.Revision);
     }
 
-    private IEnumerable<Change<TValue>> Watch<TValue>(string prefix, long? after, CancellationToken cancellationToken)
+    private IEnumerable<Change<TKey, TRow>> Watch<TKey, TRow>(string table, long? after, CancellationToken cancellationToken)
     {
+        var tables = Ask<ReadResult>(new Read(EffectFormat.TablesQuery), timeout: null, cancellationToken);
+        var watched = new WatchedTable<TKey, TRow>(table, tables.Result);
+
         // No other caller runs the group meanwhile, so a stream without a timeout would hang the test.
         var deadline = now() + Defaults.WatchTimeout;
         for (var next = after + 1 ?? 0; now() < deadline;)
         {
-            var poll = new ReadChanges(next, Encoding.UTF8.GetBytes(prefix)) { Wait = Defaults.WatchWait };
+            var poll = new ReadChanges(next, watched.Prefix) { Wait = Defaults.WatchWait };
             var read = Ask<ChangesRead>(poll, Defaults.WatchTimeout, cancellationToken);
             next = read.Next;
-            foreach (var change in TypedResults.ChangesOf<TValue>(read.Changes))
+            foreach (var change in watched.Decode(read.Changes))
             {
                 yield return change;
                 deadline = now() + Defaults.WatchTimeout;
             }
         }
 
-        var reason = $"nothing was published under '{prefix}' for {Defaults.WatchTimeout.TotalSeconds} s of virtual time";
+        var reason = $"no row of '{table}' changed for {Defaults.WatchTimeout.TotalSeconds} s of virtual time";
         throw new RaftRequestException(new DeadlineExceeded(Outcome.NotDone, 1, reason));
     }
 

@@ -1,7 +1,3 @@
-using Raft.Actors.StateMachine.Applying;
-using Raft.Settings;
-using Raft.TestKit.Checking;
-
 namespace Raft.TestKit.Histories;
 
 /// <summary>
@@ -10,8 +6,6 @@ namespace Raft.TestKit.Histories;
 internal sealed class RecordedMachine(string server, IStateMachine machine, AppliedLog log)
     : IStateMachine, IVersionedStateMachine, ITypedSource, IConfigurationObserver, IRestoreObserver
 {
-    private readonly StateVerifier _verifier = new(StateVerification.Always);
-
     /// <summary>The wrapped state machine.</summary>
     public IStateMachine Machine => machine;
 
@@ -24,14 +18,8 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
         return result;
     }
 
-    public void ApplyBatch(ReadOnlySpan<Command> commands, Span<object?> results)
-    {
+    public void ApplyBatch(ReadOnlySpan<Command> commands, Span<object?> results) =>
         log.Apply(server, machine, commands, results);
-        if (_verifier.IsDueAfter(commands.Length, commands[^1].Index) && _verifier.Verify(machine) is { } refusal)
-        {
-            log.Report(CheckFailure.FromRefusal($"At entry {commands[^1].Index} on {server}", refusal));
-        }
-    }
 
     public ITimerQueue? Timers => ITimerQueue.Of(machine);
 

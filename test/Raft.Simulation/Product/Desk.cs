@@ -21,7 +21,7 @@ internal class Folder
 /// <summary>
 /// A typed state machine. Each write is published and sent through the outbox. Some start a timer, and some cancel one.
 /// </summary>
-internal abstract class Desk<TFolder> : StateMachine<Dictionary<string, TFolder>>
+internal abstract class Desk<TFolder> : StateMachine<Table<string, TFolder>>
     where TFolder : Folder, new()
 {
     private readonly TypedService _service;
@@ -99,7 +99,6 @@ internal static class FirstRelease
 
         protected override void Announce(string key, long[] list, CommandContext context)
         {
-            context.Publish(key, new Notice(key, list));
             context.Send(new Notice(key, list), orderingKey: key);
         }
 
@@ -143,12 +142,9 @@ internal static class SecondRelease
             });
         }
 
-        public override int SupportedVersion => _release;
-
         protected override void Announce(string key, long[] list, CommandContext context)
         {
-            context.Publish(key, new Bulletin(key, list, context.Version));
-            context.Send(new Bulletin(key, list, context.Version), orderingKey: key);
+            context.Send(new Bulletin(key, list, _release), orderingKey: key);
         }
 
         protected override ICommand NewRing(string key, long write, TimeSpan logTime, DateTimeOffset time) =>

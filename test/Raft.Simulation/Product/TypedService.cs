@@ -194,7 +194,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         (_watched, var revision) = await client.ReadWithRevisionAsync(new GetWrites(key.Name));
         while (true)
         {
-            await foreach (var change in client.WatchAsync<SecondRelease.Bulletin>(key.Name, revision))
+            await foreach (var change in client.WatchAsync<string, Folder>("State", revision))
             {
                 if (change.Value?.Writes is not [.. var before, _] || !before.SequenceEqual(_watched))
                 {
@@ -203,7 +203,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
                 }
 
                 revision = change.ResumeAfter;
-                _watched = change.Value.Writes;
+                _watched = [.. change.Value.Writes];
                 if (!Cluster.IsHealed && Random.Chance(0.15))
                 {
                     break;
