@@ -16,7 +16,7 @@ public sealed record Receipt(long Balance, string? Refusal = null);
 
 public sealed class Accounts
 {
-    public Dictionary<string, long> Balances { get; } = [];
+    public Table<string, long> Balances { get; } = new();
 }
 
 public sealed class Bank : StateMachine<Accounts>
@@ -31,7 +31,8 @@ public sealed class Bank : StateMachine<Accounts>
     private Receipt Book(string account, long change)
     {
         var balance = State.Balances.GetValueOrDefault(account);
-        return balance + change < 0 ? new(balance, "no cover") : new(State.Balances[account] = balance + change);
+        var next = checked(balance + change);
+        return next < 0 ? new(balance, "no cover") : new(State.Balances[account] = next);
     }
 }
 
@@ -64,15 +65,16 @@ public sealed class BankExample
         await host.StopAsync();
     }
 
-    // docs/guide/state-machines.md: check
     [Fact]
-    public void The_bank_is_deterministic() =>
-        new StateMachineCheck(() => new Bank()) { Queries = [new GetBalance("ann")] }.Run(AnyCommand);
-
-    private static ICommand AnyCommand(Random random)
+    public void An_exception_fails_only_its_command()
     {
-        var account = random.Next(2) == 0 ? "ann" : "bob";
-        return random.Next(3) == 0 ? new Withdraw(account, random.Next(100)) : new Deposit(account, random.Next(100));
+        var group = new RaftTestGroup(3, () => new Bank());
+        group.Apply(new Deposit("ann", 5));
+
+        var thrown = Assert.Throws<RaftRequestException>(() => group.Apply(new Deposit("ann", long.MaxValue)));
+
+        Assert.Equal("System.OverflowException", Assert.IsType<CommandFailed>(thrown.Failure).ExceptionType);
+        Assert.Equal(6, group.Apply(new Deposit("ann", 1)).Balance);
     }
 
     // docs/guide/state-machines.md: group
@@ -97,6 +99,12 @@ public sealed class BankExample
     [InlineData(2)]
     public void The_bank_survives_a_seed(int seed) =>
         new RaftSimulation(() => new Bank()) { Queries = [new GetBalance("ann")] }.Run(seed, AnyCommand);
+
+    private static ICommand AnyCommand(Random random)
+    {
+        var account = random.Next(2) == 0 ? "ann" : "bob";
+        return random.Next(3) == 0 ? new Withdraw(account, random.Next(100)) : new Deposit(account, random.Next(100));
+    }
 
     // docs/guide/state-machines.md: end
 }

@@ -6,7 +6,7 @@ using Raft.TestKit;
 
 namespace Raft.Tests.Documentation;
 
-/// <summary>The timer, the watch and the outbox that docs/guide/state-machines.md shows.</summary>
+/// <summary>The timer and the outbox of docs/guide/state-machines.md, and the watch of docs/guide/tables.md.</summary>
 public sealed class LibraryExample
 {
     // docs/guide/state-machines.md: library
@@ -22,7 +22,7 @@ public sealed class LibraryExample
 
     public sealed record Reminder(string Reader, string Book);
 
-    public sealed class Library : StateMachine<Dictionary<string, Loan>>
+    public sealed class Library : StateMachine<Table<string, Loan>>
     {
         public Library()
         {
@@ -35,14 +35,12 @@ public sealed class LibraryExample
                 }
 
                 context.Schedule($"loan/{borrow.Book}", TimeSpan.FromMinutes(30), new LoanEnded(borrow.Book));
-                context.Publish($"loan/{borrow.Book}", loan);
                 return true;
             });
             Command<Return>((returned, context) =>
             {
                 State.Remove(returned.Book);
                 context.Cancel($"loan/{returned.Book}");
-                context.PublishRemoval($"loan/{returned.Book}");
             });
             Command<LoanEnded>((ended, context) =>
             {
@@ -52,7 +50,7 @@ public sealed class LibraryExample
                     context.Send(new Reminder(loan.Reader, ended.Book), orderingKey: loan.Reader);
                 }
             });
-            Query<GetLoans, Dictionary<string, Loan>>(_ => State);
+            Query<GetLoans, Dictionary<string, Loan>>(_ => State.ToDictionary());
         }
     }
 
@@ -112,7 +110,7 @@ public sealed class LibraryExample
         await host.StopAsync();
     }
 
-    // docs/guide/state-machines.md: watch
+    // docs/guide/tables.md: watch
     private static async Task FollowAsync(IRaftGroup library, Action<Dictionary<string, Loan>> show, CancellationToken stop)
     {
         while (true)
@@ -121,13 +119,12 @@ public sealed class LibraryExample
             {
                 var (loans, revision) = await library.ReadWithRevisionAsync(new GetLoans(), cancellationToken: stop);
                 show(loans);
-                await foreach (var change in library.WatchAsync<Loan>("loan/", after: revision, stop))
+                await foreach (var change in library.WatchAsync<string, Loan>("State", after: revision, stop))
                 {
-                    var book = change.Key["loan/".Length..];
-                    loans.Remove(book);
+                    loans.Remove(change.Key);
                     if (change.Value is { } loan)
                     {
-                        loans.Add(book, loan);
+                        loans.Add(change.Key, loan);
                     }
 
                     show(loans);
@@ -140,7 +137,7 @@ public sealed class LibraryExample
         }
     }
 
-    // docs/guide/state-machines.md: end
+    // docs/guide/tables.md: end
     private sealed class MailService : IMailService
     {
         public TaskCompletionSource<string> Sent { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -7,7 +7,7 @@ public sealed record Increment(string Name) : ICommand<long>;
 public sealed record GetCount(string Name) : IQuery<long>;
 
 /// <summary>A state machine that counts how often each name was sent.</summary>
-public sealed class Tally : StateMachine<Dictionary<string, long>>
+public sealed class Tally : StateMachine<Table<string, long>>
 {
     public Tally()
     {

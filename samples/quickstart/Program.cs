@@ -54,10 +54,7 @@ internal sealed record Add(long Amount) : ICommand<long>;
 
 internal sealed record GetSum : IQuery<long>;
 
-/// <summary>
-/// A state machine that keeps a running sum. Every server has an instance, and all instances apply the same commands in the
-/// same order.
-/// </summary>
+/// <summary>Keeps a running sum. The leader runs each command, and all servers store what it wrote.</summary>
 internal sealed class Sum : StateMachine<long>
 {
     public Sum()

@@ -22,7 +22,7 @@ public sealed record Ticket(int Seat, string Customer);
 
 public sealed class Hall
 {
-    public Dictionary<int, Booking> Bookings { get; } = [];
+    public Table<int, Booking> Bookings { get; } = new();
 }
 
 /// <summary>
@@ -41,9 +41,9 @@ public sealed class BoxOffice : StateMachine<Hall>
                 return new Refused("that seat is not free");
             }
 
-            Book(hold.Seat, new Booking(hold.Customer, context.Revision, IsSold: false), context);
+            State.Bookings.Add(hold.Seat, new Booking(hold.Customer, context.TransactionNumber, IsSold: false));
             context.Schedule($"hold/{hold.Seat}", TimeSpan.FromMinutes(5), new Expire(hold.Seat));
-            return new Held(context.Revision);
+            return new Held(context.TransactionNumber);
         });
 
         // Buying again with the same token changes nothing, so a customer who got no response can safely retry.
@@ -56,25 +56,14 @@ public sealed class BoxOffice : StateMachine<Hall>
 
             if (context.Cancel($"hold/{buy.Seat}"))
             {
-                Book(buy.Seat, booking with { IsSold = true }, context);
+                State.Bookings[buy.Seat] = booking with { IsSold = true };
                 context.Send(new Ticket(buy.Seat, booking.Customer), orderingKey: booking.Customer);
             }
 
             return true;
         });
 
-        Command<Expire>((expire, context) =>
-        {
-            State.Bookings.Remove(expire.Seat);
-            context.PublishRemoval($"seat/{expire.Seat}");
-        });
-
-        Query<GetBookings, IReadOnlyDictionary<int, Booking>>(_ => State.Bookings);
-    }
-
-    private void Book(int seat, Booking booking, CommandContext context)
-    {
-        State.Bookings[seat] = booking;
-        context.Publish($"seat/{seat}", booking);
+        Command<Expire>(expire => State.Bookings.Remove(expire.Seat));
+        Query<GetBookings, IReadOnlyDictionary<int, Booking>>(_ => State.Bookings.ToDictionary());
     }
 }

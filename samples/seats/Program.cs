@@ -23,13 +23,13 @@ static async IAsyncEnumerable<SeatChange> Follow(IRaftGroup seats, [EnumeratorCa
     var (bookings, revision) = await seats.ReadWithRevisionAsync(new GetBookings(), cancellationToken: closed);
     foreach (var (seat, booking) in bookings)
     {
-        yield return new SeatChange($"seat/{seat}", booking);
+        yield return new SeatChange(seat, booking);
     }
 
-    await foreach (var change in seats.WatchAsync<Booking>("seat/", after: revision, closed))
+    await foreach (var change in seats.WatchAsync<int, Booking>(nameof(Hall.Bookings), after: revision, closed))
     {
         yield return new SeatChange(change.Key, change.Value);
     }
 }
 
-internal sealed record SeatChange(string Key, Booking? Booking);
+internal sealed record SeatChange(int Seat, Booking? Booking);

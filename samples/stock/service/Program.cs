@@ -1,6 +1,7 @@
 using OpenTelemetry;
 using Raft;
 using Raft.Hosting;
+using Raft.Messages;
 using Samples.Stock;
 
 var builder = WebApplication.CreateBuilder(args);
@@ -38,7 +39,7 @@ static async Task<IResult> RespondAsync(Task<Receipt> booking)
         var receipt = await booking;
         return receipt.Refusal is null ? Results.Ok(receipt.Count) : Results.Conflict(receipt.Refusal);
     }
-    catch (RaftRequestException failure)
+    catch (RaftRequestException failure) when (failure.Failure is not CommandFailed)
     {
         // After 503 the caller can safely retry. After 504 the command may have been applied.
         return Results.Problem(failure.Message, statusCode: failure.Outcome == Outcome.NotDone ? 503 : 504);

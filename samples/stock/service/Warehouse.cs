@@ -6,7 +6,7 @@ public sealed record Deliver(string Item, int Count) : ICommand<Receipt>;
 
 public sealed record Sell(string Item, int Count) : ICommand<Receipt>;
 
-/// <summary>A command that takes the day's inventory. It carries the date, because the servers' clocks differ.</summary>
+/// <summary>A command that takes the day's inventory. It carries the date, so that a repeat is refused.</summary>
 public sealed record CloseDay(DateOnly Day) : ICommand<Receipt>;
 
 public sealed record GetStock(string Item) : IQuery<long>;
@@ -16,15 +16,12 @@ public sealed record Receipt(long Count, string? Refusal = null);
 
 public sealed class Books
 {
-    public Dictionary<string, long> Items { get; } = [];
+    public Table<string, long> Items { get; } = new();
 
     public DateOnly LastClosed { get; set; }
 }
 
-/// <summary>
-/// The state machine that holds the stock and enforces its rules. Every server has an instance, and all instances apply the
-/// same commands in the same order.
-/// </summary>
+/// <summary>The state machine that holds the stock and enforces its rules. Each command is a transaction.</summary>
 public sealed class Warehouse : StateMachine<Books>
 {
     public Warehouse()

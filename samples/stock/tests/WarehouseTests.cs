@@ -6,8 +6,8 @@ namespace Samples.Stock.Tests;
 public sealed class WarehouseTests
 {
     [Fact]
-    public void All_servers_come_to_the_same_stock_also_through_snapshots() =>
-        new StateMachineCheck(() => new Warehouse()) { Queries = [new GetStock("item0")] }.Run(random => random.Next(3) switch
+    public void All_servers_come_to_the_same_stock_despite_random_faults() =>
+        new RaftSimulation(() => new Warehouse()) { Queries = [new GetStock("item0")] }.Run(1, random => random.Next(3) switch
         {
             0 => new Deliver($"item{random.Next(2)}", random.Next(-1, 9)),
             1 => new Sell($"item{random.Next(2)}", random.Next(-1, 9)),

@@ -9,14 +9,14 @@ public sealed record Increment(string Name) : ICommand<long>;
 public sealed record GetCount(string Name) : IQuery<long>;
 
 /// <summary>
-/// The replicated state machine: a set of named counters. Each server has its own instance, and all instances apply the same
-/// commands in the same order. Everything that must survive a restart is in <c>State</c>.
+/// The replicated state machine: a table of named counters. The leader runs each command, and all servers store the rows
+/// that it wrote. Everything that must survive a restart is in <c>State</c>.
 /// </summary>
-public sealed class Counters : StateMachine<Dictionary<string, long>>
+public sealed class Counters : StateMachine<Table<string, long>>
 {
     public Counters()
     {
-        // A command's handler must never throw. To refuse a command, return a result that says so.
+        // A command is a transaction: if its handler throws, nothing changes, and only that request fails.
         Command<Increment, long>(increment => State[increment.Name] = State.GetValueOrDefault(increment.Name) + 1);
         Query<GetCount, long>(query => State.GetValueOrDefault(query.Name));
     }
