@@ -44,12 +44,11 @@ public sealed class RaftConfigurationTests
         var config = Read(
             "SERVERID=n1", "ElectionTimeout=00:00:01.5", "PreVote=False", "Storage:Provider=Files",
             @"Storage:Directory=C:\a ""b"" ${c}", "Servers:n1=[::1]:1", "Servers:n2:Address=b:2", "Servers:n2:Suffrage=Nonvoter",
-            "ObjectFormats:0=Json", "Snapshots:Verify=Early", "Hocon=raft { pre-vote = on, snapshots.retain = 7 }");
+            "ObjectFormats:0=Json", "Hocon=raft { pre-vote = on, snapshots.retain = 7 }");
 
         var (server, storage) = (RaftSettings.Create(config), RaftStorageSettings.Create(config));
         Assert.Equal((1.5, false, 7), (server.ElectionTimeout.TotalSeconds, server.PreVote, server.Snapshots.Retain));
         Assert.Equal((@"C:\a ""b"" ${c}", StorageProvider.Files), (storage.Directory, storage.Provider));
-        Assert.Equal(StateVerification.Early, server.Snapshots.Verify);
         Assert.Equal(["json"], config.GetStringList("raft.object-formats"));
         Assert.Equal(
             [("akka.tcp://raft@[::1]:1", Suffrage.Voter), ("akka.tcp://raft@b:2", Suffrage.Nonvoter)],

@@ -53,7 +53,7 @@ public sealed class ReferenceConfTests
         ("server-id", _) => ("n7", "n7"),
         ("servers", _) => ("""[{ id = n7, address = "akka.tcp://raft@n7:1" }]""", "n7@akka.tcp://raft@n7:1"),
         ("discovery.join-as", _) => ("nonvoter", "Nonvoter"),
-        ("snapshots.verify", _) => ("early", "Early"),
+        ("state-machine.max-version", _) => ("7", 7),
         ("apply-on-follower", _) => ("forward", "Forward"),
         ("leader-lease-timeout", TimeSpan span) => ("501ms", span + Milliseconds(1)),
         ("heartbeat-timeout", TimeSpan span) => ("999ms", span - Milliseconds(1)),
@@ -81,7 +81,7 @@ public sealed class ReferenceConfTests
                 var key = prefix + Key(property.Name);
                 if (value is MembershipSettings or DiscoverySettings or ReplicationSettings or AdmissionSettings
                     or JournalSettings or ReadSettings or SessionSettings or SnapshotSettings or WatchSettings
-                    or IntegritySettings or OutboxSettings)
+                    or IntegritySettings or OutboxSettings or TransactionSettings)
                 {
                     Add(value, key + ".");
                 }

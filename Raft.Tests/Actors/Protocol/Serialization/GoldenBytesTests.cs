@@ -15,7 +15,6 @@ public sealed class GoldenBytesTests
     private static readonly Type[] NeverSent =
     [
         typeof(UnknownVersionMessage), typeof(UnreadableRequest), typeof(WrongResultType), typeof(ClientStopped),
-        typeof(QuotaExceeded),
     ];
 
     private static readonly Dictionary<string, (string Manifest, byte[] Bytes)> Golden = File.ReadLines(PathOf())

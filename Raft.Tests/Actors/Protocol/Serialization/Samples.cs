@@ -334,6 +334,8 @@ internal static class Samples
         ("EntrySkipped", new EntrySkipped(128, 5, 131)),
         ("SkipRefused", new SkipRefused("server n2 has applied entry 128")),
         ("CommandSkipped", new CommandSkipped(128)),
+        ("CommandFailed", new CommandFailed("System.FormatException", "no number")),
+        ("QuotaExceeded", new QuotaExceeded(900, 200, 1000)),
         ("OutboxFull", new OutboxFull(3, 300)),
         ("DiskFull", new DiskFull(new ServerId("n2"), 300, 1 << 28)),
         ("EntriesAppended/skip",

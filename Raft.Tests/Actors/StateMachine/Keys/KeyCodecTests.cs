@@ -51,7 +51,7 @@ public sealed class KeyCodecTests
     {
         Assert.Equal(keys, keys.Select(static key => (T)KeyCodec.Of(typeof(T)).Decode(BytesOf(key))));
         Assert.All(
-            keys.Zip(keys.Skip(1)),
+            Enumerable.Zip(keys, keys.Skip(1)),
             static pair => Assert.True(BytesOf(pair.First).AsSpan().SequenceCompareTo(BytesOf(pair.Second)) < 0, $"{pair}"));
     }
 
