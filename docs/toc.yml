@@ -8,6 +8,10 @@
     href: guide/tutorial.md
   - name: State machines
     href: guide/state-machines.md
+  - name: Tables
+    href: guide/tables.md
+  - name: Releases
+    href: guide/releases.md
   - name: Low-level state machines
     href: guide/low-level-state-machines.md
   - name: Serialization

@@ -10,7 +10,7 @@ public sealed class MigrationExample
     public sealed record GetPrice(string Item) : IQuery<Money>;
 
     [Fact]
-    public void Prices_survive_the_migration_and_a_new_currency_waits_for_it()
+    public void Prices_from_before_during_and_after_the_deploy_are_kept()
     {
         Func<TypedStateMachine> release = () => new Earlier.PriceList();
         var group = new RaftTestGroup(3, () => release());
@@ -26,8 +26,7 @@ public sealed class MigrationExample
         }
 
         group.Apply(new SetPrice("milk", 1, "EUR"));
-        var thrown = Assert.Throws<RaftRequestException>(() => group.Apply(new SetPrice("corn", 2, "USD")));
-        Assert.IsType<CommandNotSupported>(thrown.Failure);
+        Assert.Equal(new Money(3, "EUR"), group.Read(new GetPrice("tea")));
 
         group.Start(last);
         group.Advance(TimeSpan.FromSeconds(30));

@@ -121,7 +121,7 @@ public sealed record DiskFull(ServerId Server, long FreeBytes, long ReserveBytes
 }
 
 /// <summary>
-/// The leader refused a command, because commands of its type send messages, and the outbox is full. The command was not applied.
+/// The leader refused a command, because it sends messages, and the outbox is full. The command was not applied.
 /// Reads and other commands still work.
 /// </summary>
 /// <param name="Messages">The number of undelivered messages.</param>
