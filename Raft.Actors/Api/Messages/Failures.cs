@@ -206,7 +206,7 @@ public sealed record StorageFailed(string Reason, Outcome Outcome) : RaftFailure
     public override string Message => $"the node's journal failed: {Reason}";
 }
 
-/// <summary>The state machine threw an exception while handling a committed command or a query.</summary>
+/// <summary>A query threw an exception, or a low-level state machine threw on a committed command.</summary>
 /// <param name="Index">The command's log index; 0 for a query.</param>
 /// <param name="Reason">The error message.</param>
 /// <param name="Outcome">Unknown for a command; not done for a query.</param>

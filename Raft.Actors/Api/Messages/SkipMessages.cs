@@ -1,7 +1,7 @@
 namespace Raft.Messages;
 
 /// <summary>
-/// Makes the whole group skip a committed command on which every state machine throws. This is an operator's last resort. The
+/// Skips a low-level state machine's committed command on which every replica throws. This is an operator's last resort. The
 /// leader records the skip in the log, and every server omits the command, also after restarts.
 /// </summary>
 /// <param name="Index">The index of the entry, as shown in the status and in log messages.</param>
