@@ -54,7 +54,8 @@ public interface IRaftGroup
     /// <returns>A stream that ends only by cancellation or with an exception.</returns>
     /// <exception cref="RaftRequestException">
     /// The next changes are no longer available, so read the state anew (<see cref="ChangesCompacted"/>); there is no such table
-    /// (<see cref="InvalidRequest"/>); a row has another type (<see cref="WrongResultType"/>); or no server has responded in time.
+    /// (<see cref="InvalidRequest"/>); a row has another type (<see cref="WrongResultType"/>); or no server has responded in
+    /// time.
     /// </exception>
     IAsyncEnumerable<Change<TKey, TRow>> WatchAsync<TKey, TRow>(
         string table, long? after = null, CancellationToken cancellationToken = default);

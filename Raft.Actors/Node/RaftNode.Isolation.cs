@@ -54,9 +54,6 @@ internal sealed partial class RaftNode
             case StateDamagedException damage:
                 _machine.Tell(damage);
                 break;
-            case HandlerProblemChanged changed:
-                integrity.HandlerProblem = changed.Problem;
-                break;
             case RepairBlocked blocked:
                 integrity.OnRepairBlocked(blocked.Reason);
                 break;

@@ -177,6 +177,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _relay.Stop();
         _queries.RefuseWaiting();
         _state.Quota.SetUsed(0);
+        _replica.Metrics.HandlerProblem = null;
         using (_state.Disk)
         {
             _preloader.Cancel();

@@ -67,8 +67,8 @@ public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDo
 }
 
 /// <summary>
-/// A command of a <see cref="StateMachine{TState}"/> was rolled back: its handler threw or timed out, a value could not be stored,
-/// or its transaction was too large. Nothing was changed, and the group goes on. The leader's log has the stack trace.
+/// A command of a <see cref="StateMachine{TState}"/> was rolled back: its handler threw or timed out, a value could not be
+/// stored, or its transaction was too large. Nothing was changed, and the group goes on. The leader's log has the stack trace.
 /// </summary>
 /// <param name="ExceptionType">The full name of the exception's type, such as <c>System.ArgumentException</c>.</param>
 /// <param name="Reason">The exception's message, cut at 1,000 characters.</param>

@@ -418,7 +418,8 @@ public sealed record RaftSettings
         Snapshots.Validate();
         Watch.Validate();
         Transactions.Validate();
-        Check(StateMachineMaxVersion is not < 0, "raft.state-machine.max-version", StateMachineMaxVersion!, "must not be negative");
+        Check(
+            StateMachineMaxVersion is not < 0, "raft.state-machine.max-version", StateMachineMaxVersion!, "must not be negative");
         Outbox.Validate();
         Integrity.Validate();
         Check(

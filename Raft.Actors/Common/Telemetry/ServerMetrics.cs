@@ -75,6 +75,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>Describes the timers whose transactions have failed; null if there are none.</summary>
     public string? FailingTimers { get; set; }
 
+    /// <summary>Describes a handler that hangs, or a backfill that fails; null if there is none.</summary>
+    public string? HandlerProblem { get; set; }
+
     /// <summary>The result of the last replica consistency check, and any unrepaired damage or divergence.</summary>
     public IntegrityStatus Integrity { get; private set; } = new();
 

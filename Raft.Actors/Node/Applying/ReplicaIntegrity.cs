@@ -40,9 +40,6 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
     /// <summary>Damage in a snapshot or a journal segment, which the server repairs from its own state; null if none.</summary>
     public string? StorageDamage { get; private set; }
 
-    /// <summary>A fault of the application's code that outlasts a request; null if there is none.</summary>
-    public string? HandlerProblem { get; set; }
-
     /// <summary>
     /// Whether the state machine provides a canonical snapshot, which consistency checks can hash; null until that is known.
     /// </summary>
@@ -115,8 +112,7 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
         Problem = IsolationReason
             ?? (Damage is { } damage ? $"its state is damaged, and no other server has taken over: {damage}" : null)
             ?? StorageDamage
-            ?? (LastCheck is { Outcome: CheckOutcome.Outvoted or CheckOutcome.NoMajority } failed ? failed.Summary : null)
-            ?? HandlerProblem,
+            ?? (LastCheck is { Outcome: CheckOutcome.Outvoted or CheckOutcome.NoMajority } failed ? failed.Summary : null),
         IsIsolated = IsIsolated,
         Repairs = History.Repairs,
     };

@@ -12,10 +12,10 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
     public const string Unavailable = "unavailable";
 
     /// <summary>
-    /// A sentence about a stuck outbox; null if there is none. It does not change the state, because a rolling deploy waits for
-    /// a healthy state, and may be what fixes the handler.
+    /// A sentence about a stuck outbox, timer, handler or backfill; null if there is none. It does not change the state, because
+    /// a rolling deploy waits for a healthy state, and may be what fixes the handler.
     /// </summary>
-    public string? OutboxProblem { get; init; }
+    public string? ApplicationProblem { get; init; }
 
     /// <summary>The group that tolerates the fewest failures.</summary>
     public GroupHealth Weakest => Groups.MinBy(static group => (group.Tolerance, group.Problem is null))!;
@@ -41,7 +41,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
             var verdict = Troubled is { } group
                 ? $"{State}: {DescribeTolerance()}. In {group.Name}, {(group with { Recovery = ChooseRecovery() }).Problem}."
                 : $"{State}: {DescribeTolerance()}.";
-            return OutboxProblem is null ? verdict : $"{verdict} {OutboxProblem}";
+            return ApplicationProblem is null ? verdict : $"{verdict} {ApplicationProblem}";
         }
     }
 

@@ -23,11 +23,14 @@ internal enum HealthCheckKind
     /// <summary>The server's data is undamaged, and the replicas agreed in the last consistency check.</summary>
     Integrity,
 
-    /// <summary>The group's keys or locks are well below their quota. A group without a quota always passes.</summary>
+    /// <summary>The group's rows, keys or locks are well below their quota. A group without a quota always passes.</summary>
     Quota,
 
     /// <summary>Outbox messages are delivered in time, and timers fire. A group with neither always passes.</summary>
     Outbox,
+
+    /// <summary>No command's handler hangs on this server, and no backfill of an index or a migration fails.</summary>
+    Handlers,
 
     /// <summary>Backups are scheduled, and succeed. Only the server that writes them knows of a failure.</summary>
     Backup,

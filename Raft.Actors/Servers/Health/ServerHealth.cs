@@ -45,6 +45,11 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
                 .FirstOrDefault(static problem => problem is not null);
         }
 
+        if (kind == HealthCheckKind.Handlers)
+        {
+            return Extension?.MetricsOf(group).Select(static replica => replica.HandlerProblem).OfType<string>().FirstOrDefault();
+        }
+
         if (kind == HealthCheckKind.Quota)
         {
             // The replicas publish their usage, so a node that is too busy to respond cannot hide it.

@@ -200,8 +200,8 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
         if (faults.HasHungTooOften(run.Name))
         {
             Complete(slot, run.Abandon(new TimeoutException(
-                $"the handler was not run, because {HandlerFaults.MaxHangingPerType} earlier ones of this command still hang; fix "
-                + "it, and restart the server")));
+                $"the handler was not run, because {HandlerFaults.MaxHangingPerType} earlier ones of this command still hang; "
+                + "fix it, and restart the server")));
             return true;
         }
 

@@ -1,12 +1,11 @@
 using Akka.Event;
 using Raft.Actors.Common.Logging;
-using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Workers;
 
 namespace Raft.Actors.StateMachine.Evaluating;
 
-/// <summary>Logs and counts failed commands, and reports the faults that outlast a request to the server's status.</summary>
+/// <summary>Logs and counts failed commands, and reports the faults that outlast a request to the health check.</summary>
 internal sealed class HandlerFaults(ReplicaContext replica)
 {
     /// <summary>The number of threads that one type of command may occupy before it is no longer run.</summary>
@@ -17,7 +16,6 @@ internal sealed class HandlerFaults(ReplicaContext replica)
     private readonly LogRateLimiter _logLimiter = new();
     private readonly List<(string Command, HandlerWatch Watch)> _hanging = [];
     private string? _upkeepFailure;
-    private string? _reported;
 
     public bool HasHungTooOften(string command) =>
         _hanging.Count >= MaxHangingPerType && _hanging.Count(one => one.Command == command) >= MaxHangingPerType;
@@ -60,21 +58,13 @@ internal sealed class HandlerFaults(ReplicaContext replica)
         }
     }
 
-    private void Report()
-    {
-        var problem = Describe();
-        if (problem != _reported)
-        {
-            _reported = problem;
-            replica.Node.Tell(new HandlerProblemChanged(problem));
-        }
-    }
+    private void Report() => replica.Metrics.HandlerProblem = Describe();
 
     private string? Describe()
     {
         if (_upkeepFailure is not null)
         {
-            return "it fails to store the initial state, to run OnEpochStarted, to build an index or to migrate a table, and "
+            return "the leader fails to store the initial state, run OnEpochStarted, build an index or migrate a table, and "
                 + $"keeps trying; fix the code or the row: {_upkeepFailure}";
         }
 

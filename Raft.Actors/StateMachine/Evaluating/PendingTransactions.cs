@@ -88,5 +88,6 @@ internal sealed class PendingTransactions
     }
 
     private sealed record Pending(
-        TransactionId Id, MemoryRowStore Store, StoredRow[] Writes, CommandSession? Session, int ResultBytes, int Bytes, long Growth);
+        TransactionId Id, MemoryRowStore Store, StoredRow[] Writes, CommandSession? Session, int ResultBytes, int Bytes,
+        long Growth);
 }

@@ -19,7 +19,8 @@ internal sealed record EvaluationRound(long Term, long Number, long After);
 /// <param name="Decoded">See <see cref="PendingReply.Decoded"/>.</param>
 /// <param name="Timestamp">The leader's time at the admission.</param>
 internal sealed record AdmittedProposal(
-    EntryKind Kind, EncodedPayload Data, ReadOnlyMemory<byte> Extensions, CommandSession? Session, object? Decoded, long Timestamp);
+    EntryKind Kind, EncodedPayload Data, ReadOnlyMemory<byte> Extensions, CommandSession? Session, object? Decoded,
+    long Timestamp);
 
 /// <summary>What the node does with an <see cref="AdmittedProposal"/>. By default, it appends the proposal as it is.</summary>
 /// <param name="Transaction">The data of the <see cref="EntryKind.Transaction"/> entry to append instead.</param>
@@ -27,7 +28,8 @@ internal sealed record AdmittedProposal(
 internal readonly record struct EvaluatedProposal(EncodedPayload? Transaction = null, RaftFailure? Refusal = null);
 
 /// <summary>From the node: evaluate these proposals, after the earlier ones of the round.</summary>
-internal sealed record EvaluateProposals(EvaluationRound Round, ImmutableArray<AdmittedProposal> Proposals) : IDeadLetterSuppression;
+internal sealed record EvaluateProposals(EvaluationRound Round, ImmutableArray<AdmittedProposal> Proposals)
+    : IDeadLetterSuppression;
 
 /// <summary>To the node: the outcomes of the round's next proposals.</summary>
 /// <param name="Round">The round.</param>
@@ -41,6 +43,3 @@ internal sealed record DrainUpTo(EvaluationRound Round, long Index) : IDeadLette
 
 /// <summary>From the node: the remaining proposals of the round were refused.</summary>
 internal sealed record RoundEnded : IDeadLetterSuppression;
-
-/// <summary>To the node: a fault of the application's code that outlasts a request; null once there is none.</summary>
-internal sealed record HandlerProblemChanged(string? Problem) : IDeadLetterSuppression;

@@ -1,6 +1,8 @@
 namespace Raft.Actors.StateMachine.Replica;
 
-/// <summary>The memory that the rows of all replicas in a process share, unless they have quotas of their own. Thread-safe.</summary>
+/// <summary>
+/// The memory that the rows of all replicas in a process share, unless they have quotas of their own. Thread-safe.
+/// </summary>
 /// <param name="limit">The memory, in bytes.</param>
 internal sealed class RowMemory(long limit)
 {

@@ -17,7 +17,9 @@ internal interface IRowReader
     StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode);
 }
 
-/// <summary>Holds the applied rows of a typed state machine. Nothing above this interface knows that they are in memory.</summary>
+/// <summary>
+/// Holds the applied rows of a typed state machine. Nothing above this interface knows that they are in memory.
+/// </summary>
 internal interface IRowStore : IRowReader
 {
     /// <summary>The space that the rows take, in bytes.</summary>

@@ -9,11 +9,17 @@ namespace Raft.Actors.StateMachine.Tables;
 /// <param name="BackfillFrom">The key from which rows may not follow that plan yet; null if all do.</param>
 internal sealed record CatalogEntry(string KeyType, ImmutableArray<ulong> CompleteIndexes, ulong Plan, byte[]? BackfillFrom)
 {
+    /// <summary>The IDs of the tables that were declared together with this one, and so are not its new name.</summary>
+    public ImmutableArray<ulong> Siblings { get; init; } = [];
+
     public static CatalogEntry Decode(ReadOnlyMemory<byte> bytes)
     {
         var reader = new WireReader(bytes);
-        return new CatalogEntry(
-            reader.Text(), reader.Hashes(ushort.MaxValue, "indexes"), reader.Hash(), reader.Bool() ? reader.Bytes().ToArray() : null);
+        return new CatalogEntry(reader.Text(), reader.Hashes(ushort.MaxValue, "indexes"), reader.Hash(), BackfillFrom: null)
+        {
+            Siblings = reader.Hashes(ushort.MaxValue, "tables"),
+            BackfillFrom = reader.Bool() ? reader.Bytes().ToArray() : null,
+        };
     }
 
     /// <summary>Changes to another plan. An index that the plan lacks will miss writes, so it is no longer complete.</summary>
@@ -26,6 +32,7 @@ internal sealed record CatalogEntry(string KeyType, ImmutableArray<ulong> Comple
         writer.Text(KeyType);
         writer.Hashes(CompleteIndexes);
         writer.Hash(Plan);
+        writer.Hashes(Siblings);
         writer.Bool(BackfillFrom is not null);
         if (BackfillFrom is not null)
         {

@@ -20,7 +20,7 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
     /// <summary>Lazily reads an index: each entry's key after the index's prefix, and its row.</summary>
     public IEnumerable<(ReadOnlyMemory<byte> Position, StoredRow Row)> Read(IndexDefinition index, KeyRange range)
     {
-        table.Save();
+        table.Save(onlyFor: index);
 
         // A handler may move a row ahead in the index that it is reading, and must not meet it again (the Halloween problem).
         var seen = transaction.IsReadOnly ? null : new HashSet<string>(StringComparer.Ordinal);
@@ -67,7 +67,9 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
         }
     }
 
-    /// <summary>Remembers a row's new values in unique indexes. They are checked at the end, so that rows can swap them.</summary>
+    /// <summary>
+    /// Remembers a row's new values in unique indexes. They are checked at the end, so that rows can swap them.
+    /// </summary>
     public void CheckLater(RowValue? before, RowValue after)
     {
         foreach (var (index, key) in FindNewUniqueKeys(before, after))
@@ -94,9 +96,9 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
         }
     }
 
-    public void NoteDuplicates(RowValue before, RowValue after)
+    public void NoteDuplicates(RowValue row)
     {
-        foreach (var (index, key) in FindNewUniqueKeys(before, after))
+        foreach (var (index, key) in FindNewUniqueKeys(before: null, row))
         {
             OldDuplicate ??= FindDuplicate(transaction, index, key);
         }

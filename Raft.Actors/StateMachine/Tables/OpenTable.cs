@@ -25,7 +25,11 @@ internal sealed class OpenTable
         Definition = definition;
         Indexes = new OpenIndexes(transaction, this);
         _catalog = definition.ReadCatalog(transaction, transaction.Level);
-        if (_catalog is not null && _catalog.KeyType != Target.KeyType && Count > 0)
+        if (_catalog is null)
+        {
+            definition.RequireNotRenamed(transaction);
+        }
+        else if (_catalog.KeyType != Target.KeyType && Count > 0)
         {
             throw new NotSupportedException(
                 $"the table {definition.Name} has keys of type {_catalog.KeyType}, but this release declares {Target.KeyType}; "
@@ -137,11 +141,14 @@ internal sealed class OpenTable
     }
 
     /// <summary>Writes the rows and index entries of the objects that have changed.</summary>
-    public void Save()
+    /// <param name="onlyFor">
+    /// An index that is about to be read, so that only rows which have moved in it matter; null at the transaction's end.
+    /// </param>
+    public void Save(IndexDefinition? onlyFor = null)
     {
         for (var i = 0; i < _unsaved.Count; i++)
         {
-            if (_unsaved[i].IsUnsaved)
+            if (_unsaved[i].IsUnsaved && (onlyFor is null || !KeepsItsPlace(_unsaved[i], onlyFor)))
             {
                 Save(_unsaved[i]);
             }
@@ -175,6 +182,9 @@ internal sealed class OpenTable
         return true;
     }
 
+    private static bool KeepsItsPlace(TrackedRow row, IndexDefinition index) =>
+        row.Stored is { } stored && index.FindKey(row.Value) is { } key && stored.HasIndexKey(key);
+
     private void Backfill(StoredRow row)
     {
         var stored = RowValue.Decode(row.Value);
@@ -189,9 +199,10 @@ internal sealed class OpenTable
             if (!row.Value.Span.SequenceEqual(bytes))
             {
                 Indexes.Update(row.KeySpan, stored, next);
-                Indexes.NoteDuplicates(stored, next);
                 _transaction.Put(row.KeySpan, bytes);
             }
+
+            Indexes.NoteDuplicates(next);
         }
         catch (Exception cause)
         {

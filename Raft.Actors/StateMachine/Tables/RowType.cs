@@ -8,7 +8,8 @@ namespace Raft.Actors.StateMachine.Tables;
 /// <param name="NewType">The type after it.</param>
 /// <param name="Up">Converts an old row.</param>
 /// <param name="Down">Converts a new row back, while a server may still need the old type.</param>
-internal sealed record RowMigration(int Version, Type OldType, Type NewType, Func<object, object?> Up, Func<object, object?> Down);
+internal sealed record RowMigration(
+    int Version, Type OldType, Type NewType, Func<object, object?> Up, Func<object, object?> Down);
 
 /// <summary>
 /// Converts between the objects that handlers see and the rows of any release so far. A row's <i>stage</i> is the number of this

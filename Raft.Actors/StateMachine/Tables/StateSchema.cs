@@ -16,6 +16,7 @@ internal sealed class StateSchema
 
     private readonly object _initial;
     private readonly List<TableMember> _members = [];
+    private readonly List<string> _knownNames;
 
     /// <param name="type">The state's type.</param>
     /// <param name="initial">The initial state. It is only ever copied.</param>
@@ -24,6 +25,7 @@ internal sealed class StateSchema
     public StateSchema(Type type, object initial, Func<Transaction> current)
     {
         _initial = initial;
+        _knownNames = [.. type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static removed => removed.Name)];
         if (initial is IUntypedTable)
         {
             AddTable(WholeState, field: null, initial, current);
@@ -41,7 +43,7 @@ internal sealed class StateSchema
                 {
                     AddTable(name, field, field.GetValue(initial), current);
                 }
-                else
+                else if (!ValueModel.IsNotStored(field))
                 {
                     RefuseCollection(field.FieldType, $"{type.Name}.{name}");
                 }
@@ -146,12 +148,14 @@ internal sealed class StateSchema
     {
         if (initial is null || _members.Exists(other => other.Initial == initial || other.Table.Handle.Definition.Name == name))
         {
-            throw new NotSupportedException($"the table {name} needs a name and an instance of its own; initialize it with new()");
+            throw new NotSupportedException(
+                $"the table {name} needs a name and an instance of its own; initialize it with new()");
         }
 
         var types = initial.GetType().GenericTypeArguments;
         var table = (IUntypedTable)Activator.CreateInstance(initial.GetType())!;
-        table.Handle = new TableHandle(new TableDefinition(name, types[0], types[1]), current);
+        table.Handle = new TableHandle(new TableDefinition(name, types[0], types[1]) { KnownNames = _knownNames }, current);
+        _knownNames.Add(name);
         Tables.Add(table.Handle.Definition);
         _members.Add(new TableMember(field, (IUntypedTable)initial, table));
     }

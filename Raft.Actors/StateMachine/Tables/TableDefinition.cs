@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Text;
 using Raft.Actors.Api.Json;
 using Raft.Actors.StateMachine.Keys;
@@ -17,6 +16,9 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
     private Target? _target;
 
     public string Name => name;
+
+    /// <summary>The names of the state's tables, and those that it declares as removed.</summary>
+    public IReadOnlyList<string> KnownNames { get; init; } = [];
 
     public KeyCodec Keys { get; } = KeyCodec.Of(keyType);
 
@@ -45,10 +47,31 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
         return row.Value.Span.SequenceEqual(target.Bytes) ? target.Entry : CatalogEntry.Decode(row.Value);
     }
 
-    public bool NeedsBackfill(IRowReader rows, SchemaLevel level) =>
-        ReadCatalog(rows, level) is { } entry && !ReferenceEquals(entry, GetTarget(level));
+    public bool NeedsBackfill(IRowReader rows, SchemaLevel level) => ReadCatalog(rows, level) is { } entry
+        && (entry.BackfillFrom is not null || entry.Plan != GetTarget(level).Plan || entry.KeyType != GetTarget(level).KeyType);
+
+    /// <summary>
+    /// Refuses a table that has never had a row if it may be another one's new name, because it would look empty.
+    /// </summary>
+    /// <exception cref="NotSupportedException">It may be.</exception>
+    public void RequireNotRenamed(IRowReader rows)
+    {
+        foreach (var row in KeyRange.All.Read(rows, [(byte)RowKind.Catalog]))
+        {
+            var other = Encoding.UTF8.GetString(row.KeySpan[1..]);
+            if (!KnownNames.Contains(other) && !CatalogEntry.Decode(row.Value).Siblings.Contains(HashOf(name))
+                && KeyRange.All.Read(rows, RowKeys.TablePrefix(other)).Any())
+            {
+                throw new NotSupportedException(
+                    $"the table {name} is new, and this release lacks the stored table {other}. If it was renamed, add "
+                    + $"[PayloadName(\"{other}\")] to it; if not, add [RemovedProperty(\"{other}\")] to the state's class");
+            }
+        }
+    }
 
     public string DescribeRow(ReadOnlySpan<byte> key) => $"the row {Keys.Describe(key[Prefix.Length..])} of {name}";
+
+    private static ulong HashOf(string text) => Capabilities.Hash(Encoding.UTF8.GetBytes(text));
 
     private Target FindTarget(SchemaLevel level)
     {
@@ -61,55 +84,12 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
         ImmutableArray<ulong> indexes = [.. Indexes.Select(static index => index.Id).Order()];
         var build = indexes.IsEmpty ? null : level.Build;
         var plan = FormattableString.Invariant($"{Rows.GetWrittenVersion(level.Version)} {string.Join(' ', indexes)} {build}");
-        var entry = new CatalogEntry(Keys.Signature, indexes, Capabilities.Hash(Encoding.UTF8.GetBytes(plan)), BackfillFrom: null);
+        var entry = new CatalogEntry(Keys.Signature, indexes, HashOf(plan), BackfillFrom: null)
+        {
+            Siblings = [.. KnownNames.Select(HashOf).Order()],
+        };
         return _target = new Target(level, entry, entry.Encode());
     }
 
     private sealed record Target(SchemaLevel Level, CatalogEntry Entry, byte[] Bytes);
-}
-
-/// <summary>A secondary index as this release declares it.</summary>
-internal sealed class IndexDefinition
-{
-    private readonly Func<object, object?> _keyOf;
-
-    /// <param name="table">The table's name.</param>
-    /// <param name="name">The index's name.</param>
-    /// <param name="keyType">The type of the indexed values.</param>
-    /// <param name="keyOf">Returns a row's indexed value, or null to leave the row out.</param>
-    /// <param name="source">The source code of that function. If a release changes it, the old entries are of no use.</param>
-    /// <param name="isUnique">Whether two rows must not have the same value.</param>
-    public IndexDefinition(string table, string name, Type keyType, Func<object, object?> keyOf, string source, bool isUnique)
-    {
-        _keyOf = keyOf;
-        Name = name;
-        IsUnique = isUnique;
-        Keys = KeyCodec.Of(Nullable.GetUnderlyingType(keyType) ?? keyType);
-        var code = string.Concat(source.Where(static character => !char.IsWhiteSpace(character)));
-        Id = Capabilities.Hash(Encoding.UTF8.GetBytes($"{table}\n{name}\n{Keys.Signature}\n{code}"));
-        Prefix = new byte[1 + sizeof(ulong)];
-        Prefix[0] = (byte)RowKind.Index;
-        BinaryPrimitives.WriteUInt64BigEndian(Prefix.AsSpan(1), Id);
-    }
-
-    public string Name { get; }
-
-    public bool IsUnique { get; }
-
-    public KeyCodec Keys { get; }
-
-    public ulong Id { get; }
-
-    public byte[] Prefix { get; }
-
-    /// <summary>Creates an entry. Its key ends with the row's, and its value is the length of that part.</summary>
-    public static StoredRow CreateEntry(ReadOnlySpan<byte> indexKey, ReadOnlySpan<byte> rowKey) =>
-        StoredRow.Of([.. indexKey, .. rowKey], [(byte)rowKey.Length, (byte)(rowKey.Length >> 8)]);
-
-    /// <summary>Returns the key of an entry's row, without its table's prefix.</summary>
-    public static ReadOnlySpan<byte> RowKeyOf(StoredRow entry) =>
-        entry.KeySpan[^BinaryPrimitives.ReadUInt16LittleEndian(entry.Value.Span)..];
-
-    /// <summary>Returns the start of the key of a row's entry; null if the index leaves the row out.</summary>
-    public byte[]? FindKey(object row) => _keyOf(row) is { } key ? Keys.Encode(key, Prefix) : null;
 }

@@ -14,8 +14,8 @@ namespace Raft.Actors.StateMachine.Typed;
 /// <param name="Codec">Decodes the command, and encodes the result.</param>
 /// <param name="MaxBytes">The size limit of the writes and the result.</param>
 internal readonly record struct TransactionInput(
-    TransactionId Id, EncodedPayload Command, IRowReader Rows, long Timestamp, long LogTime, SchemaLevel Level, PayloadCodec Codec,
-    int MaxBytes)
+    TransactionId Id, EncodedPayload Command, IRowReader Rows, long Timestamp, long LogTime, SchemaLevel Level,
+    PayloadCodec Codec, int MaxBytes)
 {
     /// <summary>A copy of the command that nothing else refers to; null if it must be decoded.</summary>
     public object? Decoded { get; init; }
@@ -121,7 +121,9 @@ internal sealed class CommandRun
         return ApplyLimits(evaluation);
     }
 
-    /// <summary>Returns the outcome for a handler that does not return. If it still runs, it can no longer use the state.</summary>
+    /// <summary>
+    /// Returns the outcome for a handler that does not return. If it still runs, it can no longer use the state.
+    /// </summary>
     public Evaluation Abandon(TimeoutException cause)
     {
         _transaction.End();
@@ -145,7 +147,8 @@ internal sealed class CommandRun
     private object? RunHandler(object command)
     {
         var handlers = _machine.Handlers;
-        var handler = handlers.FindCommand(command) ?? throw new NotSupportedException(handlers.DescribeMissing("command", command));
+        var handler = handlers.FindCommand(command)
+            ?? throw new NotSupportedException(handlers.DescribeMissing("command", command));
         _machine.RunDueEpoch(_transaction, _input.Timestamp, _input.LogTime);
         return handler(command, _context);
     }
@@ -242,7 +245,8 @@ internal sealed class CommandRun
 
         if (growth > 0 && _input.Quota is { } quota && quota.UsedBytes + growth > quota.QuotaBytes)
         {
-            return Fail(new CommandRefusedException(new QuotaExceeded(quota.UsedBytes, growth, quota.QuotaBytes)), hasHung: false);
+            var exceeded = new QuotaExceeded(quota.UsedBytes, growth, quota.QuotaBytes);
+            return Fail(new CommandRefusedException(exceeded), hasHung: false);
         }
 
         return evaluation with { Growth = growth };
@@ -258,7 +262,8 @@ internal sealed class CommandRun
 
         var type = (cause as CommandRefusedException)?.Refusal.GetType() ?? cause.GetType();
         var failure = new CommandFailed(
-            Truncate(type.ToString(), TransactionFormat.MaxNameLength), Truncate(cause.Message, TransactionFormat.MaxReasonLength));
+            Truncate(type.ToString(),
+            TransactionFormat.MaxNameLength), Truncate(cause.Message, TransactionFormat.MaxReasonLength));
         if (_timer is null)
         {
             return discarded with { Exception = cause, Failure = failure };

@@ -11,7 +11,9 @@ internal enum CommandRoute
     /// <summary>It appends the command, which changes nothing that a handler sees.</summary>
     Append,
 
-    /// <summary>It appends the command, which may change rows or their owner, and evaluates nothing until it is applied.</summary>
+    /// <summary>
+    /// It appends the command, which may change rows or their owner, and evaluates nothing until it is applied.
+    /// </summary>
     AppendAndDrain,
 }
 

@@ -98,7 +98,8 @@ public abstract class StateMachine<TState> : TypedStateMachine
             throw new RaftConfigurationException($"{definition.Name} has two indexes named '{name}'; rename one");
         }
 
-        var index = Declare(() => new IndexDefinition(definition.Name, name, typeof(TValue), row => value((TRow)row), source, unique));
+        var index =
+            Declare(() => new IndexDefinition(definition.Name, name, typeof(TValue), row => value((TRow)row), source, unique));
         definition.Indexes.Add(index);
         return new TableIndex<TValue, TKey, TRow>(handle, index);
     }

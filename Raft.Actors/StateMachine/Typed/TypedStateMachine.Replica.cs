@@ -40,7 +40,9 @@ public abstract partial class TypedStateMachine
     private protected Transaction Current => _current ?? throw new InvalidOperationException(
         $"{GetType().Name} uses its state outside of a handler. To start with another state, pass it to the base constructor.");
 
-    /// <summary>Whether the leader has yet to run the application's code that begins the state, or continues a rewound one.</summary>
+    /// <summary>
+    /// Whether the leader has yet to run the application's code that begins the state, or continues a rewound one.
+    /// </summary>
     private bool IsEpochDue =>
         (!Rows.Header.IsInitialized && !IsInitializedLazily) || (Rows.Header.DueEpoch is not null && _observesEpochs);
 
@@ -149,7 +151,9 @@ public abstract partial class TypedStateMachine
         return machine;
     }
 
-    /// <summary>Refuses a state machine whose types or initial state cannot be stored, before it has accepted a command.</summary>
+    /// <summary>
+    /// Refuses a state machine whose types or initial state cannot be stored, before it has accepted a command.
+    /// </summary>
     /// <exception cref="RaftConfigurationException">It is refused.</exception>
     internal TypedStateMachine Validate()
     {

@@ -117,7 +117,8 @@ public abstract partial class TypedStateMachine
         if (_current is not null)
         {
             throw new InvalidOperationException(
-                $"{GetType().Name} declares a handler, an index or a migration after it has started; do that in the constructor.");
+                $"{GetType().Name} declares a handler, an index or a migration after it has started; do that in "
+                + "the constructor.");
         }
     }
 

@@ -5,7 +5,9 @@ using System.Runtime.ExceptionServices;
 
 namespace Raft.Actors.StateMachine.Workers;
 
-/// <summary>Runs work that calls the application's handlers, and returns false if it has abandoned one that took too long.</summary>
+/// <summary>
+/// Runs work that calls the application's handlers, and returns false if it has abandoned one that took too long.
+/// </summary>
 /// <param name="work">The work. It must report each handler to <paramref name="watch"/>.</param>
 /// <param name="watch">Decides whether a handler ends or is abandoned.</param>
 /// <param name="limit">The time limit of one handler.</param>

@@ -32,7 +32,7 @@ internal static class ClusterEndpoints
             ClusterHealth.SurveyAsync(server.System, server.Settings.Group, StatusTimeout, context.RequestAborted)));
         var groups = surveys.SelectMany(survey =>
             survey.Groups.Where(group => only is null || group.Name == only || survey.Groups[0].Name == only));
-        var cluster = new ClusterHealth([.. groups]) { OutboxProblem = await FindOutboxProblemAsync(servers, only) };
+        var cluster = new ClusterHealth([.. groups]) { ApplicationProblem = await FindApplicationProblemAsync(servers, only) };
         if (cluster.Groups.IsEmpty)
         {
             throw new RequestRefusedException(
@@ -53,12 +53,14 @@ internal static class ClusterEndpoints
         });
     }
 
-    private static async Task<string?> FindOutboxProblemAsync(IReadOnlyList<StartedServer> servers, string? only)
+    private static async Task<string?> FindApplicationProblemAsync(IReadOnlyList<StartedServer> servers, string? only)
     {
         foreach (var server in servers.Where(server => only is null || server.Settings.Group == only))
         {
             var health = new ServerHealth(server.System, server.Settings.Group, HealthLimits.Default);
-            if (await health.FindProblemAsync(HealthCheckKind.Outbox, StatusTimeout, CancellationToken.None) is { } problem)
+            var problem = await health.FindProblemAsync(HealthCheckKind.Handlers, StatusTimeout, CancellationToken.None)
+                ?? await health.FindProblemAsync(HealthCheckKind.Outbox, StatusTimeout, CancellationToken.None);
+            if (problem is not null)
             {
                 return $"But in {health.Group}, {problem}.";
             }

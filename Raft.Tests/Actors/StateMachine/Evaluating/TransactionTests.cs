@@ -62,7 +62,8 @@ public sealed class TransactionTests
     {
         var group = new ScriptedGroup(3, static () => new Depot());
         var session = Assert.IsType<SessionRegistered>(group.Ask(new RegisterSession())).SessionId;
-        var commands = Enumerable.Range(0, 40).Select(number => new Apply(Increment) { Session = new(session, (number / 2) + 1, 1) });
+        var commands =
+            Enumerable.Range(0, 40).Select(number => new Apply(Increment) { Session = new(session, (number / 2) + 1, 1) });
 
         var results = group.AskTogether([.. commands]).Select(ResultOf).ToList();
 
@@ -75,7 +76,8 @@ public sealed class TransactionTests
     {
         var group = new ScriptedGroup(1, static () => new Depot());
         var session = Assert.IsType<SessionRegistered>(group.Ask(new RegisterSession())).SessionId;
-        var apply = new Apply(Scripts.Command<Depot>(static (depot, _) => depot.Data.Notes["a"])) { Session = new(session, 1, 1) };
+        var apply =
+            new Apply(Scripts.Command<Depot>(static (depot, _) => depot.Data.Notes["a"])) { Session = new(session, 1, 1) };
         var failure = Assert.IsType<CommandFailed>(group.Ask(apply));
         group.Do(static (Depot depot) => depot.Data.Notes["a"] = "exists");
         group.Ask(new TakeSnapshot());
@@ -147,13 +149,13 @@ public sealed class TransactionTests
         var responses = group.AskTogether(new Apply(Increment), hang.Command, new Apply(Increment));
 
         Assert.Equal("System.TimeoutException", Assert.IsType<CommandFailed>(responses[1]).ExceptionType);
-        Assert.Contains("still occupy a thread", group.Status.Integrity.Problem);
+        Assert.Contains("still occupy a thread", group.Metrics.HandlerProblem);
 
         group.Do((Depot _) => hang.End());
         group.Advance(seconds: 2);
 
         Assert.Equal("3", ResultOf(group.Ask(new Apply(Increment))));
-        Assert.Equal((term, null), (group.Status.Term, group.Status.Integrity.Problem));
+        Assert.Equal((term, null), (group.Status.Term, group.Metrics.HandlerProblem));
     }
 
     [Fact]

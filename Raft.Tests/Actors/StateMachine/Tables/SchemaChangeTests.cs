@@ -60,6 +60,33 @@ public sealed class SchemaChangeTests
     }
 
     [Fact]
+    public void Renamed_table_is_refused_instead_of_starting_empty()
+    {
+        var group = Start(servers: 1, rows: 2);
+
+        group.Deploy(static () => new Scripted<Table<int, Euros>>());
+        var failure = group.Fail(static (Scripted<Table<int, Euros>> renamed) => renamed.Data.Add(0, new(9)));
+        Assert.Contains("""[PayloadName("Prices")]""", failure.Reason);
+
+        group.Deploy(static () => new Scripted<Renamed>());
+        Assert.Equal(2, group.Get(static (Scripted<Renamed> renamed) => renamed.Data.Tariffs.Count));
+
+        group.Deploy(static () => new Scripted<Replaced>());
+        Assert.Equal(0, group.Get(static (Scripted<Replaced> replaced) => replaced.Data.Tariffs.Count));
+    }
+
+    [Fact]
+    public void Rollback_of_an_added_table_is_not_taken_for_a_rename()
+    {
+        var group = new ScriptedGroup(1, static () => new Scripted<Renamed>());
+        group.Do(static (Scripted<Renamed> release) => release.Data.Added.Add(1, new(1)));
+
+        group.Deploy(static () => new Release<Euros>());
+
+        Assert.Empty(ValuesOf<Euros>(group));
+    }
+
+    [Fact]
     public void Index_is_right_whichever_release_has_led_before()
     {
         var group = Start(servers: 3, rows: 600);
@@ -161,20 +188,20 @@ public sealed class SchemaChangeTests
     }
 
     [Fact]
-    public void Row_that_cannot_be_migrated_fails_only_its_requests_and_shows_in_the_status()
+    public void Row_that_cannot_be_migrated_fails_only_its_requests_and_shows_in_health()
     {
         var group = Start(servers: 1, rows: 3);
         group.Do(static (Release<Euros> release) => release.Prices[1] = new(int.MaxValue));
         group.Deploy(static () => new Migrated());
         group.Advance(seconds: 5);
 
-        Assert.Contains("the row '1' of Prices cannot be read", group.Status.Integrity.Problem);
+        Assert.Contains("the row '1' of Prices cannot be read", group.Metrics.HandlerProblem);
         Assert.Equal(200, group.Get(static (Migrated release) => release.Prices[2].Value));
 
         group.Do(static (Migrated release) => release.Prices.Remove(1));
         group.Advance(seconds: 15);
 
-        Assert.Null(group.Status.Integrity.Problem);
+        Assert.Null(group.Metrics.HandlerProblem);
     }
 
     [Fact]
@@ -215,6 +242,20 @@ public sealed class SchemaChangeTests
         where TRow : notnull
     {
         public Table<TKey, TRow> Prices { get; } = new();
+    }
+
+    private sealed class Renamed
+    {
+        [PayloadName("Prices")]
+        public Table<int, Euros> Tariffs { get; } = new();
+
+        public Table<int, Euros> Added { get; } = new();
+    }
+
+    [RemovedProperty("Prices")]
+    private sealed class Replaced
+    {
+        public Table<int, Euros> Tariffs { get; } = new();
     }
 
     private class Release<TRow> : Scripted<Books<int, TRow>>

@@ -62,7 +62,8 @@ public sealed class TableTests
 
         do
         {
-            var page = _group.Get((Depot depot) => (isReversed ? depot.ByCity.Reverse() : depot.ByCity).Prefix("Rome").Page(cursor, 2));
+            var page =
+                _group.Get((Depot depot) => (isReversed ? depot.ByCity.Reverse() : depot.ByCity).Prefix("Rome").Page(cursor, 2));
             keys.AddRange(page.Rows.Select(static row => row.Key));
             cursor = page.Next;
             _group.Do((Depot depot) => depot.Parcels.Remove(page.Rows[^1].Key));
@@ -103,7 +104,7 @@ public sealed class TableTests
             foreach (var parcel in depot.ByCity.Values.Take(10))
             {
                 parcel.Weight += 10;
-                _ = depot.ByLabel.Contains("saves the change");
+                _ = depot.ByCity.Contains(("saves the change", 0));
             }
         });
 
@@ -182,7 +183,8 @@ public sealed class TableTests
     private List<int> KeysOf(Func<Depot, IEnumerable<int>> select) => _group.Get((Depot depot) => select(depot).ToList());
 
     private void Add(params (string City, int Weight)[] parcels) => _group.Do((Depot depot) =>
-        Array.ForEach(parcels, one => depot.Parcels.Add(depot.Parcels.Count, new Parcel { City = one.City, Weight = one.Weight })));
+        Array.ForEach(
+            parcels, one => depot.Parcels.Add(depot.Parcels.Count, new Parcel { City = one.City, Weight = one.Weight })));
 
     private sealed record GetAll : IQuery<IReadOnlyDictionary<string, Letter>>;
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Event;
+using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Settings;
@@ -59,15 +60,17 @@ internal sealed class ScriptedGroup
 {
     private readonly SimulatedWorld _world;
     private readonly Dictionary<SimulatedServer, Func<TypedStateMachine>> _releases = [];
+    private readonly Dictionary<SimulatedServer, ServerMetrics> _metrics = [];
 
     public ScriptedGroup(int servers, Func<TypedStateMachine> release, Func<RaftEnvironment, RaftEnvironment>? configure = null)
     {
         Configure = configure ?? (static same => same);
-        _world = new SimulatedWorld(1, new Trace(false), release().Validate().MessageTypes) { Logged = (_, entry) => Log.Add(entry) };
+        _world =
+            new SimulatedWorld(1, new Trace(false), release().Validate().MessageTypes) { Logged = (_, entry) => Log.Add(entry) };
         var plan = new GroupPlan
         {
             Servers = servers,
-            Configure = (_, environment) => Configure(environment),
+            Configure = CreateEnvironment,
             NewFeed = static _ => new ChangeFeed(1 << 20),
         };
         Group = new SimulatedGroup(_world, plan, server => _releases.GetValueOrDefault(server, release)().Validate());
@@ -88,6 +91,8 @@ internal sealed class ScriptedGroup
             return Group.Leader!;
         }
     }
+
+    public ServerMetrics Metrics => _metrics[Leader];
 
     public RaftStatus Status => Assert.IsType<RaftStatus>(Ask(new GetStatus()));
 
@@ -163,7 +168,14 @@ internal sealed class ScriptedGroup
         Assert.True(condition(), Group.Describe());
     }
 
-    private static void RequireSuccess(object response) => Assert.True(response is not RaftFailure, (response as RaftFailure)?.Message);
+    private static void RequireSuccess(object response) =>
+        Assert.True(response is not RaftFailure, (response as RaftFailure)?.Message);
+
+    private RaftEnvironment CreateEnvironment(SimulatedServer server, RaftEnvironment environment)
+    {
+        _metrics[server] = environment.Metrics;
+        return Configure(environment with { Settings = environment.Settings with { StateMachineName = "scripted" } });
+    }
 
     private object RunOnce<TMachine>(Action<TMachine, CommandContext> handler, Func<RunScript, IRaftRequest> toRequest)
     {

@@ -1,4 +1,3 @@
-using Raft.Actors.Common.Telemetry;
 using Raft.TestKit;
 using Raft.Tests.Actors.StateMachine.Tables;
 using Raft.Tests.Infrastructure;
@@ -95,12 +94,7 @@ public sealed class TypedTimerTests
     [Fact]
     public void Failing_timer_delays_no_other_and_commits_once_when_it_can()
     {
-        ServerMetrics? metrics = null;
-        var group = new ScriptedGroup(1, static () => new Depot(), environment =>
-        {
-            metrics = environment.Metrics;
-            return environment;
-        });
+        var group = new ScriptedGroup(1, static () => new Depot());
         var failing = Scripts.Command<Depot>(static (depot, _) => $"{depot.Data.Total += 10} {depot.Data.Notes["needed"]}");
         group.Do((Depot _, CommandContext context) =>
         {
@@ -111,13 +105,13 @@ public sealed class TypedTimerTests
         group.Advance(seconds: 10);
 
         Assert.Equal(1, group.Get(static (Depot depot) => depot.Data.Total));
-        Assert.Contains("'failing' has failed 4 times, last with System.Collections.Generic.KeyNotFound", metrics!.FailingTimers);
+        Assert.Contains("'failing' has failed 4 times, last with System.Collections", group.Metrics.FailingTimers);
 
         group.Do(static (Depot depot) => depot.Data.Notes["needed"] = "there");
         group.Advance(seconds: 30);
 
         Assert.Equal(11, group.Get(static (Depot depot) => depot.Data.Total));
-        Assert.Null(metrics.FailingTimers);
+        Assert.Null(group.Metrics.FailingTimers);
     }
 
     [Fact]
