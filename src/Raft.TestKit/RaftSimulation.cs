@@ -1,6 +1,8 @@
+using Raft.Actors.Protocol.Serialization;
 using Raft.TestKit.Checking;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Histories;
+using Raft.TestKit.Transactions;
 using Raft.TestKit.World;
 
 namespace Raft.TestKit;
@@ -11,6 +13,8 @@ namespace Raft.TestKit;
 /// Three clients send your commands and queries while servers are killed, isolated and paused, take snapshots, and wait for
 /// stalled disks. All servers must return the same results and converge to the same state, and every result must match that
 /// of a single instance that applies the same log. One seed takes about a second.
+/// <para>The commands of a <see cref="StateMachine{TState}"/> may be random, and may throw. Each applied transaction must have
+/// read what the rows then held, and each index must match its rows.</para>
 /// </remarks>
 /// <example>
 /// Running one seed:
@@ -57,9 +61,10 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
     {
         var declared = (MachineUnderTest.RequireInMemory(factory()) as TypedStateMachine)?.Validate().MessageTypes ?? [];
         var world = new SimulatedWorld((ulong)seed, new Trace(false), Types.Concat(declared));
-        var log = new AppliedLog(Describe ?? ValueFormatter.Format);
+        var log = new AppliedLog(Describe ?? ValueFormatter.Format, RaftSerialization.CodecOf(world.System));
+        var serial = new SerialExecution(log.Report);
         var group = new SimulatedGroup(
-            world, GroupFaults.Plan((ulong)seed), server => new RecordedMachine(server.Id.Value, factory(), log));
+            world, GroupFaults.Plan((ulong)seed), server => new RecordedMachine(server.Id.Value, serial.Attach(factory()), log));
         var faults = new GroupFaults(world, group);
         var random = new Random(seed);
         var clients = new RecordedClients(world, group, log, () => next(random), Queries);
@@ -86,7 +91,10 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
                 failure.Cause);
         }
 
-        return new RaftSimulationResult(log.Entries.Count(), clients.Results.Count, faults.Injected.Count, log.Restores);
+        return new RaftSimulationResult(log.Entries.Count(), clients.Results.Count, faults.Injected.Count, log.Restores)
+        {
+            FailedCommands = log.FailedCommands,
+        };
     }
 
     /// <summary>
@@ -95,13 +103,14 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
     /// </summary>
     private CheckFailure? CompareWithReference(SimulatedGroup group, AppliedLog log, IEnumerable<ObservedResult> observed)
     {
-        const string Advice =
-            """
-            Apply is not deterministic, Query changes the state, or a snapshot does not contain the whole state.
-            Run StateMachineCheck to find out which.
-            """;
-        var subject = new MachineUnderTest(factory, Queries, IgnoredFields, null, null) { ComparesSnapshots = false };
         var machine = factory();
+        var advice = machine is TypedStateMachine
+            ? "A query must depend only on the state here. Leave one that reads a clock or a service out of Queries."
+            : """
+              Apply is not deterministic, Query changes the state, or a snapshot does not contain the whole state.
+              Run StateMachineCheck to find out which.
+              """;
+        var subject = new MachineUnderTest(factory, Queries, IgnoredFields, null, null) { ComparesSnapshots = false };
         log.FirstEpoch?.StartIn(machine);
         var results = new Queue<ObservedResult>(observed.OrderBy(static result => result.Index));
         foreach (var entry in log.Entries)
@@ -130,13 +139,13 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
         {
             var found = new MachineInstance(subject, ((RecordedMachine)server.StateMachine!).Machine).Observe(0);
             var differences = expected.CompareWith(
-                found, false,
+                found, comparesSnapshots: machine is TypedStateMachine,
                 (what, one, other) => $"{what} is {other} on {server.Id}, not {one}");
             if (differences.Count > 0)
             {
                 return new CheckFailure(
                     "a server's state does not match its log", "At the end", differences,
-                    Advice + "\nIf the state does not depend on a field, name it in IgnoredFields.");
+                    advice + "\nIf the state does not depend on a field, name it in IgnoredFields.");
             }
         }
 
@@ -152,12 +161,12 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
                 : Mismatch($"At entry {actual.Index} ({actual.Text})", actual.Result, expected);
         }
 
-        static CheckFailure Mismatch(string location, string actual, string expected)
+        CheckFailure Mismatch(string location, string actual, string expected)
         {
             var (one, other) = TextDifference.Between(actual, expected);
             return new CheckFailure(
                 "its results do not match a replay of the log", location,
-                [$"the group returned {one}; a single instance that applied the same log returned {other}"], Advice);
+                [$"the group returned {one}; a single instance that applied the same log returned {other}"], advice);
         }
     }
 }
@@ -167,4 +176,8 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
 /// <param name="Responses">The number of commands and queries for which a client received a result.</param>
 /// <param name="Faults">The number of injected faults.</param>
 /// <param name="Restores">The number of times that a server restored a snapshot.</param>
-public sealed record RaftSimulationResult(int Commands, int Responses, int Faults, int Restores);
+public sealed record RaftSimulationResult(int Commands, int Responses, int Faults, int Restores)
+{
+    /// <summary>The number of commands for which a client received <see cref="CommandFailed"/>.</summary>
+    public int FailedCommands { get; init; }
+}

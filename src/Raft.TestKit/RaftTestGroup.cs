@@ -2,8 +2,10 @@ using Akka.Event;
 using Raft.Actors.Client;
 using Raft.Actors.StateMachine.Hashing;
 using Raft.Settings;
+using Raft.TestKit.Checking;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Servers;
+using Raft.TestKit.Transactions;
 using Raft.TestKit.World;
 
 namespace Raft.TestKit;
@@ -16,6 +18,8 @@ namespace Raft.TestKit;
 /// All methods are synchronous. Each call runs the group until the call completes, and the group is paused between calls, so
 /// a test never sleeps and is deterministic.
 /// <para>Servers are named <c>n1</c>, <c>n2</c> and so on. Calls may come from any thread, and run one at a time.</para>
+/// <para>With a <see cref="StateMachine{TState}"/>, any call throws a <see cref="StateMachineCheckException"/> once an index does
+/// not match its rows, or a transaction is applied to other rows than it has read.</para>
 /// </remarks>
 /// <example>
 /// Checking that a command survives the loss of the leader:
@@ -36,6 +40,7 @@ public sealed class RaftTestGroup
     private readonly SimulatedGroup _group;
     private readonly RecordedOutbox _outbox = new();
     private readonly List<string> _warnings = [];
+    private string? _violation;
 
     /// <summary>Creates a group with a <see cref="StateMachine{TState}"/>, and starts its servers.</summary>
     /// <param name="servers">The number of servers, 1 to 9.</param>
@@ -75,7 +80,8 @@ public sealed class RaftTestGroup
             NewFeed = _ => isWatched ? new ChangeFeed(new WatchSettings().MaxBytes) : null,
             Outbox = _outbox.Target,
         };
-        _group = new SimulatedGroup(_world, plan, _ => factory());
+        var serial = new SerialExecution(failure => _violation ??= failure.ToMessage(factory()));
+        _group = new SimulatedGroup(_world, plan, _ => serial.Attach(factory()));
     }
 
     /// <summary>
@@ -207,7 +213,7 @@ public sealed class RaftTestGroup
                 var parties = byHash.Select(static servers => string.Join(", ", servers.Select(static server => server.Id)));
                 throw new InvalidOperationException(
                     $"The servers have applied the same commands, but their states differ: {string.Join(" against ", parties)}. "
-                    + "A handler is not deterministic; StateMachineCheck finds the command.");
+                    + CheckFailure.LibraryBug);
             }
         });
 
@@ -286,6 +292,10 @@ public sealed class RaftTestGroup
             // An async test may continue on another thread after each await.
             _world.MoveToThisThread();
             action();
+            if (_violation is not null)
+            {
+                throw new StateMachineCheckException(_violation, cause: null);
+            }
         }
     }
 

@@ -12,6 +12,7 @@ using Raft.Settings;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.Servers;
+using Raft.TestKit.Transactions;
 using Raft.TestKit.World;
 
 namespace Raft.TestKit;
@@ -23,6 +24,8 @@ namespace Raft.TestKit;
 /// </summary>
 /// <remarks>
 /// Servers are named <c>n1</c>, <c>n2</c> and so on. Calls may come from any thread, and run one at a time.
+/// <para>With a <see cref="StateMachine{TState}"/>, any call throws a <see cref="StateMachineCheckException"/> once an index does
+/// not match its rows, or a transaction is applied to other rows than it has read.</para>
 /// </remarks>
 /// <example>
 /// Checking that state survives a split:
@@ -44,7 +47,9 @@ public sealed class RaftTestPartitionedGroup
     private readonly Action<object, Action<object>> _send;
     private readonly HashSet<ServerId> _isolated = [];
     private readonly RecordedOutbox _outbox = new();
+    private readonly Dictionary<int, SerialExecution> _serialByPartition = [];
     private string _lastWarning = "none";
+    private string? _violation;
 
     /// <summary>Starts the servers, and runs them until every partition has a leader.</summary>
     /// <param name="servers">The number of servers, 1 to 9. Each partition has up to three replicas.</param>
@@ -77,8 +82,10 @@ public sealed class RaftTestPartitionedGroup
                 return environment;
             }
 
+            _serialByPartition.TryAdd(partition, new SerialExecution(failure => _violation ??= failure.ToMessage(factory())));
+            var serial = _serialByPartition[partition];
             var (machine, signals) = PartitionedServer.CreateSlottedReplica(
-                _ => factory(), isWatched: true, environment.Settings, environment.Codec, directory: null);
+                _ => serial.Attach(factory()), isWatched: true, environment.Settings, environment.Codec, directory: null);
             return environment with { StateMachine = machine, Changes = signals, Outbox = _outbox.Target };
         }
     }
@@ -234,6 +241,10 @@ public sealed class RaftTestPartitionedGroup
             // An async test may continue on another thread after each await.
             _world.MoveToThisThread();
             action();
+            if (_violation is not null)
+            {
+                throw new StateMachineCheckException(_violation, cause: null);
+            }
         }
     }
 

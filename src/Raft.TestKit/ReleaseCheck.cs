@@ -1,6 +1,7 @@
 using System.Text;
 using Raft.Actors.Protocol.Serialization;
 using Raft.TestKit.Checking;
+using Raft.TestKit.Transactions;
 
 namespace Raft.TestKit;
 
@@ -45,17 +46,7 @@ public sealed class ReleaseCheck(string file)
         var codec = new PayloadCodec(samples.Select(static sample => sample.GetType()));
         var shapes = new JsonShapes(samples.Select(static sample => sample.GetType()));
         string[] written = File.Exists(file) ? [.. File.ReadLines(file).Where(static line => !line.StartsWith('#'))] : [];
-        string[] problems = [.. written.SelectMany(line => FindProblems(line, codec, shapes)).Distinct(StringComparer.Ordinal)];
-        if (problems.Length > 0)
-        {
-            throw new StateMachineCheckException(
-                $"""
-                This release cannot read everything that earlier releases wrote ({file}):
-                {string.Join('\n', problems.Select(static failure => $"  * {failure}"))}
-                """,
-                cause: null);
-        }
-
+        RequireNone(written.SelectMany(line => FindProblems(line, codec, shapes)));
         var knownShapes = written.Select(JsonShapes.ShapeOf).ToHashSet(StringComparer.Ordinal);
         string[] added =
         [
@@ -83,7 +74,7 @@ public sealed class ReleaseCheck(string file)
     /// Checks that this build of the application, on this .NET runtime, computes the same results and states as an earlier
     /// build recorded.
     /// </summary>
-    /// <param name="factory">Creates an empty state machine that keeps its state in memory.</param>
+    /// <param name="factory">Creates an empty low-level state machine that keeps its state in memory.</param>
     /// <param name="commands">
     /// The commands to record, as bytes or objects; at least one. A replay uses only their types, to read the file.
     /// </param>
@@ -102,17 +93,62 @@ public sealed class ReleaseCheck(string file)
     {
         object[] all = [.. commands];
         ArgumentOutOfRangeException.ThrowIfZero(all.Length, nameof(commands));
+        RequireFileInCI();
+        var recording = new Recording(file, factory, all);
+        if ((File.Exists(file) ? recording.Compare() : recording.Write()) is { } failure)
+        {
+            throw new StateMachineCheckException(failure.ToMessage(factory()), failure.Cause);
+        }
+    }
+
+    /// <summary>
+    /// Checks that this release of a <see cref="StateMachine{TState}"/> reads, migrates and indexes all rows, and reads all timers
+    /// and outbox messages, that another release has recorded.
+    /// </summary>
+    /// <param name="factory">Creates an empty state machine.</param>
+    /// <param name="commands">
+    /// The commands whose writes are recorded if the file does not exist; at least one. No timer fires meanwhile.
+    /// </param>
+    /// <param name="messageTypes">The types of the outbox messages, as their handlers declare them.</param>
+    /// <exception cref="StateMachineCheckException">
+    /// A value cannot be read, or has data that this release does not see; all commands of a type fail; or the file is missing
+    /// and <see cref="AddsSamples"/> is false.
+    /// </exception>
+    /// <remarks>Keep one file for each release whose data or backups still exist, and check them all.</remarks>
+    public void ReadState(Func<TypedStateMachine> factory, IEnumerable<object> commands, params IEnumerable<Type> messageTypes)
+    {
+        object[] all = [.. commands];
+        ArgumentOutOfRangeException.ThrowIfZero(all.Length, nameof(commands));
+        RequireFileInCI();
+        var recording = new StateRecording(factory().Validate(), messageTypes);
+        if (!File.Exists(file))
+        {
+            File.WriteAllLines(file, recording.Record(all));
+        }
+
+        RequireNone(File.ReadLines(file).Select(recording.FindProblem).OfType<string>());
+    }
+
+    private void RequireFileInCI()
+    {
         if (!File.Exists(file) && !AddsSamples)
         {
             throw new StateMachineCheckException(
                 $"{file} is missing. Run the test on your machine with the deployed build and runtime, and commit the file.",
                 cause: null);
         }
+    }
 
-        var recording = new Recording(file, factory, all);
-        if ((File.Exists(file) ? recording.Compare() : recording.Write()) is { } failure)
+    private void RequireNone(IEnumerable<string> problems)
+    {
+        if (problems.Distinct(StringComparer.Ordinal).ToList() is [_, ..] distinct)
         {
-            throw new StateMachineCheckException(failure.ToMessage(factory()), failure.Cause);
+            throw new StateMachineCheckException(
+                $"""
+                This release cannot read everything that earlier releases wrote ({file}):
+                {string.Join('\n', distinct.Select(static problem => $"  * {problem}"))}
+                """,
+                cause: null);
         }
     }
 

@@ -237,6 +237,7 @@ internal sealed class EntryApplier(
         }
         else if (verdict.Kind == SessionVerdictKind.Respond && transaction is not null)
         {
+            state.Router!.Observer?.OnRejected(transaction, verdict.Response!);
             evaluator.Drain();
         }
 

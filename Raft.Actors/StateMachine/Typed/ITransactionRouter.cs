@@ -32,6 +32,9 @@ internal interface ITransactionRouter
     /// <summary>The memory that all applied rows take, in bytes.</summary>
     long RowBytes { get; }
 
+    /// <summary>Sees the transactions in a test; null in production.</summary>
+    ITransactionObserver? Observer { get; }
+
     /// <summary>Returns a command's route. It depends only on the arguments, because every replica must agree on it.</summary>
     CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions);
 
@@ -52,5 +55,13 @@ internal interface ITransactionObserver
     IRowReader OnEvaluating(TransactionInput input);
 
     /// <summary>Called on every replica, and in every replay, just before a transaction's writes are applied.</summary>
-    void OnApplying(TypedStateMachine machine, TransactionRecord transaction, in Command command);
+    void OnApplying(TypedStateMachine machine, TransactionRecord transaction);
+
+    /// <summary>Called just after those writes.</summary>
+    void OnApplied(TypedStateMachine machine, TransactionRecord transaction);
+
+    /// <summary>Called for a committed transaction that is not applied, with the response to its client.</summary>
+    void OnRejected(TransactionRecord transaction, IRaftReply response)
+    {
+    }
 }

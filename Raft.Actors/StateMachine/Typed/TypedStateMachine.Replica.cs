@@ -25,6 +25,8 @@ public abstract partial class TypedStateMachine
 
     long ITransactionRouter.RowBytes => Rows.Store.Bytes;
 
+    ITransactionObserver? ITransactionRouter.Observer => Observer;
+
     internal AppliedRows Rows { get; } = new();
 
     /// <summary>Sees the transactions in a test; null in production.</summary>
@@ -58,7 +60,7 @@ public abstract partial class TypedStateMachine
                 + "test, send commands through a RaftTestGroup");
         }
 
-        Observer?.OnApplying(this, transaction, command);
+        Observer?.OnApplying(this, transaction);
         foreach (var write in transaction.Writes)
         {
             if (Rows.Apply(write) is { } row && !transaction.IsBackfill)
@@ -68,6 +70,7 @@ public abstract partial class TypedStateMachine
         }
 
         _feed?.Publish(command.Revision);
+        Observer?.OnApplied(this, transaction);
         return transaction.Failure ?? CopyResult(transaction.Result);
     }
 

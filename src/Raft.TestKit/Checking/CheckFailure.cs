@@ -9,6 +9,8 @@ namespace Raft.TestKit.Checking;
 internal sealed record CheckFailure(
     string Rule, string Location, IReadOnlyList<string> Differences, string Advice, Exception? Cause = null)
 {
+    public const string LibraryBug = "This is a bug in RaftAkka, not in your state machine. Please report it.";
+
     /// <summary>Formats the failure as a message for the state machine's author.</summary>
     public string ToMessage(object stateMachine) =>
         $"""

@@ -51,8 +51,10 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     public StateObservation Observe(int index)
     {
         var queryResults = subject.Queries.Select(query => ($"result of {ValueFormatter.Format(query)}", Query(query)));
-        var fields = ValueFormatter.FormatFields(machine, subject.IgnoredFields)
-            .Select(static field => ($"field {field.Name}", field.Text));
+
+        // A typed state machine's fields are services, and its snapshot has all its rows.
+        var members = machine is TypedStateMachine ? [] : ValueFormatter.FormatFields(machine, subject.IgnoredFields);
+        var fields = members.Select(static field => ($"field {field.Name}", field.Text));
         return new StateObservation([.. queryResults, .. fields], TakeSnapshot(index, static () => { }));
     }
 

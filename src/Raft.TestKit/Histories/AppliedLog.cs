@@ -1,3 +1,4 @@
+using Raft.Actors.Protocol.Serialization;
 using Raft.TestKit.Checking;
 
 namespace Raft.TestKit.Histories;
@@ -6,9 +7,11 @@ namespace Raft.TestKit.Histories;
 /// Records the commands that a group's servers apply, and checks that all servers return the same result for each index.
 /// </summary>
 /// <param name="describe">Formats a command for failure messages.</param>
-internal sealed class AppliedLog(Func<object, string> describe)
+/// <param name="codec">Decodes the results of transactions.</param>
+internal sealed class AppliedLog(Func<object, string> describe, PayloadCodec codec)
 {
     private readonly SortedDictionary<long, AppliedEntry> _entries = [];
+    private readonly HashSet<CommandFailed> _appliedFailures = [];
 
     /// <summary>The first failure found, or null if there is none.</summary>
     public CheckFailure? Failure { get; private set; }
@@ -19,6 +22,9 @@ internal sealed class AppliedLog(Func<object, string> describe)
     /// <summary>The number of snapshot restores.</summary>
     public int Restores { get; set; }
 
+    /// <summary>The number of commands whose clients were told that the handler had failed.</summary>
+    public int FailedCommands { get; private set; }
+
     /// <summary>The epoch with which the group started; null until then.</summary>
     public Epoch? FirstEpoch { get; set; }
 
@@ -27,6 +33,16 @@ internal sealed class AppliedLog(Func<object, string> describe)
 
     /// <summary>Records a failure, unless one has already been recorded.</summary>
     public void Report(CheckFailure failure) => Failure ??= failure;
+
+    /// <summary>Checks that a failure which a client has received is that of an applied transaction.</summary>
+    public void Acknowledge(CommandFailed failure)
+    {
+        FailedCommands++;
+        if (!_appliedFailures.Contains(failure))
+        {
+            Report(new CheckFailure("a failure was not applied", "At a client", [failure.Message], CheckFailure.LibraryBug));
+        }
+    }
 
     /// <summary>Returns the entry at a log index, or null if no server has applied it.</summary>
     public AppliedEntry? Find(long index) => _entries.GetValueOrDefault(index);
@@ -37,7 +53,8 @@ internal sealed class AppliedLog(Func<object, string> describe)
         var texts = new string[commands.Length];
         for (var offset = 0; offset < texts.Length; offset++)
         {
-            texts[offset] = Describe(commands[offset].Value ?? commands[offset].Bytes);
+            var command = commands[offset].Value ?? commands[offset].Bytes;
+            texts[offset] = command is TransactionRecord transaction ? transaction.Name : Describe(command);
         }
 
         try
@@ -61,9 +78,12 @@ internal sealed class AppliedLog(Func<object, string> describe)
         for (var offset = 0; offset < texts.Length; offset++)
         {
             var command = commands[offset];
-            var result = ValueFormatter.Format(results[offset]);
-            Compare(new AppliedEntry(
-                command.Index, server, texts[offset], result, model => ValueFormatter.Format(model.Apply(in command))));
+            var result = Format(results[offset]);
+            Compare(new AppliedEntry(command.Index, server, texts[offset], result, model => Format(model.Apply(in command))));
+            if (results[offset] is CommandFailed failure)
+            {
+                _appliedFailures.Add(failure);
+            }
         }
     }
 
@@ -77,6 +97,9 @@ internal sealed class AppliedLog(Func<object, string> describe)
             return string.Empty;
         }));
     }
+
+    private string Format(object? result) =>
+        ValueFormatter.Format(result is EncodedPayload encoded ? codec.DecodeResult(encoded) : result);
 
     private void Compare(AppliedEntry entry)
     {

@@ -94,7 +94,11 @@ internal sealed class RecordedClients
         };
         if (observed is null)
         {
-            if (response is RaftFailure { IsPermanent: true } and not StateMachineFailed)
+            if (response is CommandFailed failed)
+            {
+                _log.Acknowledge(failed);
+            }
+            else if (response is RaftFailure { IsPermanent: true } and not StateMachineFailed)
             {
                 _log.Report(new CheckFailure(
                     "the group permanently refuses a request", $"At {_log.Describe(payload)}", [((RaftFailure)response).Message],
@@ -110,7 +114,7 @@ internal sealed class RecordedClients
                 "the history is not linearizable",
                 $"At entry {observed.Index} ({observed.Text})",
                 [$"entry {earliest} had completed before this request was sent"],
-                "This is a bug in RaftAkka, not in your state machine. Please report it."));
+                CheckFailure.LibraryBug));
         }
 
         _latest = Math.Max(_latest, observed.Index);

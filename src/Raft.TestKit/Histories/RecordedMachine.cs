@@ -1,10 +1,13 @@
+using Raft.Actors.StateMachine.Tables;
+using Raft.Actors.StateMachine.Typed;
+
 namespace Raft.TestKit.Histories;
 
 /// <summary>
 /// Wraps the state machine under test on one server, and records each applied command in the <see cref="AppliedLog"/>.
 /// </summary>
 internal sealed class RecordedMachine(string server, IStateMachine machine, AppliedLog log)
-    : IStateMachine, IVersionedStateMachine, ITypedSource, IConfigurationObserver, IRestoreObserver
+    : IStateMachine, IVersionedStateMachine, ITypedSource, IConfigurationObserver, IRestoreObserver, ITransactionRouter
 {
     /// <summary>The wrapped state machine.</summary>
     public IStateMachine Machine => machine;
@@ -26,6 +29,21 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
     public IOutboxQueue? Outbox => (machine as ITypedSource)?.Outbox;
 
     public ICommandFilter? Filter => (machine as ITypedSource)?.Filter;
+
+    public bool HasTransactions => machine is TypedStateMachine;
+
+    public long RowBytes => Router.RowBytes;
+
+    public ITransactionObserver? Observer => Router.Observer;
+
+    private ITransactionRouter Router => (ITransactionRouter)machine;
+
+    public CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
+        Router.GetRoute(command, extensions);
+
+    public TransactionTarget? FindTarget(ReadOnlySpan<byte> extensions) => Router.FindTarget(extensions);
+
+    public IEnumerable<Apply> GetUpkeep(SchemaLevel level) => Router.GetUpkeep(level);
 
     public object? Query(object query) => machine.Query(query);
 

@@ -29,8 +29,11 @@ internal sealed class Coverage(SimulatedWorld world)
     public void Count(string name, string details = "")
     {
         world.RecordEvent(world.Outside, $"{name} {details}");
-        Counts[name] = Counts.GetValueOrDefault(name) + 1;
+        Add(name);
     }
+
+    /// <summary>Counts an event without a line in the trace.</summary>
+    public void Add(string name) => Counts[name] = Counts.GetValueOrDefault(name) + 1;
 
     public void Begin(StepKind kind, string details)
     {

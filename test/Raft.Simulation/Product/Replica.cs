@@ -37,6 +37,9 @@ internal sealed class Replica
     /// <summary>When the state on disk was damaged; null while it is intact.</summary>
     public TimeSpan? DamagedAt { get; set; }
 
+    /// <summary>Whether a row of a typed state in memory may have a flipped bit.</summary>
+    public bool HasDamagedRow { get; set; }
+
     /// <summary>The fault that each command now writes into the state; null while the replica is deterministic.</summary>
     public Divergence? Divergence { get; set; }
 
@@ -59,7 +62,7 @@ internal sealed class Replica
 
     /// <summary>Whether the replica has a state, and would have one after a restart.</summary>
     public bool IsIntact => Node is { HasState: true, Integrity.IsIsolated: false, LastApplied: > 0 }
-        && DamagedAt is null && !Disk.Snapshots.WasDamaged;
+        && DamagedAt is null && !HasDamagedRow && !Disk.Snapshots.WasDamaged;
 
     public void MayHitDamage(double rate)
     {

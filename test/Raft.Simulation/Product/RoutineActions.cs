@@ -146,6 +146,12 @@ internal static class RoutineActions
         }
 
         run.Begin();
+        await RestartInTurnAsync(run, server => cluster.Releases[server] = cluster.Releases.GetValueOrDefault(server) + 1);
+    }
+
+    public static async Task RestartInTurnAsync(StepRun run, Action<ServerId> install)
+    {
+        var cluster = run.Cluster;
         foreach (var server in cluster.Servers.Reverse())
         {
             foreach (var replica in cluster.Groups.Select(group => group[server]).Where(static one => one.Server.IsUp))
@@ -156,7 +162,7 @@ internal static class RoutineActions
 
             await cluster.DelayAsync(TimeSpan.FromSeconds(run.Random.Fraction()));
             cluster.Kill(server);
-            cluster.Releases[server] = cluster.Releases.GetValueOrDefault(server) + 1;
+            install(server);
             cluster.Start(server);
             await cluster.DelayAsync(TimeSpan.FromSeconds(3 * run.Random.Fraction()));
         }

@@ -159,7 +159,8 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
     public virtual string? FindUnfinished() => null;
 
     /// <summary>Reads a key from a replica's state machine. The list is empty if the replica does not serve the key.</summary>
-    public long[] Peek(Replica replica, KeyHistory key) => QueryOn(replica, key) is { } result ? Decode(result) : [];
+    public virtual long[] Peek(Replica replica, KeyHistory key) =>
+        QueryOn(replica, key) is { } result ? Decode(result) : [];
 
     /// <summary>Reads a key from the blocks of its part in an archive.</summary>
     public virtual long[] Read(KeyHistory key, List<byte[]> blocks, Archive archive) =>

@@ -26,6 +26,8 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("lost disk", IsFault: true, ClusterFaults.LoseDiskAsync),
         new("damage", IsFault: true, ClusterFaults.DamageAsync),
         new("divergence", IsFault: true, ClusterFaults.DivergeAsync),
+        new("damaged row", IsFault: true, TypedSteps.DamageRowAsync),
+        new("burst", IsFault: true, TypedSteps.SendBurstAsync),
         new("backup", IsFault: false, RoutineActions.BackUpAsync),
         new("verify", IsFault: false, RoutineActions.VerifyAsync),
         new("erase", IsFault: false, RoutineActions.EraseAsync),
@@ -37,6 +39,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("replace", IsFault: false, RoutineActions.ReplaceAsync),
         new("scale", IsFault: false, RoutineActions.ScaleAsync),
         new("deploy", IsFault: false, RoutineActions.DeployAsync),
+        new("release", IsFault: false, TypedSteps.ReleaseAsync),
         new("restore", IsFault: false, RecoveryActions.RestoreAsync),
         new("wrong restore", IsFault: false, RecoveryActions.RestoreWrongArchiveAsync),
         new("new cluster", IsFault: false, RecoveryActions.RestoreIntoNewClusterAsync),
@@ -74,7 +77,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         foreach (var kind in Kinds.Where(kind => !stepsClocks || !NeedRightClocks.Contains(kind.Name)))
         {
             var random = SeededRandom.Stream(seed, $"step {kind.Name}");
-            var isCommon = kind.Name is "backup" or "split" or "merge" or "divergence";
+            var isCommon = kind.Name is "backup" or "split" or "merge" or "divergence" or "burst" or "release";
             var isDrawn = kind.Name == "clock step" ? stepsClocks : random.Chance(isCommon ? 0.6 : 0.3);
             var interval = TimeSpan.FromSeconds(isCommon ? random.Pick(6, 15) : random.Pick(8, 20, 40));
             var first = kind.Name == "slow start" ? TimeSpan.FromSeconds(1) : FirstAt + random.Around(interval);

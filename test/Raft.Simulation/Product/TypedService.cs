@@ -1,17 +1,28 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Tables;
+using Raft.Actors.StateMachine.Typed;
+using Raft.Partitions.Messages;
 using Raft.Partitions.StateMachine;
+using Raft.TestKit.Transactions;
+using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
 
 /// <summary>
-/// A typed state machine with timers, a watch and an outbox, whose records change with the first deploy. Its handler is slow,
-/// fails and hangs. Every message must be delivered in its key's order, and must not be repeated once it is confirmed.
+/// A typed state machine with tables, timers, a watch and an outbox, in several releases. The outbox's handler is slow, fails and
+/// hangs. Every message must be delivered in its key's order, and must not be repeated once it is confirmed.
 /// </summary>
 internal sealed class TypedService(SimulatedCluster cluster, string name, int partitions) : Service(cluster, name, partitions)
 {
-    private static readonly Type[] FirstTypes = [typeof(AppendWrite), typeof(GetWrites), typeof(GetTimers), typeof(long[])];
+    public const string FolderTable = nameof(Drawer<>.Folders);
+
+    /// <summary>The third release once more, but without the setting that holds its migration back.</summary>
+    public const int MigratingRelease = 3;
+
+    private static readonly Type[] FirstTypes = [typeof(AppendWrite), typeof(GetWrites), typeof(Receipt), typeof(long[])];
     private static readonly Type[] SecondTypes = [.. FirstTypes, typeof(AppendLabelled)];
 
     private readonly List<Func<string, RaftClient>> _clients = [];
@@ -20,11 +31,58 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     private readonly Dictionary<long, string> _idsByWrite = [];
     private readonly Dictionary<string, (ReplicaGroup Group, long Term)> _confirmed = [];
     private long[] _watched = [];
+    private long _lastRun;
 
     public SenderOrder Order { get; } = new(cluster);
 
+    /// <summary>One stream for all servers, so no two runs of a handler do the same.</summary>
+    public SeededRandom HandlerRandom { get; } = SeededRandom.Stream(cluster.World.Seed, "handlers");
+
+    /// <summary>Makes the rows of some seeds so large that a backfill takes several steps.</summary>
+    public string Padding { get; } = new('x', SeededRandom.Stream(cluster.World.Seed, "padding").Pick(0, 0, 1000));
+
+    /// <summary>The release that is deployed, or being deployed.</summary>
+    public int Release { get; set; } = DrawFirstRelease(cluster);
+
+    /// <summary>The release that each server runs after its next start.</summary>
+    public Dictionary<ServerId, int> Releases { get; } =
+        cluster.Servers.ToDictionary(static server => server, _ => DrawFirstRelease(cluster));
+
+    private TransactionRules Transactions => field ??= new TransactionRules(this);
+
     /// <summary>Returns the types that the clients and the network must know.</summary>
     public static Type[] TypesFor(ClusterPlan plan) => plan.Features.Any(static one => one.Name == "typed") ? SecondTypes : [];
+
+    public long NextRun() => ++_lastRun;
+
+    public ReadOnlyMemory<byte> ExtensionsOf(KeyHistory key) => IsPartitioned ? SlotEnvelope.Wrap(SlotOf(key), []) : default;
+
+    /// <summary>Returns the state machine with a key's rows; null if the replica does not serve the key.</summary>
+    public TypedStateMachine? FindMachine(Replica replica, KeyHistory key) =>
+        ITransactionRouter.Of(replica.Server.StateMachine)?.FindTarget(ExtensionsOf(key).Span)?.Machine;
+
+    public override long[] Peek(Replica replica, KeyHistory key) => [.. ReadFolder(FindMachine(replica, key), key).Writes];
+
+    public override long[] Read(KeyHistory key, List<byte[]> blocks, Archive archive) =>
+        [.. ReadFolder((TypedStateMachine)Load(blocks), key).Writes];
+
+    /// <summary>Sends a new write, and judges its result or failure.</summary>
+    public Task AppendAsync(KeyHistory key, Func<long, Task<Receipt>> send) => key.AppendAsync(async write =>
+    {
+        var start = Cluster.Now;
+        try
+        {
+            var receipt = await send(write);
+            Transactions.OnAcknowledged(write, receipt, start);
+            return receipt.Writes;
+        }
+        catch (RaftRequestException exception) when (exception.Failure is CommandFailed { Outcome: Outcome.NotDone } failure)
+        {
+            Transactions.OnAcknowledged(failure);
+            key.Conflict(write);
+            throw;
+        }
+    });
 
     public override string? FindUnfinished()
     {
@@ -43,10 +101,20 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
 
             // A timer for a time of day fires by its leader's clock, also in a partition whose leader is an hour behind.
             var mayBeLate = IsPartitioned && Cluster.HasClocksFarApart;
-            if (QueryOn(leader, key, new GetTimers(key.Name)) is not long[] timers
-                || timers.Any(write => !(mayBeLate && write % 4 == 1)))
+            if (FindMachine(leader, key) is not { } machine
+                || ReadFolder(machine, key).Timers.Exists(write => !(mayBeLate && write % 4 == 1)))
             {
                 return $"a timer has not fired; {key.Name}";
+            }
+
+            if (machine.Schema.Tables.Find(table => !IsBackfilled(machine.Rows.Store, table)) is { } table)
+            {
+                return $"a backfill has not ended; {table.Name} of {key.Name}";
+            }
+
+            if (TableAudit.FindMismatch(machine, key.Name) is { } mismatch)
+            {
+                return $"{mismatch.Rule}; {mismatch.Differences[0]}";
             }
         }
 
@@ -55,16 +123,27 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
             : $"a watch is stalled or has missed a change; {Keys[0].Name} after {_watched.Length} writes";
     }
 
-    protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => replica?.Server.SupportedVersion is 0
-        ? new FirstRelease.Desk(this)
-        : new SecondRelease.Desk(this, replica?.Server.SupportedVersion ?? 1);
+    protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed)
+    {
+        TypedStateMachine machine = (replica is null ? Release : Releases[replica.Id]) switch
+        {
+            0 => new FirstRelease.Desk(this),
+            1 => new SecondRelease.Desk(this),
+            _ => new ThirdRelease.Desk(this),
+        };
+        machine.Observer = replica is null ? null : Transactions.CreateObserver(replica);
+        return machine;
+    }
 
     protected override RaftEnvironment Customize(Replica replica, RaftEnvironment environment) => environment with
     {
-        Codec = TypedPayloads.CodecOf(replica.Server.SupportedVersion == 0 ? FirstTypes : SecondTypes),
+        Codec = TypedPayloads.CodecOf(Releases[replica.Id] == 0 ? FirstTypes : SecondTypes),
+        FixedBuild = $"{environment.FixedBuild}.{Releases[replica.Id]}",
         Outbox = new OutboxTarget(Name, (delivery, _) => DeliverAsync(replica, delivery)),
         Settings = environment.Settings with
         {
+            StateMachineMaxVersion = Releases[replica.Id] < MigratingRelease ? 0 : null,
+            Transactions = environment.Settings.Transactions with { MaxBytes = 32 * 1024 },
             Outbox = environment.Settings.Outbox with
             {
                 MaxBytes = Random.Pick(5_000, 1 << 20, 1 << 20),
@@ -108,17 +187,32 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
 
     private static IOutboxQueue? OutboxOf(Replica replica) => (replica.Server.StateMachine as ITypedSource)?.Outbox;
 
-    private Task AppendAsync(int caller, KeyHistory key) => key.AppendAsync(async write =>
+    private static int DrawFirstRelease(SimulatedCluster cluster) =>
+        SeededRandom.Stream(cluster.World.Seed, "first release").Pick(0, 0, 1, 2);
+
+    // A query would wait while an epoch is due.
+    private static Folder ReadFolder(TypedStateMachine? machine, KeyHistory key) =>
+        machine?.Schema.Tables.Find(static table => table.Name == FolderTable) is { } folders
+        && machine.Rows.Store.Seek(folders.Keys.Encode(key.Name, folders.Prefix), SeekMode.At) is { } row
+            ? TransactionRules.ReadFolder(row.Value)
+            : new Folder();
+
+    private bool IsBackfilled(IRowReader rows, TableDefinition table)
+    {
+        var version = Release == MigratingRelease ? table.Rows.LatestVersion : 0;
+        var catalog = rows.Seek(table.CatalogKey, SeekMode.At) is { } entry ? CatalogEntry.Decode(entry.Value) : null;
+        return catalog?.BackfillFrom is null && KeyRange.All.Read(rows, table.Prefix)
+            .Select(static row => RowValue.Decode(row.Value))
+            .All(row => row.Version == version && row.IndexKeys.Length == table.Indexes.Count);
+    }
+
+    private Task AppendAsync(int caller, KeyHistory key) => AppendAsync(key, write =>
     {
         Order.OnSent(write, caller);
         var client = _clients[caller](key.Name);
-        if (Cluster.Releases.Count == 0 || Random.Chance(0.7))
-        {
-            return await client.ApplyAsync(new AppendWrite(key.Name, write));
-        }
-
-        var labelled = new Apply(new AppendLabelled(key.Name, write, $"{caller}")) { MinimumVersion = 1 };
-        return (long[])(await client.RequestAsync<Applied>(labelled, TimeSpan.FromSeconds(2))).Result!;
+        return Release == 0 || Random.Chance(0.7)
+            ? client.ApplyAsync(new AppendWrite(key.Name, write))
+            : client.ApplyAsync(new AppendLabelled(key.Name, write, $"label {write}"), TimeSpan.FromSeconds(2));
     });
 
     private async Task DeliverAsync(Replica replica, OutboxDelivery delivery)
@@ -143,7 +237,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         }
 
         _delivered.Add(list[^1]);
-        Cluster.Coverage.Counts["message delivered"] = Cluster.Coverage.Counts.GetValueOrDefault("message delivered") + 1;
+        Cluster.Coverage.Add("message delivered");
         Cluster.Spawn(() => NoteConfirmation(replica, term, delivery.Id), TimeSpan.FromMilliseconds(50));
     }
 
@@ -194,8 +288,14 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         (_watched, var revision) = await client.ReadWithRevisionAsync(new GetWrites(key.Name));
         while (true)
         {
-            await foreach (var change in client.WatchAsync<string, Folder>("State", revision))
+            await foreach (var change in client.WatchAsync<string, AnyFolder>(FolderTable, revision))
             {
+                // Timers change a folder too.
+                if (change.Key != key.Name || change.Value?.Writes.SequenceEqual(_watched) == true)
+                {
+                    continue;
+                }
+
                 if (change.Value?.Writes is not [.. var before, _] || !before.SequenceEqual(_watched))
                 {
                     Cluster.Report($"a watch skipped a change; {key.Name} from revision {revision} to {change.Revision}");

@@ -14,6 +14,8 @@ internal sealed partial class PartitionMachine : ITransactionRouter
 
     public long RowBytes => _slots.Sum(static slot => ((ITransactionRouter?)slot?.Machine)?.RowBytes ?? 0);
 
+    public ITransactionObserver? Observer => ITransactionRouter.Of(_blank)?.Observer;
+
     public CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions)
     {
         if (SlotEnvelope.SlotOf(extensions) is not null)

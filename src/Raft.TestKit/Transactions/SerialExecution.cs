@@ -1,0 +1,104 @@
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Typed;
+using Raft.TestKit.Checking;
+
+namespace Raft.TestKit.Transactions;
+
+/// <summary>
+/// The oracle for the transactions of one Raft group. Equal replicas prove nothing, because they only copy the leader's writes.
+/// So it records what each handler has read, and requires the same rows wherever that transaction is applied.
+/// </summary>
+/// <param name="report">Receives each violation.</param>
+internal sealed class SerialExecution(Action<CheckFailure> report) : ITransactionObserver
+{
+    // Each transaction pays for this much of a scan, so small states are checked every time, and large ones in linear time.
+    private const int ScannedBytesPerTransaction = 2048;
+
+    // A group that is bootstrapped again repeats the terms of the lost one, and thus its IDs.
+    private readonly Dictionary<TransactionId, List<ReadSet>> _evaluations = [];
+    private readonly HashSet<TransactionId> _unapplied = [];
+    private long _scanBudget;
+
+    /// <summary>Observes a state machine if it is typed, and returns it.</summary>
+    public IStateMachine Attach(IStateMachine machine)
+    {
+        (machine as TypedStateMachine)?.Observer = this;
+        return machine;
+    }
+
+    public IRowReader OnEvaluating(TransactionInput input)
+    {
+        var reads = new ReadSet();
+        _evaluations.TryAdd(input.Id, []);
+        _evaluations[input.Id].Add(reads);
+        _unapplied.Add(input.Id);
+        return new RecordingReader(input.Rows, reads);
+    }
+
+    public void OnApplying(TypedStateMachine machine, TransactionRecord transaction) => Check(() =>
+    {
+        var differences = _evaluations.GetValueOrDefault(transaction.Id)?.ConvertAll(reads => reads.FindChange(machine.Rows.Store))
+            ?? ["no handler was run for it"];
+        return differences.Contains(null)
+            ? null
+            : new("its transactions are not serial", $"At {transaction.Name}", [differences[^1]!], CheckFailure.LibraryBug);
+    });
+
+    public void OnApplied(TypedStateMachine machine, TransactionRecord transaction)
+    {
+        if (!_unapplied.Remove(transaction.Id))
+        {
+            return;
+        }
+
+        _scanBudget += ScannedBytesPerTransaction;
+        if (_scanBudget >= machine.Rows.Store.Bytes)
+        {
+            _scanBudget = 0;
+            Check(() => TableAudit.FindMismatch(machine, $"After {transaction.Name}"));
+        }
+    }
+
+    private void Check(Func<CheckFailure?> find)
+    {
+        try
+        {
+            if (find() is { } failure)
+            {
+                report(failure);
+            }
+        }
+        catch (StateDamagedException)
+        {
+            // The library must find injected damage without this help. The intact replicas judge the transaction.
+        }
+    }
+
+    private sealed class ReadSet : List<(byte[] Key, SeekMode Mode, StoredRow? Row)>
+    {
+        public string? FindChange(IRowReader rows)
+        {
+            foreach (var (key, mode, read) in this)
+            {
+                var held = rows.Seek(key, mode);
+                if (!(held?.Bytes ?? default).Span.SequenceEqual((read?.Bytes ?? default).Span))
+                {
+                    var (one, other) = TextDifference.Between(TableAudit.Describe(read), TableAudit.Describe(held));
+                    return $"the handler read {one}, but the state holds {other}";
+                }
+            }
+
+            return null;
+        }
+    }
+
+    private sealed class RecordingReader(IRowReader rows, ReadSet reads) : IRowReader
+    {
+        public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
+        {
+            var row = rows.Seek(key, mode);
+            reads.Add((key.ToArray(), mode, row));
+            return row;
+        }
+    }
+}

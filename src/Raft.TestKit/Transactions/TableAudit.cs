@@ -1,0 +1,88 @@
+using System.Buffers.Binary;
+using System.Text;
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Tables;
+using Raft.TestKit.Checking;
+
+namespace Raft.TestKit.Transactions;
+
+/// <summary>Recomputes a state's counts and indexes from its rows. No hash finds a wrong one, because all replicas have it.</summary>
+internal static class TableAudit
+{
+    private const string Rule = "an index or a count does not match its rows";
+
+    /// <exception cref="StateDamagedException">A row is damaged.</exception>
+    public static CheckFailure? FindMismatch(TypedStateMachine machine, string location)
+    {
+        var store = machine.Rows.Store;
+        var rows = store.TakeView().ToLookup(static row => RowKeys.KindOf(row.Verify().KeySpan));
+        if ((FindWrongCount(rows) ?? FindWrongEntry(rows)) is { } mismatch)
+        {
+            return new CheckFailure(Rule, location, [mismatch], CheckFailure.LibraryBug);
+        }
+
+        return machine.Schema.Tables.SelectMany(table => FindWrongValues(store, table)).FirstOrDefault() is { } value
+            ? new CheckFailure(Rule, location, [value], "An index's function must depend only on what its row stores.")
+            : null;
+    }
+
+    public static string Describe(StoredRow? row) => row is { } found
+        ? $"{RowKeys.KindOf(found.KeySpan)} {Escape(found.Key[1..])} = {Escape(found.Value)}"
+        : "no row";
+
+    private static string Escape(ReadOnlyMemory<byte> bytes) =>
+        string.Concat(bytes.ToArray().Select(static one => one is >= 0x20 and < 0x7F ? $"{(char)one}" : $"\\x{one:x2}"));
+
+    private static int EndOfTableName(StoredRow row) => row.KeySpan.IndexOf((byte)0);
+
+    private static string? FindWrongCount(ILookup<RowKind, StoredRow> rows)
+    {
+        var actual = rows[RowKind.Table].CountBy(static row => Encoding.UTF8.GetString(row.KeySpan[1..EndOfTableName(row)]))
+            .ToDictionary();
+        var stored = rows[RowKind.Count].ToDictionary(
+            static row => Encoding.UTF8.GetString(row.KeySpan[1..]),
+            static row => BinaryPrimitives.ReadInt32LittleEndian(row.Value.Span));
+        return actual.Keys.Union(stored.Keys)
+            .Where(table => actual.GetValueOrDefault(table) != stored.GetValueOrDefault(table))
+            .Select(table => $"{table} has {actual.GetValueOrDefault(table)} rows, but counts {stored.GetValueOrDefault(table)}")
+            .FirstOrDefault();
+    }
+
+    /// <summary>Compares the entries with the index keys that the rows list. That holds for the indexes of all releases.</summary>
+    private static string? FindWrongEntry(ILookup<RowKind, StoredRow> rows)
+    {
+        var entries = rows[RowKind.Index].ToDictionary(static entry => Convert.ToHexString(entry.KeySpan));
+        foreach (var row in rows[RowKind.Table])
+        {
+            foreach (var indexKey in RowValue.Decode(row.Value).IndexKeys)
+            {
+                if (!entries.Remove(Convert.ToHexString([.. indexKey.Span, .. row.KeySpan[(EndOfTableName(row) + 1)..]])))
+                {
+                    return $"an index lacks {Describe(row)}";
+                }
+            }
+        }
+
+        return entries.Count == 0 ? null : $"no row belongs to {Describe(entries.Values.First())}";
+    }
+
+    /// <summary>Runs the functions of this release's indexes, if the catalog calls them complete.</summary>
+    private static IEnumerable<string> FindWrongValues(IRowReader store, TableDefinition table)
+    {
+        var complete = store.Seek(table.CatalogKey, SeekMode.At) is { } entry ? CatalogEntry.Decode(entry.Value).CompleteIndexes : [];
+        var indexes = table.Indexes.FindAll(index => complete.Contains(index.Id));
+        foreach (var row in indexes.Count == 0 ? [] : KeyRange.All.Read(store, table.Prefix))
+        {
+            var stored = RowValue.Decode(row.Value);
+            var value = table.Rows.Read(stored);
+            foreach (var index in indexes)
+            {
+                var listed = Array.Find(stored.IndexKeys, key => key.Span.StartsWith(index.Prefix));
+                if (!listed.Span.SequenceEqual(index.FindKey(value)))
+                {
+                    yield return $"the index {index.Name} does not list {table.DescribeRow(row.KeySpan)} under its value";
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,173 @@
+using System.Data;
+using System.Text.Json;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Tables;
+using Raft.Actors.StateMachine.Typed;
+using Raft.Partitions.StateMachine;
+using Raft.TestKit.Transactions;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>
+/// Judges the transactions of a <see cref="TypedService"/> as replicas apply or reject them. Besides serial execution, it checks
+/// the chain and the causes of rejections, because those rules of the protocol cover for each other's bugs.
+/// </summary>
+internal sealed class TransactionRules(TypedService service)
+{
+    // Far more than the clients, timers and outbox have in flight at once.
+    private const int MaxRejectionsInARow = 100;
+
+    private static readonly string[] InjectedFailures = [typeof(ArithmeticException).FullName!, typeof(ConstraintException).FullName!];
+    private static readonly byte[] FolderPrefix = RowKeys.TablePrefix(TypedService.FolderTable);
+
+    private readonly Dictionary<int, SerialExecution> _serialByPartition = [];
+    private readonly Dictionary<(int Partition, TransactionId Id), int> _rejectionsInARow = [];
+    private readonly Dictionary<Replica, (TransactionId Head, string State)> _lastApplied = [];
+    private readonly HashSet<(ReplicaGroup Group, TransactionId Id)> _inspected = [];
+    private readonly Dictionary<long, long> _writesByRun = [];
+    private readonly HashSet<string> _failures = [];
+    private readonly Dictionary<string, (IssuedNumbers Numbers, IssuedNumbers Tickets)> _issuedByKey = [];
+
+    private SimulatedCluster Cluster => service.Cluster;
+
+    public static AnyFolder ReadFolder(ReadOnlyMemory<byte> row) =>
+        JsonSerializer.Deserialize<AnyFolder>(RowValue.Decode(row).Json.Span)!;
+
+    public ITransactionObserver CreateObserver(Replica replica)
+    {
+        _serialByPartition.TryAdd(replica.Group.Id, new SerialExecution(
+            failure => Cluster.Report($"{failure.Rule}; {replica.Group.Name}: {failure.Location}: {failure.Differences[0]}")));
+        return new Observer(this, replica, _serialByPartition[replica.Group.Id]);
+    }
+
+    public void OnAcknowledged(long write, Receipt receipt, TimeSpan start)
+    {
+        Require(_writesByRun.GetValueOrDefault(receipt.Run) == write, $"an acknowledged result was not applied; write {write}");
+        _issuedByKey.TryAdd(receipt.Key, (new(Cluster, "transaction number"), new(Cluster, "ticket")));
+        _issuedByKey[receipt.Key].Numbers.Record(receipt.Number, start);
+
+        // After a restore, the application's own counter has only the clock to go by.
+        if (!Cluster.Coverage.Counts.ContainsKey("clock step"))
+        {
+            _issuedByKey[receipt.Key].Tickets.Record(receipt.Ticket, start);
+        }
+    }
+
+    public void OnAcknowledged(CommandFailed failure) =>
+        Require(_failures.Contains(failure.Reason), $"an acknowledged failure was not applied; {failure.Reason}");
+
+    private void CheckChain(Replica replica, TypedStateMachine machine, TransactionRecord transaction)
+    {
+        var (id, predecessor) = (transaction.Id, transaction.Predecessor);
+        Require(id.Term != predecessor.Term || id.Counter > predecessor.Counter, "a leader has reused a transaction ID");
+        if (_lastApplied.TryGetValue(replica, out var last) && last.Head == predecessor)
+        {
+            Require(last.State == DescribeState(replica, machine), "an epoch or a slot move has not ended the chain");
+        }
+    }
+
+    /// <summary>Describes the part of the state that entries other than transactions change.</summary>
+    private string DescribeState(Replica replica, TypedStateMachine machine) =>
+        replica.Server.StateMachine is PartitionMachine partition
+            ? string.Concat(service.Keys.Select(key => partition.Serves(Service.SlotOf(key))))
+            : $"{machine.Rows.Header.LastNumber}";
+
+    private void OnApplied(Replica replica, TypedStateMachine machine, TransactionRecord transaction)
+    {
+        _lastApplied[replica] = (transaction.Id, DescribeState(replica, machine));
+        if (!_inspected.Add((replica.Group, transaction.Id)))
+        {
+            return;
+        }
+
+        Cluster.Coverage.Add(transaction.IsBackfill ? "backfill step" : "transaction");
+        Require(transaction is not { Name: "Ring", Writes: [] }, "a timer that failed was not postponed");
+        Array.ForEach(transaction.Writes, write => Inspect(write, machine));
+        if (transaction.Failure is { } failure)
+        {
+            Require(transaction.Writes is [], "a command that failed has written rows");
+            Inspect(failure, "command failed");
+        }
+        else if (transaction.Name.Contains("Append", StringComparison.Ordinal))
+        {
+            var receipt = (Receipt)TypedPayloads.Decode<Receipt>(transaction.Result)!;
+            _writesByRun[receipt.Run] = receipt.Writes[^1];
+            service.Order.OnAppended(receipt.Key, receipt.Writes);
+            Require(!receipt.TakesUsedSeat, "a unique index has accepted a duplicate");
+        }
+    }
+
+    private void Inspect(RowWrite write, TypedStateMachine machine)
+    {
+        if (write.Value is not { } value)
+        {
+            return;
+        }
+
+        var key = write.Key.Span;
+        if (key.StartsWith(FolderPrefix))
+        {
+            var folder = ReadFolder(value);
+            var isMigrated = RowValue.Decode(value).Version > 0;
+            Require(folder.HasExpectedLabel(), $"a release has dropped a property; the label {folder.ExpectedLabel}");
+            Require(!isMigrated || service.Release == TypedService.MigratingRelease, "a migration was not held back");
+            if (isMigrated || (folder.Label is not null && machine is FirstRelease.Desk))
+            {
+                Cluster.Coverage.Add(isMigrated ? "migrated row written" : "property carried over");
+            }
+        }
+        else if (RowKeys.KindOf(key) == RowKind.Timer && EffectRows.ReadTimer(StoredRow.Of(key, value.Span)).LastFailure is { } last)
+        {
+            Inspect(last, "timer failed");
+        }
+    }
+
+    private void Inspect(CommandFailed failure, string kind)
+    {
+        _failures.Add(failure.Reason);
+        Cluster.Coverage.Add(kind);
+        Require(InjectedFailures.Contains(failure.ExceptionType), $"{failure.Reason}; a {kind} with {failure.ExceptionType}");
+    }
+
+    /// <summary>A leader cannot foresee the end of a session. Any other rejection must follow from such a one.</summary>
+    private void OnRejected(int partition, TransactionRecord transaction, IRaftReply response)
+    {
+        var inARow = 1 + _rejectionsInARow.GetValueOrDefault((partition, transaction.Predecessor));
+        if (_rejectionsInARow.TryAdd((partition, transaction.Id), inARow))
+        {
+            Cluster.Coverage.Add("transaction rejected");
+        }
+
+        Require(inARow > 1 || response is SessionExpired, $"a transaction was rejected needlessly; {response}");
+        Require(inARow <= MaxRejectionsInARow, "a leader keeps building on a rejected transaction");
+    }
+
+    private void Require(bool holds, string violation)
+    {
+        if (!holds)
+        {
+            Cluster.Report(violation);
+        }
+    }
+
+    private sealed class Observer(TransactionRules rules, Replica replica, SerialExecution serial) : ITransactionObserver
+    {
+        public IRowReader OnEvaluating(TransactionInput input) => serial.OnEvaluating(input);
+
+        public void OnApplying(TypedStateMachine machine, TransactionRecord transaction)
+        {
+            serial.OnApplying(machine, transaction);
+            rules.CheckChain(replica, machine, transaction);
+        }
+
+        public void OnApplied(TypedStateMachine machine, TransactionRecord transaction)
+        {
+            serial.OnApplied(machine, transaction);
+            rules.OnApplied(replica, machine, transaction);
+        }
+
+        public void OnRejected(TransactionRecord transaction, IRaftReply response) =>
+            rules.OnRejected(replica.Group.Id, transaction, response);
+    }
+}

@@ -1,0 +1,145 @@
+using System.Runtime.InteropServices;
+using Raft.Actors.StateMachine.Rows;
+using Raft.Partitions.Messages;
+using Raft.TestKit.Network;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>The faults and actions that concern only the <see cref="TypedService"/>.</summary>
+internal static class TypedSteps
+{
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan DamageTime = TimeSpan.FromSeconds(8);
+
+    /// <summary>Restarts the servers in turn with the next release, or with the previous one unless a migration forbids it.</summary>
+    public static async Task ReleaseAsync(StepRun run)
+    {
+        if (FindService(run) is not { Release: < TypedService.MigratingRelease } service
+            || run.Cluster.Coverage.Running.Contains("release"))
+        {
+            return;
+        }
+
+        var isRollback = service.Release > 0 && run.Random.Chance(0.4);
+        service.Release += isRollback ? -1 : 1;
+        run.Begin($"{service.Release}");
+        run.Cluster.Coverage.Add(isRollback ? "rollback" : "upgrade");
+        await RoutineActions.RestartInTurnAsync(run, server => service.Releases[server] = service.Release);
+    }
+
+    /// <summary>Flips a bit in a row for a while, mostly on a leader. It prefers a digit, which leaves the JSON valid.</summary>
+    public static async Task DamageRowAsync(StepRun run)
+    {
+        if (PickTarget(run) is not var (service, key, leader))
+        {
+            return;
+        }
+
+        var replica = run.Random.Chance(0.7) ? leader : run.Pick(leader.Group.Voters);
+        if (replica is not { IsIntact: true } || !replica.Group.CanLose(replica.Id)
+            || service.FindMachine(replica, key)?.Rows.Store is not { Bytes: > 0 } store)
+        {
+            return;
+        }
+
+        // The oracle's record of earlier reads refers to the original.
+        var row = StoredRow.Parse(run.Pick(store.TakeView()).Bytes.Span);
+        store.Put(row);
+        var bytes = MemoryMarshal.AsMemory(row.Bytes);
+        var digit = bytes.Span.LastIndexOfAnyInRange((byte)'2', (byte)'9');
+        var position = digit >= 0 && run.Random.Chance(0.7) ? digit : run.Random.Next(bytes.Length);
+        run.Begin($"{RowKeys.KindOf(row.KeySpan)} of {replica.Group.Name} on {replica.Id}");
+        replica.HasDamagedRow = true;
+        bytes.Span[position] ^= 1;
+        await run.Cluster.DelayAsync(DamageTime);
+        bytes.Span[position] ^= 1;
+        replica.HasDamagedRow = false;
+    }
+
+    /// <summary>
+    /// Sends a leader at once what real clients rarely do: a duplicate, a barrier, a command behind the end of its session, whose
+    /// transaction is rejected, and commands that build on that one. Sometimes a transfer interrupts their evaluation.
+    /// </summary>
+    public static async Task SendBurstAsync(StepRun run)
+    {
+        if (PickTarget(run) is not var (service, key, leader)
+            || await AskAsync(leader, new RegisterSession()) is not SessionRegistered { SessionId: var session } || service.IsClosed)
+        {
+            return;
+        }
+
+        run.Begin(leader.Group.Name);
+        var calls = new List<Task>();
+        var first = Append(new CommandSession(session, 1, 1), isRepeated: run.Random.Chance(0.5));
+        var barrier = AskAsync(leader, new ApplyBarrier());
+        calls.Add(AskAsync(leader, new CloseSession(session)));
+        calls.Add(Append(new CommandSession(session, 2, 1), isRepeated: false));
+        calls.Add(Append(session: null, isRepeated: false));
+        if (run.Random.Chance(0.3))
+        {
+            InterruptEvaluation(leader);
+        }
+
+        await run.Cluster.DelayAsync(TimeSpan.FromMilliseconds(run.Random.Next(20)));
+        calls.Add(Append(session: null, isRepeated: false));
+        await Task.WhenAll(calls);
+        if ((await first, await barrier) is (Applied command, Applied later) && later.Index < command.Index)
+        {
+            run.Cluster.Report($"a barrier overtook a command; {later.Index} before {command.Index} in {leader.Group.Name}");
+        }
+
+        async Task<object?> Append(CommandSession? session, bool isRepeated)
+        {
+            object? response = null;
+            await run.Cluster.TryAsync(service.AppendAsync(key, async write =>
+            {
+                var apply = new Apply(new AppendWrite(key.Name, write)) { Session = session, Extensions = service.ExtensionsOf(key) };
+                var responses = await Task.WhenAll(Enumerable.Range(0, isRepeated ? 2 : 1).Select(_ => AskAsync(leader, apply)));
+                response = responses[0];
+                return ToReceipt(response, isRepeated);
+            }));
+            return response;
+        }
+    }
+
+    private static Receipt ToReceipt(object? response, bool isRepeated) => response switch
+    {
+        Applied { Result: Receipt receipt } => receipt,
+        Applied applied when !isRepeated && SlotEnvelope.IsRefusal(applied.Result) =>
+            throw new RaftRequestException(new Unavailable("the slot has moved")),
+        RaftFailure failure when !isRepeated => throw new RaftRequestException(failure),
+        _ => throw new RaftRequestException(new DeadlineExceeded(Outcome.Unknown, 1, $"the response was {response}")),
+    };
+
+    private static void InterruptEvaluation(Replica leader)
+    {
+        var moment = TimeSpan.FromMicroseconds(50);
+        var incarnation = leader.Server.Incarnation!;
+        incarnation.BlockedUntil = Math.Max(incarnation.BlockedUntil, (leader.Cluster.Now + (2 * moment)).Ticks);
+        leader.Cluster.Spawn(() => AskAsync(leader, new TransferLeadership(default)), moment);
+    }
+
+    /// <summary>Sends a request past the network, so that requests keep their order. Returns null after a timeout.</summary>
+    private static Task<object?> AskAsync(Replica replica, IRaftRequest request)
+    {
+        var world = replica.Cluster.World;
+        var network = replica.Group.Service.State.NetworkOf(replica.Group.Id);
+        var response = new TaskCompletionSource<object?>();
+        var client = new ClientRef(world, network, "burst", received => response.TrySetResult(received));
+        world.Schedule(ResponseTimeout, null, () => response.TrySetResult(null));
+        if (replica.Server.IsUp)
+        {
+            network.Tell(replica.Server.Incarnation!, request, client);
+        }
+
+        return response.Task;
+    }
+
+    private static TypedService? FindService(StepRun run) => run.Cluster.Services.OfType<TypedService>().FirstOrDefault();
+
+    private static (TypedService Service, KeyHistory Key, Replica Leader)? PickTarget(StepRun run) =>
+        FindService(run) is { DataGroups.Count: > 0, IsRecovering: false, IsClosed: false } service
+        && run.Pick(service.Keys) is { } key && service.GroupOf(key).Leader is { } leader
+            ? (service, key, leader)
+            : null;
+}
