@@ -262,8 +262,8 @@ internal sealed class CommandRun
 
         var type = (cause as CommandRefusedException)?.Refusal.GetType() ?? cause.GetType();
         var failure = new CommandFailed(
-            Truncate(type.ToString(),
-            TransactionFormat.MaxNameLength), Truncate(cause.Message, TransactionFormat.MaxReasonLength));
+            Truncate(type.ToString(), TransactionFormat.MaxNameLength),
+            Truncate(cause.Message, TransactionFormat.MaxReasonLength));
         if (_timer is null)
         {
             return discarded with { Exception = cause, Failure = failure };

@@ -50,6 +50,7 @@ public sealed class HttpFailureTests
         { new ReadTimedOut(TimeSpan.FromSeconds(5)), 503, "notDone", true },
         { new WrongResultType("a", "b", Outcome.Done), 500, "done", false },
         { new QuotaExceeded(9, 2, 10), 507, "notDone", false },
+        { new CommandFailed("System.FormatException", "no number"), 500, "notDone", false },
         { new OutboxFull(3, 300), 507, "notDone", false },
         { new DiskFull(new ServerId("n1"), 9, 10), 507, "notDone", false },
         { new ClientStopped(Outcome.Unknown), 504, "unknown", false },

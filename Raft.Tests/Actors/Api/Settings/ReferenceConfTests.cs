@@ -53,7 +53,7 @@ public sealed class ReferenceConfTests
         ("server-id", _) => ("n7", "n7"),
         ("servers", _) => ("""[{ id = n7, address = "akka.tcp://raft@n7:1" }]""", "n7@akka.tcp://raft@n7:1"),
         ("discovery.join-as", _) => ("nonvoter", "Nonvoter"),
-        ("state-machine.max-version", _) => ("7", 7),
+        ("state-machine.max-version", _) => ("7", 7L),
         ("apply-on-follower", _) => ("forward", "Forward"),
         ("leader-lease-timeout", TimeSpan span) => ("501ms", span + Milliseconds(1)),
         ("heartbeat-timeout", TimeSpan span) => ("999ms", span - Milliseconds(1)),
@@ -77,7 +77,7 @@ public sealed class ReferenceConfTests
             foreach (var property in record.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance).Where(
                 static property => property.CanWrite))
             {
-                var value = property.GetValue(record)!;
+                var value = property.GetValue(record) ?? string.Empty;
                 var key = prefix + Key(property.Name);
                 if (value is MembershipSettings or DiscoverySettings or ReplicationSettings or AdmissionSettings
                     or JournalSettings or ReadSettings or SessionSettings or SnapshotSettings or WatchSettings
@@ -108,6 +108,7 @@ public sealed class ReferenceConfTests
         nameof(RaftSettings.InitialConfiguration) => "servers",
         nameof(RaftSettings.StateMachineDispatcher) => "state-machine.dispatcher",
         nameof(RaftSettings.StateMachineName) => "state-machine.name",
+        nameof(RaftSettings.StateMachineMaxVersion) => "state-machine.max-version",
         nameof(RaftSettings.MaxLag) => "health.max-lag",
         nameof(RaftSettings.MaxBlocked) => "health.max-blocked",
         _ => string.Concat(property.Select(static (letter, position) =>

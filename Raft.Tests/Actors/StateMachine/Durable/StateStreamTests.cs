@@ -68,7 +68,7 @@ public sealed class StateStreamTests
         var bytes = bookmark.Write(new SessionTable(new PayloadCodec([])));
 
         Assert.Equal(
-            "0100000000000000000700000000000000AC02050228140000000300000000000000000000000000000000000000587F1ECC",
+            "0100000000000000000700000000000000AC0205022816000000040000000000000000000000000000000000000000003BD0F449",
             Convert.ToHexString(bytes));
         Assert.Equal(bookmark, Bookmark.Read(bytes, out _));
         bytes[17] ^= 1;
