@@ -63,7 +63,7 @@ internal static class CarryOver
 
         // A default ImmutableArray is named among the nulls, but has no property.
         return members.Select(static member => member.Key).Union(NullsOf(members))
-            .Where(static name => name is not (JsonContract.Discriminator or JsonDefaults.PropertyName or MissingProperties.Nulls))
+            .Except([JsonContract.Discriminator, JsonDefaults.PropertyName, MissingProperties.Nulls])
             .Where(name => !shape.Properties.ContainsKey(name) && !shape.RemovedProperties.Contains(name))
             .Select(name => new Property(node, name, members[name], HoldsData(members, name)));
     }
@@ -79,6 +79,9 @@ internal static class CarryOver
     };
 
     private static bool HoldsData(JsonObject owner, string name) =>
+        NullsOf(owner).Contains(name) || DiffersFromDefault(owner, name);
+
+    private static bool DiffersFromDefault(JsonObject owner, string name) =>
         owner[JsonDefaults.PropertyName] is JsonObject defaults && defaults.TryGetPropertyValue(name, out var stated)
             ? !JsonNode.DeepEquals(owner[name], stated)
             : owner[name] is { } value && !JsonDefaults.IsImplicitDefault(RowNode.ToBytes(value));

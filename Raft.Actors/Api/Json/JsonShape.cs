@@ -128,7 +128,7 @@ internal sealed class JsonShape
 
     /// <summary>Returns the structure of the JSON that <see cref="JsonContract"/> writes for a type.</summary>
     /// <exception cref="NotSupportedException">The contract refuses the type.</exception>
-    public static JsonShape Of<T>() => OfType<T>.Shape.Value;
+    public static JsonShape Of<T>() => JsonContract.States.ShapeOf(OfType<T>.Storable.Value);
 
     /// <summary>
     /// Returns 16 hexadecimal digits that are equal for types with the same property names and kinds at every depth, in any
@@ -287,7 +287,7 @@ internal sealed class JsonShape
 
     private static class OfType<T>
     {
-        public static readonly Lazy<JsonShape> Shape = new(static () => Build(JsonContract.States.Require(typeof(T)), []));
-        public static readonly Lazy<string> Fingerprint = new(static () => Shape.Value.ComputeFingerprint());
+        public static readonly Lazy<Type> Storable = new(static () => JsonContract.States.Require(typeof(T)).Type);
+        public static readonly Lazy<string> Fingerprint = new(static () => Of<T>().ComputeFingerprint());
     }
 }

@@ -15,7 +15,7 @@ internal sealed class RowCodec
     private RowCodec(Type type, bool isRoot)
     {
         _type = type;
-        var hasTables = isRoot && ValueModel.Of(type).Fields.Any(static field => field.IsTable);
+        var hasTables = isRoot && ValueModel.Of(type).HasTables;
         _contract = hasTables ? JsonContract.ForRoot(type) : JsonContract.States;
         try
         {

@@ -32,8 +32,10 @@ internal sealed class StaticInstances
     public bool CanResolve => Resolvable.Length > 0;
 
     // A mutable instance is never handed out, because a change to it could not be rolled back.
-    private (object Instance, byte[] Json)[] Resolvable =>
-        field ??= _instances.Length > 0 && _model.IsImmutable ? [.. _instances.SelectMany(DescribeIfCopyDiffers)] : [];
+    private (object Instance, byte[] Json)[] Resolvable => field ??=
+        _instances.Length > 0 && _model is { IsImmutable: true, HasTables: false }
+            ? [.. _instances.SelectMany(DescribeIfCopyDiffers)]
+            : [];
 
     /// <summary>Returns the static instance that has the same data as a value that was read, or else that value.</summary>
     public static object Resolve(object read)

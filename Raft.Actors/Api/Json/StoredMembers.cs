@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
@@ -81,15 +80,9 @@ internal static class StoredMembers
             return;
         }
 
-        // A property that only exposes a stored field is computed, unless it has a setter.
+        // A property without a field of its own is computed, unless it has a public setter or JsonInclude.
         if (field is null || owner.Properties.Any(other => other != property && field.Equals(other.AttributeProvider)))
         {
-            if (property.Get is not null && member is PropertyInfo { SetMethod: { } setter })
-            {
-                property.Set ??= (target, value) =>
-                    setter.Invoke(target, BindingFlags.DoNotWrapExceptions, binder: null, [value], CultureInfo.InvariantCulture);
-            }
-
             return;
         }
 

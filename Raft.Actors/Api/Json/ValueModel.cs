@@ -93,6 +93,8 @@ internal sealed class ValueModel
 
     public bool HasConverter { get; }
 
+    public bool HasTables => Array.Exists(Fields, static one => one.IsTable);
+
     /// <summary>Whether nothing but tables can change in any value that can be stored as this type, at any depth.</summary>
     public bool IsImmutable => _isImmutable.Value;
 

@@ -154,14 +154,14 @@ public sealed class CanonicalJsonTests
     {
         Assert.NotEqual(TextOf(one), TextOf(other));
         Assert.Equal(HashOfJson<T>(TextOf(one)), HashOfJson<T>(TextOf(other)));
-
-        // Unverified, because some of the orders come from comparers that a snapshot cannot store.
-        static string TextOf(T state) => Encoding.UTF8.GetString(JsonContract.States.Write(state, typeof(T)));
     }
+
+    /// <summary>Unverified, because some of the orders come from comparers that a snapshot cannot store.</summary>
+    private static string TextOf<T>(T state) => Encoding.UTF8.GetString(JsonContract.States.Write(state!, typeof(T)));
 
     private static void AssertDifferentHash<T>(T one, T other)
         where T : notnull =>
-        Assert.NotEqual(CanonicalHash.Of(JsonSnapshot.Of(one)), CanonicalHash.Of(JsonSnapshot.Of(other)));
+        Assert.NotEqual(HashOfJson<T>(TextOf(one)), HashOfJson<T>(TextOf(other)));
 
     private static string FormatOf<T>() => JsonDigest.FormatOf<T>();
 

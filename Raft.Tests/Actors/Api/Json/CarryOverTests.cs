@@ -129,7 +129,8 @@ public sealed class CarryOverTests
         var json = codec.Rewrite(new Plan(2, new(1)), stored);
 
         Assert.Equal("""{"Count":2,"Wait":{"Days":1,"New":5}}""", Encoding.UTF8.GetString(json!));
-        Assert.Contains("'Wait.New'", Assert.Throws<RoundTripException>(() => codec.Rewrite(new Plan(1, new(2)), stored)).Message);
+        var refusal = Assert.Throws<RoundTripException>(() => codec.Rewrite(new Plan(1, new(2)), stored));
+        Assert.Contains("'Wait.New'", refusal.Message);
     }
 
     /// <summary>The oracle is an object of the new release that receives the same edits, and is never serialized.</summary>

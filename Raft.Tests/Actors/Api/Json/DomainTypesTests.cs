@@ -88,6 +88,7 @@ public sealed class DomainTypesTests
     {
         Assert.Equal(5, Returned(new Attempt(5, null)).Value);
         Assert.Equal(["no"], Returned(new Attempt(0, ["no"])).Errors);
+        Assert.Null(Returned(new Lookup(null)).Found);
     }
 
     [Fact]
@@ -125,6 +126,17 @@ public sealed class DomainTypesTests
         private readonly TB _second = second;
 
         public object? Value => (object?)_second ?? _first;
+    }
+
+    private sealed class Lookup(string? found)
+    {
+        public string? Found { get; private set; } = found;
+
+        public string Required
+        {
+            get => Found ?? throw new InvalidOperationException();
+            private set => Found = value;
+        }
     }
 
     private sealed class Voucher

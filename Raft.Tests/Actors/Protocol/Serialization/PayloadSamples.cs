@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Raft.Tests.Actors.Protocol.Serialization;
 
 /// <summary>Sample payloads of every shape that an application may send.</summary>
