@@ -17,6 +17,7 @@ public sealed class HostileInputTests(ITestOutputHelper output)
     [InlineData("messages", 200_000)]
     [InlineData("json", 50_000)]
     [InlineData("hyperion", 50_000)]
+    [InlineData("rows", 50_000)]
     [InlineData("inbound-filter", 100_000)]
     [InlineData("transport", 20_000)]
     [InlineData("wire", 1000)]

@@ -37,7 +37,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
         results.ForEach(result => AssertNoViolation(result));
         HashSet<string> expected =
-            ["move committed", "backup confirmed", "restored", "recover", "check Outvoted", "leader killed for good"];
+        [
+            "move committed", "backup confirmed", "restored", "recover", "check Outvoted", "leader killed for good",
+            "command failed", "timer failed", "transaction rejected", "backfill step", "rollback",
+        ];
         Assert.Superset(expected, results.SelectMany(static result => result.Faults.Keys).ToHashSet());
         Assert.All(results.Take(6), result => Assert.Equal(result.Hash, Run.Run(result.Seed, options).Hash));
     }

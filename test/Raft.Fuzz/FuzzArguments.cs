@@ -19,6 +19,7 @@ internal sealed record FuzzArguments
           messages    the deserializer of all wire and journal messages
           json        the deserializer of application objects, as JSON
           hyperion    the deserializer of application objects, with Hyperion
+          rows             the transactions and snapshots of typed state machines
           inbound-filter   the filter in front of Akka.Remote
           transport   the framing layer below Akka.Remote
           wire        three servers in one process, through their Akka.Remote ports

@@ -11,6 +11,7 @@ internal sealed class TargetList : IAsyncDisposable
         ["messages"] = static _ => Task.FromResult<IFuzzTarget>(new MessageTarget()),
         ["json"] = static _ => Task.FromResult<IFuzzTarget>(new PayloadTarget(PayloadFormat.Json)),
         ["hyperion"] = static _ => Task.FromResult<IFuzzTarget>(new PayloadTarget(PayloadFormat.Hyperion)),
+        ["rows"] = static _ => Task.FromResult<IFuzzTarget>(new RowTarget()),
         ["inbound-filter"] = static _ => Task.FromResult<IFuzzTarget>(new InboundFilterTarget()),
         ["transport"] = static list => Task.FromResult<IFuzzTarget>(list._transport ??= new TransportTarget()),
         ["wire"] = static async list => new WireTarget(await list.ServersAsync()),

@@ -7,7 +7,7 @@ namespace Raft.Simulation.Commands;
 /// <param name="File">The file to change, relative to <see cref="Project"/>.</param>
 /// <param name="Original">The original text, which must occur exactly once in the file.</param>
 /// <param name="Replacement">The replacement text.</param>
-internal sealed record Mutation(string Name, string File, string Original, string Replacement)
+internal sealed partial record Mutation(string Name, string File, string Original, string Replacement)
 {
     private const string RunAtOnce = "((Action<Action>)(static run => run()))(() =>";
 
@@ -19,6 +19,9 @@ internal sealed record Mutation(string Name, string File, string Original, strin
 
     /// <summary>The features, faults and actions without which a product seed cannot expose the bug, and is skipped.</summary>
     public string Needs { get; init; } = string.Empty;
+
+    /// <summary>A seed that has exposed the bug, and is tried first. If the traces have changed, the search goes on.</summary>
+    public long? KnownSeed { get; init; }
 
     /// <summary>All mutations. Each breaks a guarantee, and the simulation must detect it.</summary>
     public static IReadOnlyList<Mutation> All { get; } =
@@ -426,7 +429,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "{ PreviousSequence = call.Position!", "{ PreviousSequence = Id > 0 ? null : call.Position!")
             with { Needs = "ledger" },
         ForProduct("order: an abandoned command is applied late", "StateMachine/Sessions/SessionTable.cs",
-            "request.Sequence < session.HighestSequence", "request.Sequence < 0") with { Needs = "ledger" },
+            "request.Sequence < highest", "request.Sequence < 0") with { Needs = "ledger" },
         ForPartitions("order: a moving slot's commands are retried independently", "Client/RoutedCall.cs",
             "IsIdempotent: false }", "IsIdempotent: false } && Slot < 0") with { Needs = "sharded" },
         ForProduct("liveness: an idle client does not refresh", "Client/RaftClientActor.cs",
@@ -520,14 +523,15 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         ForKeys("quota omitted from snapshots", "_quota, _minVersion", "KeyValueQuota.DefaultBytes, _minVersion"),
         ForTyped("outbox: a failed attempt counts as delivered", "StateMachine/Outbox/OutboxRelay.cs",
             "if (ended.Failure is { } failure)", "if (ended.Failure is TimeoutException failure)"),
-        ForTyped("outbox: omitted from snapshots", "StateMachine/Typed/TypedStateMachine.cs", "Outbox.ToArray());", "[]);"),
+        ForTyped("outbox: omitted from snapshots", "StateMachine/Typed/AppliedRows.cs", "Outbox = loaded.Outbox;", string.Empty),
         ForTyped("outbox: a message overtakes one that is retried", "StateMachine/Outbox/OutboxRelay.cs",
             "if (!progress.IsDelivered)", "if (progress.Cancellation is not null)"),
         ForTyped("outbox: followers deliver too", "StateMachine/StateMachineActor.cs",
             "null, _state.IsLeader);", "null, isLeader: true);"),
-        ForTyped("typed timers: omitted from snapshots", "StateMachine/Typed/TypedStateMachine.cs", "Timers.ToArray(),", "[],"),
-        ForTyped("typed timers: fire again", "StateMachine/Typed/TimerTable.cs",
-            "        Remove(timer.Name);\n        return timer;", "        return timer;"),
+        ForTyped("typed timers: omitted from snapshots", "StateMachine/Typed/AppliedRows.cs",
+            "Timers = loaded.Timers;", string.Empty),
+        ForTyped("typed timers: fire again", "StateMachine/Typed/CommandRun.cs",
+            "_transaction.Delete(EffectRows.TimerKey(_timer.Name));", string.Empty),
         ForTyped("typed watch: the feed misses a restore", "StateMachine/Replica/AppliedState.cs",
             "        replica.Changes?.Restored(Revision);\n", string.Empty),
         ForPartitions("typed watch: a slot's feed misses a move", "StateMachine/SlotFeeds.cs", "feed.Restored(revision);", "")
@@ -579,6 +583,8 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "if (isLagging && ", "if (isLagging && state.Term < 0 && "),
         ForProduct("availability: entries lost in a reset wait for the response timeout", "Replication/ReplicatorActor.cs",
             "is null || _consecutiveFailures > 0)", "is null || _consecutiveFailures >= 0)"),
+        .. TransactionProtocol,
+        .. TransactionRows,
     ];
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>
@@ -588,7 +594,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         new($"storage: {name}", file, original, replacement) { Kind = SimulationKind.Storage };
 
     private static Mutation ForTyped(string name, string file, string original, string replacement) =>
-        ForProduct(name, file, original, replacement) with { Needs = "typed" };
+        ForProduct(name, file, original, replacement) with { Needs = "typed,single" };
 
     private static Mutation ForPartitions(string name, string file, string original, string replacement) =>
         ForHosting(name, $"Partitions/{file}", original, replacement);

@@ -81,6 +81,11 @@ internal static partial class MutationsCommand
             Build(copy, $"'{mutation.Name}'", mutation.Project, "--no-restore", "--no-dependencies");
             File.Copy(Path.Combine(copy, mutation.Project, Output, assembly), library, overwrite: true);
 
+            if (mutation.KnownSeed is { } known && DetectWithSeeds(copy, mutation, known, Math.Min(seeds, 1)) is { } detection)
+            {
+                return detection;
+            }
+
             if (mutation.Kind is SimulationKind.Product or SimulationKind.Storage)
             {
                 return DetectWithSeeds(copy, mutation, 1, seeds);

@@ -33,11 +33,15 @@ internal sealed record ClusterPlan(
     public bool HasLeaderLeases { get; init; }
 
     /// <summary>The entries of <see cref="OptionNames"/> that apply to this plan.</summary>
-    public IEnumerable<string> Options =>
-        new[] { Discovery is null ? "list" : "discovery", Servers > 3 ? "large" : null, HasLeaderLeases ? "leases" : null }
-            .OfType<string>();
+    public IEnumerable<string> Options => new[]
+    {
+        Discovery is null ? "list" : "discovery",
+        Servers > 3 ? "large" : null,
+        HasLeaderLeases ? "leases" : null,
+        Features.Count == 1 ? "single" : null,
+    }.OfType<string>();
 
-    public static ImmutableArray<string> OptionNames { get; } = ["list", "discovery", "large", "leases"];
+    public static ImmutableArray<string> OptionNames { get; } = ["list", "discovery", "large", "leases", "single"];
 
     public static ImmutableArray<string> FeatureNames { get; } =
         ["ledger", "durable", "sharded", "dictionary", "locks", "entities", "typed"];

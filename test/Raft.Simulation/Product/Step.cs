@@ -77,7 +77,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         foreach (var kind in Kinds.Where(kind => !stepsClocks || !NeedRightClocks.Contains(kind.Name)))
         {
             var random = SeededRandom.Stream(seed, $"step {kind.Name}");
-            var isCommon = kind.Name is "backup" or "split" or "merge" or "divergence" or "burst" or "release";
+            var isCommon = kind.Name is "backup" or "split" or "merge" or "divergence" or "damaged row" or "burst" or "release";
             var isDrawn = kind.Name == "clock step" ? stepsClocks : random.Chance(isCommon ? 0.6 : 0.3);
             var interval = TimeSpan.FromSeconds(isCommon ? random.Pick(6, 15) : random.Pick(8, 20, 40));
             var first = kind.Name == "slow start" ? TimeSpan.FromSeconds(1) : FirstAt + random.Around(interval);

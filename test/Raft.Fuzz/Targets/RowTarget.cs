@@ -1,0 +1,140 @@
+using Raft.Actors.Protocol;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Tables;
+using Raft.Actors.StateMachine.Typed;
+using Raft.Fuzz.Inputs;
+using Raft.Fuzz.Running;
+using Raft.Messages;
+
+namespace Raft.Fuzz.Targets;
+
+/// <summary>
+/// Fuzzes the transactions and snapshots of typed state machines. Each must round-trip or be rejected with its format's
+/// exception, and allocate in proportion to the input.
+/// </summary>
+internal sealed class RowTarget : IFuzzTarget
+{
+    private readonly List<byte[]> _transactions = [];
+    private readonly StoredRow[] _rows;
+
+    public RowTarget()
+    {
+        var machine = new Library();
+        var codec = TypedPayloads.CodecOf(machine.MessageTypes);
+        foreach (var title in new[] { "a", "b", "a", string.Empty })
+        {
+            var id = new TransactionId(1, _transactions.Count + 1);
+            var input = new TransactionInput(
+                id, codec.Encode(new Lend(title)), machine.Rows.Store, 1, 1, new SchemaLevel(0, "fuzz"), codec, int.MaxValue);
+            var transaction = new CommandRun(machine, input).Evaluate().ToRecord(id, id with { Counter = id.Counter - 1 });
+            Array.ForEach(transaction.Writes, write => machine.Rows.Apply(write));
+            _transactions.Add(TransactionFormat.Encode(transaction).Bytes.ToArray());
+        }
+
+        _rows = [.. machine.Rows.Store.TakeView()];
+    }
+
+    /// <inheritdoc />
+    public string Name => "rows";
+
+    /// <inheritdoc />
+    public Task TryAsync(Random random)
+    {
+        if (random.Next(2) == 0)
+        {
+            Try("transaction", Mutate(_transactions[random.Next(_transactions.Count)], random), RewriteTransaction);
+        }
+        else
+        {
+            Try("snapshot", random.Next(2) == 0 ? Mutate(ToSnapshot(_rows), random) : ForgeRow(random), RewriteSnapshot);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    /// <inheritdoc />
+    public Task CheckAsync() => Task.CompletedTask;
+
+    private static void Try(string kind, byte[] bytes, Func<byte[], byte[]?> rewrite)
+    {
+        byte[]? written = null;
+        try
+        {
+            AllocationLimit.Enforce(bytes.Length, kind, () => written = rewrite(bytes));
+        }
+        catch (Exception rejection) when (rejection is MalformedMessageException or InvalidDataException)
+        {
+            return;
+        }
+        catch (Exception unexpected) when (unexpected is not FuzzFindingException)
+        {
+            throw new FuzzFindingException($"{kind} {Convert.ToHexString(bytes)}: unexpected exception type", unexpected);
+        }
+
+        if (written is not null && !rewrite(written).AsSpan().SequenceEqual(written))
+        {
+            throw new FuzzFindingException($"{kind} {Convert.ToHexString(bytes)}: it changed in a round trip");
+        }
+    }
+
+    private static byte[]? RewriteTransaction(byte[] bytes)
+    {
+        var data = new EncodedPayload(PayloadFormat.Bytes, bytes);
+        _ = TransactionText.Of(data);
+        return TransactionFormat.Decode(data) is { } transaction ? TransactionFormat.Encode(transaction).Bytes.ToArray() : null;
+    }
+
+    private static byte[] RewriteSnapshot(byte[] bytes)
+    {
+        var rows = new AppliedRows();
+        using var restore = rows.BeginLoad();
+        restore.Add(bytes);
+        restore.Complete();
+
+        // A message or timer that no transaction can find by its key would be delivered or proposed forever.
+        var keys = rows.Outbox.Sequences.SelectMany(static messages => messages).Select(static one => EffectRows.MessageKey(one.Id))
+            .Concat(rows.Timers.ToArray().Select(static timer => EffectRows.TimerKey(timer.Name)));
+        return keys.All(key => rows.Store.Seek(key, SeekMode.At) is not null)
+            ? ToSnapshot(rows.Store.TakeView())
+            : throw new FuzzFindingException($"snapshot {Convert.ToHexString(bytes)}: a timer or a message has no row");
+    }
+
+    private static byte[] ToSnapshot(IEnumerable<StoredRow> rows)
+    {
+        using var snapshot = new RowSnapshot(rows);
+        return [.. snapshot.Blocks().SelectMany(static block => block.ToArray())];
+    }
+
+    private byte[] Mutate(ReadOnlyMemory<byte> bytes, Random random) =>
+        ByteMutator.Mutate(bytes.ToArray(), _transactions[random.Next(_transactions.Count)], random);
+
+    /// <summary>Changes a row and gives it matching checksums, so that the input reaches the decoders behind them.</summary>
+    private byte[] ForgeRow(Random random)
+    {
+        var rows = _rows.ToArray();
+        ref var row = ref rows[random.Next(rows.Length)];
+        row = random.Next(2) == 0
+            ? StoredRow.Of([.. Mutate(row.Key, random).Take(StoredRow.MaxKeyBytes)], row.Value.Span)
+            : StoredRow.Of(row.KeySpan, Mutate(row.Value, random));
+        return ToSnapshot(rows);
+    }
+
+    internal sealed record Lend(string Title) : ICommand<int>;
+
+    private sealed class Library : StateMachine<Table<string, Point>>
+    {
+        public Library()
+        {
+            Index(static books => books, "shelf", static place => place.X);
+            Command<Lend, int>((lend, context) =>
+            {
+                ArgumentException.ThrowIfNullOrEmpty(lend.Title);
+                State[lend.Title] = new Point(State.Count, 1);
+                context.Schedule(lend.Title, TimeSpan.FromDays(1), lend);
+                context.Send(lend, lend.Title);
+                return State.Count;
+            });
+        }
+    }
+}

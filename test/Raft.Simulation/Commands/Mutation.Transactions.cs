@@ -1,0 +1,61 @@
+namespace Raft.Simulation.Commands;
+
+/// <summary>The bugs in transactions and their rows (docs/internals/architecture.md, Transactions).</summary>
+internal sealed partial record Mutation
+{
+    private const string Evaluator = "StateMachine/Evaluating/Evaluator.cs";
+    private const string Applier = "StateMachine/Applying/EntryApplier.cs";
+
+    private static IEnumerable<Mutation> TransactionProtocol =>
+    [
+        ForTransactions("a barrier bypasses the evaluator", "Node/Leader/AdmissionController.cs",
+            "EntryKind.SkipEntry or EntryKind.StartCheck", "EntryKind.Barrier or EntryKind.SkipEntry or EntryKind.StartCheck",
+            needs: "burst"),
+        ForTransactions("a duplicate is evaluated", "StateMachine/Sessions/SessionForecast.cs",
+            "isDuplicate || ", string.Empty, needs: "burst"),
+        ForTransactions("a handler misses the pending writes", Evaluator,
+            "_pending.GetRows(target)", "target.Machine.Rows.Store"),
+        ForTransactions("a failure is not logged", "StateMachine/Typed/CommandRun.cs",
+            "Exception = cause, Failure = failure", "Exception = cause, Refusal = failure"),
+        ForTransactions("IDs are reused after a drain", Evaluator,
+            "_drainIndex = null;", "_drainIndex = null; _lastCounter = 0;", needs: "burst"),
+        ForTransactions("the predecessor is not checked", Applier,
+            "transaction?.Predecessor == state.Sessions.Head", "transaction is not null", needs: "burst"),
+        ForTransactions("an epoch keeps the head", "StateMachine/Sessions/SessionTable.cs",
+            "Head = TransactionId.OfEntry(entry.Index);", string.Empty, needs: "backup,restore"),
+        ForTransactions("a slot move keeps the head", Applier,
+            "state.Sessions.Head = TransactionId.OfEntry(entry.Index);", string.Empty, needs: "split,merge"),
+        ForTransactions("no drain at a term's start", Evaluator,
+            "_drainIndex = request.Round.After;", "_drainIndex = null;", needs: "burst,transfer"),
+        ForTransactions("no drain after a restore or a slot move", Evaluator,
+            "_mustDrain = route == CommandRoute.AppendAndDrain;", string.Empty, needs: "split,merge"),
+        ForTransactions("no drain after a rejection", Applier, "evaluator.Drain();", string.Empty, needs: "burst"),
+        ForTransactions("late output is appended after a transfer has begun", "Node/Leader/ProposalQueue.cs",
+            "Round++;", string.Empty, needs: "burst"),
+    ];
+
+    private static IEnumerable<Mutation> TransactionRows =>
+    [
+        ForTransactions("an unknown property is dropped", "StateMachine/Tables/RowType.cs",
+            "CodecAt(stage).Rewrite(value, old.Json.Span)", "CodecAt(stage).Write(value)", needs: "release"),
+        ForTransactions("a removed row keeps its index entries", "StateMachine/Tables/OpenTable.cs",
+            "Indexes.Update(key.Span, stored, after: null);", string.Empty),
+        ForTransactions("a new index counts as complete", "StateMachine/Tables/CatalogEntry.cs",
+            "CompleteIndexes.Intersect(target.CompleteIndexes)", "target.CompleteIndexes", needs: "release"),
+        ForTransactions("a unique index is not checked", "StateMachine/Tables/Transaction.cs",
+            "_tables[i].Indexes.RequireUnique();", string.Empty),
+        ForTransactions("no backfill after a restore or a release", "StateMachine/Typed/TypedStateMachine.Replica.cs",
+            "table.NeedsBackfill(Rows.Store, level)", "false", needs: "release"),
+        ForTransactions("a migration is not held back", "Node/Leader/CommandVersionGate.cs",
+            "state.Settings.StateMachineMaxVersion ?? supported", "supported"),
+        ForTransactions("a row's checksum is not verified", "StateMachine/Rows/MemoryRowStore.cs",
+            "return row?.Verify();", "return row;", needs: "damaged row"),
+        ForTransactions("a failed timer is not postponed", "StateMachine/Typed/CommandRun.cs",
+            "[EffectRows.ToRow(postponed)]", "[]"),
+        ForTransactions("a rewind starts no epoch", "StateMachine/Typed/AppliedRows.cs",
+            "epoch.Cause == EpochCause.Bootstrap", "epoch.Revision >= 0", needs: "backup,restore"),
+    ];
+
+    private static Mutation ForTransactions(string name, string file, string original, string replacement, string needs = "") =>
+        ForProduct($"transaction: {name}", file, original, replacement) with { Needs = $"typed,single,{needs}" };
+}
