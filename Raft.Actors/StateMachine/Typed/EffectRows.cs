@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using System.Text.Unicode;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Rows;
 
@@ -10,10 +11,13 @@ internal static class EffectRows
 {
     private const int PositionOffset = 1 + sizeof(long);
     private const int TimestampOffset = PositionOffset + sizeof(int);
+    private const int MessageKeyLength = TimestampOffset + sizeof(long);
 
     public static byte[] TimerKey(string name) => RowKeys.Named(RowKind.Timer, name);
 
-    public static string TimerNameOf(ReadOnlySpan<byte> key) => Encoding.UTF8.GetString(key[1..]);
+    public static string TimerNameOf(ReadOnlySpan<byte> key) => Utf8.IsValid(key[1..])
+        ? Encoding.UTF8.GetString(key[1..])
+        : throw new InvalidDataException("the name of a timer is not UTF-8");
 
     public static StoredRow ToRow(PendingTimer timer)
     {
@@ -42,7 +46,7 @@ internal static class EffectRows
     /// <summary>Returns a key that sorts in the order sent.</summary>
     public static byte[] MessageKey(OutboxId id)
     {
-        var key = new byte[TimestampOffset + sizeof(long)];
+        var key = new byte[MessageKeyLength];
         key[0] = (byte)RowKind.Outbox;
         BinaryPrimitives.WriteInt64BigEndian(key.AsSpan(1), id.Number);
         BinaryPrimitives.WriteInt32BigEndian(key.AsSpan(PositionOffset), id.Position);
@@ -50,10 +54,12 @@ internal static class EffectRows
         return key;
     }
 
-    public static OutboxId MessageIdOf(ReadOnlySpan<byte> key) => new(
-        BinaryPrimitives.ReadInt64BigEndian(key[1..]),
-        BinaryPrimitives.ReadInt32BigEndian(key[PositionOffset..]),
-        BinaryPrimitives.ReadInt64BigEndian(key[TimestampOffset..]));
+    public static OutboxId MessageIdOf(ReadOnlySpan<byte> key) => key.Length == MessageKeyLength
+        ? new OutboxId(
+            BinaryPrimitives.ReadInt64BigEndian(key[1..]),
+            BinaryPrimitives.ReadInt32BigEndian(key[PositionOffset..]),
+            BinaryPrimitives.ReadInt64BigEndian(key[TimestampOffset..]))
+        : throw new InvalidDataException($"the key of an outbox message has {key.Length} bytes, not {MessageKeyLength}");
 
     public static StoredRow ToRow(PendingMessage message)
     {
