@@ -198,6 +198,19 @@ internal sealed class AdmissionController(
         }
     }
 
+    /// <summary>
+    /// Appends an empty entry if the evaluator is silent although no handler runs, for example because its dispatcher is starved.
+    /// Otherwise no follower could get ahead, and this leader would never learn that it is blocked and must give way.
+    /// </summary>
+    public void ProbeIfEvaluationStalls()
+    {
+        var isStalled = state.Now - proposals.EvaluatingSince > state.Settings.MaxLag / 10;
+        if (isStalled && !machine.Busy.IsEvaluating && machine.LastApplied == state.Log.LastIndex)
+        {
+            state.Append(NewEntry(EntryKind.Barrier, EncodedPayload.None));
+        }
+    }
+
     /// <summary>A new leader needs a moment to raise the group's version, and a client would not wait for that.</summary>
     private RaftFailure MakeRetryableIfEarly(RaftFailure refusal) =>
         refusal is CommandNotSupported && state.Now - leadership.StartedAt < state.Settings.ElectionTimeout

@@ -360,6 +360,7 @@ internal sealed class LeaderRole
         {
             Reads.FailExpired();
             MaintainMembership();
+            Admission.ProbeIfEvaluationStalls();
             CompareApplied();
             TransferInitiator.OnTick();
             Checks.OnTick();

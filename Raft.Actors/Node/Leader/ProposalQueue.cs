@@ -69,6 +69,9 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     /// <summary>The number of commands that are accepted but not yet applied.</summary>
     public int InFlight => _evaluating.Count + _uncommitted.Count + _applying.Count;
 
+    /// <summary>When the oldest proposal that is being evaluated was admitted; null if there is none.</summary>
+    public TimeSpan? EvaluatingSince => _evaluating.TryPeek(out var oldest) ? oldest.Charge.Since : null;
+
     /// <summary>Increases whenever the proposals that are being evaluated are refused, which ends an evaluation round.</summary>
     public long Round { get; private set; }
 

@@ -32,6 +32,8 @@ internal sealed partial record Mutation
         ForTransactions("no drain after a rejection", Applier, "evaluator.Drain();", string.Empty, needs: "burst"),
         ForTransactions("late output is appended after a transfer has begun", "Node/Leader/ProposalQueue.cs",
             "Round++;", string.Empty, needs: "burst"),
+        ForTransactions("a leader with a blocked evaluator keeps leading", "Node/Leader/LeaderRole.cs",
+            "Admission.ProbeIfEvaluationStalls();", string.Empty),
     ];
 
     private static IEnumerable<Mutation> TransactionRows =>
