@@ -68,8 +68,8 @@ static int Usage()
           failover  time from kill -9 of the leader to the next commit, RaftAkka and DotNext, timeouts 150-300 ms and 1-2 s
                     [--times N] [--only PART-OF-NAME]
           lifecycle  pauses when a leader is killed or stopped, starts, memory, and moving a state, in turn with another build
-                     [--only kill,stop,client,entities,partitions,memory,growth,bulk,move,entity-backup] [--against DIRECTORY]
-                     [--turns N] [--size BYTES of the state that the last three move]
+                     [--only kill,stop,client,records,entities,partitions,memory,growth,bulk,move,entity-backup]
+                     [--against DIRECTORY] [--turns N] [--size BYTES of the state that the last three move]
           availability  pauses and elections with slow or blocked servers, and with reset, narrow or long links; 35 minutes
                      [--only restart,restart-replay,blocked,reset,reset-forwarded,burst,delay,kill,kill-proxied,pool-WAY]
                      [--against DIRECTORY] [--turns N]

@@ -38,7 +38,7 @@ internal sealed class SideCatalog(string hocon) : IDisposable
             },
             "sqlite" => Client("raft.storage.provider = sqlite"),
             "five" => Client(string.Empty, servers: 5),
-            "records" => Client($"{Booking.SettingsFor("json")}\nbenchmark.state-machine = typed"),
+            "records" => Client(Booking.TypedSettings),
             "actors" => Side.Ours(name, Servers, hocon, executable),
             "json" or "hyperion" => Side.Ours(name, Servers, $"{Booking.SettingsFor(kind)}\n{hocon}", executable),
             "group" or "slow-group" => Hosted(0, ClientPlacement.PartitionLeaders),

@@ -8,7 +8,7 @@ namespace Raft.Benchmarks.Lifecycle;
 internal static class LifecycleCommand
 {
     private static readonly string[] Names =
-        ["kill", "stop", "client", "entities", "partitions", "memory", "growth", "bulk", "move", "entity-backup"];
+        ["kill", "stop", "client", "records", "entities", "partitions", "memory", "growth", "bulk", "move", "entity-backup"];
 
     public static Task<int> RunAsync(string[] arguments) => Experiments.RunAsync("lifecycle", arguments, Names, 20, Create);
 

@@ -1,21 +1,24 @@
 using System.Diagnostics;
 using Raft.Benchmarks.Entities;
 using Raft.Benchmarks.Failover;
+using Raft.Benchmarks.Load;
 using Raft.Benchmarks.Partitioned;
 using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Lifecycle;
 
-/// <summary>The pause after a leader is killed, for a <c>RaftClient</c>, for an entity, or for 16 quiescent partitions.</summary>
+/// <summary>The pause after a leader is killed, for a client of bytes or records, an entity, or 16 quiescent partitions.</summary>
 internal sealed class NodeFailover(string kind, string directory, string executable) : IExperiment
 {
     private const int Partitions = 16;
+    private const string UsesClient = "benchmark.probe-client-timeout = 10s";
 
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
 
     private readonly ProcessGroup _group = kind switch
     {
-        "client" => new NodeGroup(directory, 3, "benchmark.probe-client-timeout = 10s", executable),
+        "client" => new NodeGroup(directory, 3, UsesClient, executable),
+        "records" => new NodeGroup(directory, 3, $"{UsesClient}\n{Booking.TypedSettings}", executable),
         "entities" => new EntityProcesses(directory, string.Empty, executable: executable),
         _ => new PartitionProcesses(directory, 3, Partitions, string.Empty, executable: executable),
     };

@@ -44,7 +44,7 @@ internal sealed class BenchmarkNode
         _isKeyValue = isKeyValue;
         var timeout = system.Settings.Config.GetTimeSpan("benchmark.probe-client-timeout", TimeSpan.Zero);
         _probe = new CommitProbe(timeout > TimeSpan.Zero
-            ? command => TryAsync(Client.ApplyAsync(command, timeout))
+            ? command => TryAsync(Client.ApplyAsync(sendsObjects ? Booking.Sample : (object)command, timeout))
             : async command => await _raft.Ask<object>(new Apply(command), ProbeTimeout) is Applied);
     }
 
