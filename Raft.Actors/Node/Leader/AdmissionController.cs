@@ -134,7 +134,7 @@ internal sealed class AdmissionController(
         }
         else
         {
-            Refuse(proposal.Client, new Overloaded(proposals.InFlight, proposals.RetryAfter(state.Now)));
+            Refuse(proposal.Client, CreateOverloaded());
         }
     }
 
@@ -182,6 +182,13 @@ internal sealed class AdmissionController(
             {
                 Refuse(proposal.Client, MakeRetryableIfEarly(refusal));
             }
+            else if (transaction is not null && FindLackOfRoom(proposal) is { } full)
+            {
+                // The later handlers have seen this transaction's writes.
+                Refuse(proposal.Client, full);
+                proposals.TakeEvaluating().ForEach(client => Refuse(client, CreateOverloaded()));
+                return;
+            }
             else if (transaction is { } data)
             {
                 Append(proposal with { Kind = EntryKind.Transaction, Data = data, Decoded = null }, admittedAt);
@@ -210,6 +217,11 @@ internal sealed class AdmissionController(
             state.Append(NewEntry(EntryKind.Barrier, EncodedPayload.None));
         }
     }
+
+    /// <summary>Checks the log and the disks again, because thousands of small commands may each write a megabyte.</summary>
+    private RaftFailure? FindLackOfRoom(Proposal proposal) => state.IsLogFull ? CreateOverloaded() : disks.GetRejection(proposal);
+
+    private Overloaded CreateOverloaded() => new(proposals.InFlight, proposals.RetryAfter(state.Now));
 
     /// <summary>A new leader needs a moment to raise the group's version, and a client would not wait for that.</summary>
     private RaftFailure MakeRetryableIfEarly(RaftFailure refusal) =>

@@ -114,6 +114,19 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
         UpdatePendingMetric();
     }
 
+    /// <summary>Removes all proposals that are being evaluated, which ends their round, and returns their clients.</summary>
+    public List<IActorRef> TakeEvaluating()
+    {
+        Round++;
+        var clients = new List<IActorRef>();
+        while (_evaluating.Count > 0)
+        {
+            clients.Add(EndEvaluation().Proposal.Client);
+        }
+
+        return clients;
+    }
+
     /// <summary>Removes the oldest proposal that is being evaluated, and returns it with the time of its admission.</summary>
     public (Proposal Proposal, TimeSpan Since) EndEvaluation()
     {
@@ -216,13 +229,7 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     /// </summary>
     public IReadOnlyList<IActorRef> TakeWaiting()
     {
-        var clients = new List<IActorRef>();
-        Round++;
-        while (_evaluating.Count > 0)
-        {
-            clients.Add(EndEvaluation().Proposal.Client);
-        }
-
+        var clients = TakeEvaluating();
         while (_roundRobin.First is { } turn)
         {
             clients.Add(turn.Value.Waiting.First!.Value.Proposal.Client);

@@ -108,6 +108,26 @@ public sealed class TransactionTests
     }
 
     [Fact]
+    public void Small_commands_with_large_writes_stop_at_the_limit_of_the_log()
+    {
+        var group = new ScriptedGroup(3, static () => new Depot(), ScriptedGroup.With(static settings => settings with
+        {
+            Snapshots = settings.Snapshots with { MaxLogBytes = 1 << 20, ThresholdBytes = 1 << 18, TrailingBytes = 0 },
+        }));
+        var write = new Apply(Scripts.Command<Depot>(static (depot, _) =>
+        {
+            depot.Data.Notes["large"] = $"{++depot.Data.Total}".PadRight(1 << 18);
+            return null;
+        }));
+
+        var applied = group.AskTogether([.. Enumerable.Repeat(write, 40)]).OfType<Applied>().Count();
+        group.Advance(seconds: 10);
+
+        Assert.InRange(applied, 1, 8);
+        Assert.Equal($"{applied + 1}", ResultOf(group.Ask(new Apply(Increment))));
+    }
+
+    [Fact]
     public void Leader_with_a_damaged_row_decides_nothing_even_if_the_handler_catches_that()
     {
         var group = new ScriptedGroup(3, static () => new Depot());
