@@ -17,10 +17,6 @@ namespace Raft;
 /// </example>
 internal static class JsonSnapshot
 {
-    /// <summary>The number of calls to <see cref="Of"/> on this thread, which shows whether another snapshot wraps one.</summary>
-    [field: ThreadStatic]
-    internal static int CapturesOnThisThread { get; private set; }
-
     /// <summary>Serializes and verifies the state at once, so that later commands may modify it.</summary>
     /// <typeparam name="TState">The type of the state.</typeparam>
     /// <param name="state">The state, which must be read back from JSON as it was written.</param>
@@ -34,7 +30,6 @@ internal static class JsonSnapshot
     public static IStateMachineSnapshot Of<TState>(TState state)
         where TState : notnull
     {
-        CapturesOnThisThread++;
         try
         {
             var shape = JsonShape.Of<TState>();
@@ -43,16 +38,10 @@ internal static class JsonSnapshot
                 ? throw new RoundTripException($"'{lost}' is written, but unknown when it is read; supply a converter")
                 : new View<TState>(json);
         }
-        catch (RoundTripException cause)
+        catch (Exception cause) when (cause is RoundTripException or NotSupportedException or InvalidOperationException)
         {
-            throw Refuse(cause);
+            throw new NotSupportedException($"the state cannot be stored: {cause.Message}", cause);
         }
-        catch (Exception cause) when (cause is NotSupportedException or InvalidOperationException)
-        {
-            throw Refuse(new RoundTripException(cause.Message, cause));
-        }
-
-        static NotSupportedException Refuse(RoundTripException cause) => new(cause.StateMessage, cause);
     }
 
     /// <summary>
