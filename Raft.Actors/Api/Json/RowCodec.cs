@@ -116,7 +116,7 @@ internal sealed class RowCodec
     {
         var verified = _contract.Verify(value, _type, json).Json;
         return JsonUsage.FindUnreadable(verified, Shape) is { } reason
-            ? throw new RoundTripException($"'{_type.Name}' cannot be stored: {reason}; declare it, or supply a converter")
+            ? throw new RoundTripException($"'{_type.Name}' cannot be read back: {reason}; declare it, or supply a converter")
             : verified;
     }
 }
