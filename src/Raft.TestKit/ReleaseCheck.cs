@@ -102,8 +102,8 @@ public sealed class ReleaseCheck(string file)
     }
 
     /// <summary>
-    /// Checks that this release of a <see cref="StateMachine{TState}"/> reads, migrates and indexes all rows, and reads all timers
-    /// and outbox messages, that another release has recorded.
+    /// Checks that this release of a <see cref="StateMachine{TState}"/> reads, migrates and indexes all rows, and reads all
+    /// timers and outbox messages, that another release has recorded.
     /// </summary>
     /// <param name="factory">Creates an empty state machine.</param>
     /// <param name="commands">

@@ -37,8 +37,8 @@ internal sealed class SerialExecution(Action<CheckFailure> report) : ITransactio
 
     public void OnApplying(TypedStateMachine machine, TransactionRecord transaction) => Check(() =>
     {
-        var differences = _evaluations.GetValueOrDefault(transaction.Id)?.ConvertAll(reads => reads.FindChange(machine.Rows.Store))
-            ?? ["no handler was run for it"];
+        var evaluations = _evaluations.GetValueOrDefault(transaction.Id);
+        var differences = evaluations?.ConvertAll(reads => reads.FindChange(machine.Rows.Store)) ?? ["no handler was run for it"];
         return differences.Contains(null)
             ? null
             : new("its transactions are not serial", $"At {transaction.Name}", [differences[^1]!], CheckFailure.LibraryBug);

@@ -111,11 +111,11 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
         switch (sample.Kind)
         {
             case RowKind.Root:
-                return machine.Schema.Root is { } root ? ReadRow(sample, root, []) : "the state has become a table; keep its class";
+                return machine.Schema.Root is { } root ? ReadRow(sample, root, []) : "the state is now a table; keep its class";
             case RowKind.Timer:
                 var timer = new PendingTimer(default, "recorded", Due: 0, IsWallClock: false, sample.ToPayload());
                 var command = machine.Handlers.DecodeTimerCommand(timer);
-                return machine.Handlers.FindCommand(command) is null ? machine.Handlers.DescribeMissing("command", command) : null;
+                return ((ICommandFilter)machine).GetRejection(command, extensions: []);
             case RowKind.Outbox:
                 _messages.DecodeResult(sample.ToPayload());
                 return null;

@@ -6,7 +6,7 @@ using Raft.TestKit.Checking;
 
 namespace Raft.TestKit.Transactions;
 
-/// <summary>Recomputes a state's counts and indexes from its rows. No hash finds a wrong one, because all replicas have it.</summary>
+/// <summary>Recomputes a state's counts and indexes from its rows. No hash finds a wrong one: all replicas have it.</summary>
 internal static class TableAudit
 {
     private const string Rule = "an index or a count does not match its rows";
@@ -48,7 +48,7 @@ internal static class TableAudit
             .FirstOrDefault();
     }
 
-    /// <summary>Compares the entries with the index keys that the rows list. That holds for the indexes of all releases.</summary>
+    /// <summary>Compares the entries with the index keys that the rows list. That needs no release's code.</summary>
     private static string? FindWrongEntry(ILookup<RowKind, StoredRow> rows)
     {
         var entries = rows[RowKind.Index].ToDictionary(static entry => Convert.ToHexString(entry.KeySpan));
@@ -69,7 +69,9 @@ internal static class TableAudit
     /// <summary>Runs the functions of this release's indexes, if the catalog calls them complete.</summary>
     private static IEnumerable<string> FindWrongValues(IRowReader store, TableDefinition table)
     {
-        var complete = store.Seek(table.CatalogKey, SeekMode.At) is { } entry ? CatalogEntry.Decode(entry.Value).CompleteIndexes : [];
+        var complete = store.Seek(table.CatalogKey, SeekMode.At) is { } entry
+            ? CatalogEntry.Decode(entry.Value).CompleteIndexes
+            : [];
         var indexes = table.Indexes.FindAll(index => complete.Contains(index.Id));
         foreach (var row in indexes.Count == 0 ? [] : KeyRange.All.Read(store, table.Prefix))
         {

@@ -18,7 +18,9 @@ internal sealed class TransactionRules(TypedService service)
     // Far more than the clients, timers and outbox have in flight at once.
     private const int MaxRejectionsInARow = 100;
 
-    private static readonly string[] InjectedFailures = [typeof(ArithmeticException).FullName!, typeof(ConstraintException).FullName!];
+    private static readonly string[] InjectedFailures =
+        [typeof(ArithmeticException).FullName!, typeof(ConstraintException).FullName!];
+
     private static readonly byte[] FolderPrefix = RowKeys.TablePrefix(TypedService.FolderTable);
 
     private readonly Dictionary<int, SerialExecution> _serialByPartition = [];
@@ -59,7 +61,8 @@ internal sealed class TransactionRules(TypedService service)
 
     private void CheckChain(Replica replica, TypedStateMachine machine, TransactionRecord transaction)
     {
-        var (id, predecessor) = (transaction.Id, transaction.Predecessor);
+        var id = transaction.Id;
+        var predecessor = transaction.Predecessor;
         Require(id.Term != predecessor.Term || id.Counter > predecessor.Counter, "a leader has reused a transaction ID");
         if (_lastApplied.TryGetValue(replica, out var last) && last.Head == predecessor)
         {
@@ -117,7 +120,8 @@ internal sealed class TransactionRules(TypedService service)
                 Cluster.Coverage.Add(isMigrated ? "migrated row written" : "property carried over");
             }
         }
-        else if (RowKeys.KindOf(key) == RowKind.Timer && EffectRows.ReadTimer(StoredRow.Of(key, value.Span)).LastFailure is { } last)
+        else if (RowKeys.KindOf(key) == RowKind.Timer
+            && EffectRows.ReadTimer(StoredRow.Of(key, value.Span)).LastFailure is { } last)
         {
             Inspect(last, "timer failed");
         }

@@ -11,7 +11,7 @@ internal static class TypedSteps
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan DamageTime = TimeSpan.FromSeconds(8);
 
-    /// <summary>Restarts the servers in turn with the next release, or with the previous one unless a migration forbids it.</summary>
+    /// <summary>Restarts the servers in turn with the next release, or with the previous one until the migration.</summary>
     public static async Task ReleaseAsync(StepRun run)
     {
         if (FindService(run) is not { Release: < TypedService.MigratingRelease } service
@@ -63,7 +63,8 @@ internal static class TypedSteps
     public static async Task SendBurstAsync(StepRun run)
     {
         if (PickTarget(run) is not var (service, key, leader)
-            || await AskAsync(leader, new RegisterSession()) is not SessionRegistered { SessionId: var session } || service.IsClosed)
+            || await AskAsync(leader, new RegisterSession()) is not SessionRegistered { SessionId: var session }
+            || service.IsClosed)
         {
             return;
         }
@@ -83,9 +84,9 @@ internal static class TypedSteps
         await run.Cluster.DelayAsync(TimeSpan.FromMilliseconds(run.Random.Next(20)));
         calls.Add(Append(session: null, isRepeated: false));
         await Task.WhenAll(calls);
-        if ((await first, await barrier) is (Applied command, Applied later) && later.Index < command.Index)
+        if ((await first, await barrier) is (Applied earlier, Applied later) && later.Index < earlier.Index)
         {
-            run.Cluster.Report($"a barrier overtook a command; {later.Index} before {command.Index} in {leader.Group.Name}");
+            run.Cluster.Report($"a barrier overtook a command; {later.Index} before {earlier.Index} in {leader.Group.Name}");
         }
 
         async Task<object?> Append(CommandSession? session, bool isRepeated)
@@ -93,7 +94,8 @@ internal static class TypedSteps
             object? response = null;
             await run.Cluster.TryAsync(service.AppendAsync(key, async write =>
             {
-                var apply = new Apply(new AppendWrite(key.Name, write)) { Session = session, Extensions = service.ExtensionsOf(key) };
+                var command = new AppendWrite(key.Name, write);
+                var apply = new Apply(command) { Session = session, Extensions = service.ExtensionsOf(key) };
                 var responses = await Task.WhenAll(Enumerable.Range(0, isRepeated ? 2 : 1).Select(_ => AskAsync(leader, apply)));
                 response = responses[0];
                 return ToReceipt(response, isRepeated);
