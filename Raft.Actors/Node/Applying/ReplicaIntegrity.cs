@@ -1,4 +1,3 @@
-using Akka.Event;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Messages;

@@ -16,7 +16,7 @@ namespace Raft;
 /// CockroachDB. So an exception fails only that command, a handler may use clocks and random values, and a new release never
 /// changes the past. A handler may run without being committed, so reach the outside world through the outbox.
 /// <para>Only <see cref="State"/> is stored. A class with another field that can change is refused, unless that field is marked
-/// <see cref="NonSerializedAttribute"/>.</para>
+/// <see cref="NotStoredAttribute"/>.</para>
 /// </remarks>
 /// <example>
 /// <code>

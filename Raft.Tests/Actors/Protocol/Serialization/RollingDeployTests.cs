@@ -21,7 +21,7 @@ public sealed class RollingDeployTests
         ("Order.Options", static order => order with { Options = new() { Channels = [] } }),
         ("Line.Count", static order => order with { Lines = [new("nail"), new("screw", 0)] }),
         ("Line.Count", static order => order with { Parcels = new() { [Speed.Fast] = new("box", 2) } }),
-        ("Card.Holder", static order => order with { Payment = new Card("42", string.Empty) }),
+        ("Card.Holder", static order => order with { Payment = new After.Card("42", string.Empty) }),
         ("Speed = 2", static order => order with { Speed = Speed.Overnight }),
         ("Speed = 2", static order => order with { Parcels = new() { [Speed.Overnight] = new("box") } }),
         ("Extras = 2", static order => order with { Extras = Extras.Wrapped | Extras.Insured }),
