@@ -1,4 +1,5 @@
 using Raft.TestKit;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.TestKit;
 

@@ -1,6 +1,7 @@
 using Raft.Hosting;
 using Raft.Persistence.Client;
 using Raft.Tests.Actors.Protocol.Serialization;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Client;
 

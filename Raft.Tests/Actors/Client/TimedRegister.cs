@@ -1,3 +1,5 @@
+using Raft.Tests.Infrastructure;
+
 namespace Raft.Tests.Actors.Client;
 
 /// <summary>A watchable register. A write returns the previous value.</summary>

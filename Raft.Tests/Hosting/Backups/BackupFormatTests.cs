@@ -9,6 +9,7 @@ using Raft.Backups;
 using Raft.Partitions.Messages;
 using Raft.Partitions.StateMachine;
 using Raft.Tests.Hosting.Partitions;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting.Backups;
 

@@ -1,3 +1,5 @@
+using Raft.Tests.Infrastructure;
+
 namespace Raft.Tests.Hosting.Partitions;
 
 /// <summary>

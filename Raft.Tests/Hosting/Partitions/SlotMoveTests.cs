@@ -4,6 +4,7 @@ using Raft.Partitions;
 using Raft.Partitions.Messages;
 using Raft.Partitions.StateMachine;
 using Raft.Tests.Actors.StateMachine.Integrity;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting.Partitions;
 

@@ -1,4 +1,5 @@
 using Raft.TestKit.World;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting.Partitions;
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes.Shop;
 

@@ -120,8 +120,8 @@ internal static class ApplicationNode
             return null;
         }
 
-        public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(0);
+        public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(static stream => stream.WriteByte(0));
 
-        public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<int>(static _ => { });
+        public IStateMachineRestore BeginRestore() => StreamRestore.Of(static stream => stream.ReadByte(), static _ => { });
     }
 }

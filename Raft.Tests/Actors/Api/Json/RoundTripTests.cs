@@ -11,6 +11,7 @@ using Raft.Collections.Client;
 using Raft.Tests.Actors.Api.Json;
 using Raft.Tests.Actors.Api.Json.Generated;
 using Raft.Tests.Actors.StateMachine.Integrity;
+using Raft.Tests.Infrastructure;
 
 [assembly: PayloadConverter(typeof(EndPointConverter))]
 

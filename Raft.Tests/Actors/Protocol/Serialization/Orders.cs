@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Protocol.Serialization;
 

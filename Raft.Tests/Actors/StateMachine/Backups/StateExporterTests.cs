@@ -1,4 +1,5 @@
 using Raft.Actors.StateMachine.Backups;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Backups;
 

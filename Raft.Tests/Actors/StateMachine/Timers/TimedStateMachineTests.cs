@@ -1,6 +1,7 @@
 using Raft.Locks;
 using Raft.Locks.Messages;
 using Raft.TestKit;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Timers;
 

@@ -1,20 +1,9 @@
 using System.Text.Json;
 using Raft.Actors.Api.Json;
 
-namespace Raft;
+namespace Raft.Tests.Infrastructure;
 
-/// <summary>Creates and restores JSON snapshots of a <b>small</b> state that consists of one object.</summary>
-/// <remarks>
-/// The same compatibility rules apply as for commands: a later release may add and remove properties
-/// (docs/guide/serialization.md, Evolving commands and state).
-/// </remarks>
-/// <example>
-/// In a state machine:
-/// <code>
-/// public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(_state);
-/// public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore&lt;State&gt;(state => _state = state);
-/// </code>
-/// </example>
+/// <summary>The snapshots of the tests' low-level state machines, whose state is one small object.</summary>
 internal static class JsonSnapshot
 {
     /// <summary>Serializes and verifies the state at once, so that later commands may modify it.</summary>
