@@ -16,8 +16,9 @@ internal sealed class SnapshotCoordinator(
     NodeState state, NodeEffects effects, StateMachineProxy machine, RetainedSnapshots retained,
     ObservationPublisher observations, EarlySnapshotLimiter? limiter = null)
 {
-    // While the disk is low, snapshots are at least this far apart, and take at most about a tenth of the time.
     private const string UpToDate = "nothing is new since the last one";
+
+    // While the disk is low, snapshots are at least this far apart, and take at most about a tenth of the time.
     private const int EarlySnapshotPauseFactor = 10;
     private static readonly TimeSpan MinEarlySnapshotPause = TimeSpan.FromSeconds(2);
 
@@ -112,7 +113,9 @@ internal sealed class SnapshotCoordinator(
     /// <summary>Handles a client's request to take a snapshot.</summary>
     public void OnTakeSnapshot()
     {
-        if (GetRejection() is { } reason)
+        // The client may already have the result of a dispatched entry. The view is taken after all of them.
+        var hasUnreportedEntries = machine.LastDispatched > retained.NewestIndex;
+        if (GetRejection() is { } reason && !(reason == UpToDate && hasUnreportedEntries))
         {
             effects.Reply(new SnapshotNotTaken(reason) { IsRedundant = reason == UpToDate });
             return;

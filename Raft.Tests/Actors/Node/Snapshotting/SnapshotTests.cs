@@ -37,6 +37,24 @@ public sealed class SnapshotTests(ITestOutputHelper output) : SnapshotTest(outpu
             "no snapshot was taken: nothing is new since the last one", Assert.IsType<SnapshotNotTaken>(refused).Message);
     }
 
+    /// <summary>A client gets its result before the node learns that the command is applied, and may ask at once.</summary>
+    [Fact]
+    public async Task Requested_snapshot_includes_a_command_whose_application_is_not_reported_yet()
+    {
+        StartGroup(1);
+        await ApplyMany(await Leader(), 3);
+        var previous = await TakeSnapshot(this[1]);
+        MachineOf(this[1]).Suspend();
+        Send(this[1], "new");
+        await Eventually(async () => Assert.True((await StatusOf(this[1])).CommitIndex > previous.Index));
+
+        var request = Send(this[1], "snapshot", new TakeSnapshot());
+        await StatusOf(this[1]);
+        MachineOf(this[1]).Resume();
+
+        Assert.Equal(previous.Index + 1, Assert.IsType<SnapshotTaken>(await ResponseTo(request)).Index);
+    }
+
     [Fact]
     public async Task Snapshot_is_taken_automatically_at_the_entry_or_byte_threshold()
     {
