@@ -21,7 +21,10 @@ internal static class EarlyCompilation
         [(TimeSpan.FromSeconds(1), FindLeaderTypes), (TimeSpan.FromSeconds(5), FindOtherTypes)];
 
     private static readonly string[] LeaderNamespaces =
-        ["Raft.Actors.Node.Elections", "Raft.Actors.Node.Leader", "Raft.Actors.Replication"];
+    [
+        "Raft.Actors.Node.Elections", "Raft.Actors.Node.Leader", "Raft.Actors.Replication",
+        "Raft.Actors.StateMachine.Evaluating", "Raft.Actors.StateMachine.Typed", "Raft.Actors.StateMachine.Tables",
+    ];
 
     private static readonly string[] OtherNamespaces =
     [

@@ -7,7 +7,9 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Lifecycle;
 
-/// <summary>The pause after a leader is killed, for a client of bytes or records, an entity, or 16 quiescent partitions.</summary>
+/// <summary>
+/// The pause after a leader is killed, for a client of bytes or records, an entity, or 16 quiescent partitions.
+/// </summary>
 internal sealed class NodeFailover(string kind, string directory, string executable) : IExperiment
 {
     private const int Partitions = 16;
