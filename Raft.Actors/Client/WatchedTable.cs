@@ -2,6 +2,7 @@ using Raft.Actors.Api.Json;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Keys;
 using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Tables;
 
 namespace Raft.Actors.Client;
 
@@ -11,6 +12,7 @@ internal sealed class WatchedTable<TKey, TRow>
     private readonly KeyCodec _keys = KeyCodec.Of(typeof(TKey));
     private readonly RowCodec _rows = RowCodec.Of(typeof(TRow));
     private readonly string _name;
+    private readonly int _version;
 
     /// <summary>Checks the watcher's table, because a watch on a misspelled name would simply stay silent.</summary>
     /// <param name="name">The table's name.</param>
@@ -19,7 +21,7 @@ internal sealed class WatchedTable<TKey, TRow>
     public WatchedTable(string name, object? declared)
     {
         var tables = EffectFormat.ReadTables(declared) ?? [];
-        if (tables.Find(table => table.Name == name).KeyLayout is not { } layout)
+        if (tables.Find(table => table.Name == name) is not var (_, layout, version))
         {
             var known = tables.Count == 0 ? "none" : string.Join(", ", tables.Select(static table => $"'{table.Name}'"));
             throw new RaftRequestException(new InvalidRequest($"the state has no table '{name}' to watch; it has {known}"));
@@ -31,6 +33,7 @@ internal sealed class WatchedTable<TKey, TRow>
         }
 
         _name = name;
+        _version = version;
         Prefix = RowKeys.TablePrefix(name);
     }
 
@@ -50,10 +53,17 @@ internal sealed class WatchedTable<TKey, TRow>
 
     private Change<TKey, TRow> Decode(KeyChange change)
     {
+        RowValue? stored = change.Value is { } bytes ? RowValue.Decode(bytes) : null;
+        if (stored is { Version: var version } && version != _version)
+        {
+            // The watch has moved to a server whose release has another migration, so the row would be misread.
+            throw new RaftRequestException(new ChangesCompacted(change.Index));
+        }
+
         try
         {
             var key = (TKey)_keys.Decode(change.Key.Span[Prefix.Length..]);
-            var row = change.Value is { } json ? (TRow)_rows.Read(json.Span) : default;
+            var row = stored?.Json is { } json ? (TRow)_rows.Read(json.Span) : default;
             return new Change<TKey, TRow>(key, row, IsRemoved: change.Value is null, change.Index);
         }
         catch (Exception cause)

@@ -110,6 +110,19 @@ internal sealed class RowCodec
     /// <summary>Returns a property that holds data although this release lacks it, as <c>Type.Name</c>, or null.</summary>
     public string? FindUnknown(ReadOnlySpan<byte> stored) => JsonUsage.FindLost(stored, Shape)?.ToString();
 
+    /// <summary>Returns all properties that <see cref="FindUnknown"/> could return. It is much slower.</summary>
+    public IEnumerable<JsonMember> ListUnknown(ReadOnlySpan<byte> stored) =>
+        RowNode.Parse(stored, Shape, _contract).SelfAndDescendants().SelectMany(CarryOver.ListUnknown);
+
+    /// <summary>Counts a row's objects of an unknown property's type, by whether that property holds data in them.</summary>
+    public (int With, int Without) CountOwners(ReadOnlySpan<byte> stored, JsonMember unknown)
+    {
+        var nodes = RowNode.Parse(stored, Shape, _contract).SelfAndDescendants();
+        var owners = nodes.Where(node => node.Json is not null && node.Shape.Type == unknown.Owner).ToList();
+        var with = owners.Count(owner => CarryOver.ListUnknown(owner).Contains(unknown));
+        return (with, owners.Count - with);
+    }
+
     private static RowCodec Create((Type Type, bool IsRoot) key) => new(key.Type, key.IsRoot);
 
     private byte[] Verify(object value, byte[] json)

@@ -9,6 +9,9 @@ internal readonly record struct TimerId(long Number, int Position);
 /// <summary>What an operator sees of an outbox message. The content is omitted, because it may be confidential.</summary>
 internal sealed record OutboxListEntry(OutboxId Id, string Key, string Type);
 
+/// <summary>What a watcher must know of a table: its name, the layout of its keys, and its last migration.</summary>
+internal sealed record TableListEntry(string Name, string KeyLayout, int Version);
+
 /// <summary>
 /// Encodes the library's own commands and queries for timers, the outbox and tables. They are bytes, whereas all commands of a
 /// typed state machine are objects, so the two cannot be confused.
@@ -30,7 +33,7 @@ internal static class EffectFormat
     /// <summary>The query for the first message of each ordering key.</summary>
     public static ReadOnlyMemory<byte> ListQuery { get; } = new[] { ListMessagesTag };
 
-    /// <summary>The query for the names of the tables, and the layouts of their keys.</summary>
+    /// <summary>The query for the tables that a server declares.</summary>
     public static ReadOnlyMemory<byte> TablesQuery { get; } = new[] { ListTablesTag };
 
     public static bool IsTablesQuery(object query) => query is ReadOnlyMemory<byte> { Span: [ListTablesTag] };
@@ -67,16 +70,17 @@ internal static class EffectFormat
 
     public static string? ReadUpkeep(ReadOnlyMemory<byte> bytes) => TryRead(UpkeepTag, bytes, ReadString);
 
-    public static ReadOnlyMemory<byte> WriteTables(IReadOnlyCollection<(string Name, string KeyLayout)> tables) =>
+    public static ReadOnlyMemory<byte> WriteTables(IReadOnlyCollection<TableListEntry> tables) =>
         Write(ListTablesTag, writer => WriteAll(writer, tables, static (writer, table) =>
         {
             WriteString(writer, table.Name);
             WriteString(writer, table.KeyLayout);
+            writer.Write7BitEncodedInt(table.Version);
         }));
 
     /// <summary>Reads the result of <see cref="TablesQuery"/>; null if it came from a state machine without tables.</summary>
-    public static List<(string Name, string KeyLayout)>? ReadTables(object? result) => result is ReadOnlyMemory<byte> bytes
-        ? TryRead(ListTablesTag, bytes, static reader => ReadAll(reader, static one => (ReadString(one), ReadString(one))))
+    public static List<TableListEntry>? ReadTables(object? result) => result is ReadOnlyMemory<byte> bytes
+        ? TryRead(ListTablesTag, bytes, static reader => ReadAll(reader, ReadTable))
         : null;
 
     public static byte[] WriteRemoval(IReadOnlyCollection<OutboxId> ids) =>
@@ -150,6 +154,9 @@ internal static class EffectFormat
 
         return items;
     }
+
+    private static TableListEntry ReadTable(BinaryReader reader) =>
+        new(ReadString(reader), ReadString(reader), reader.Read7BitEncodedInt());
 
     private static OutboxListEntry ReadListEntry(BinaryReader reader) =>
         new(ReadOutboxId(reader), ReadString(reader), ReadString(reader));

@@ -109,6 +109,13 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         return (disk.AvailableFreeSpace, disk.TotalSize);
     }
 
+    /// <summary>Describes the rows of a typed state machine if they have nearly reached their quota; otherwise null.</summary>
+    public string? FindFullTables() => Extension?.MetricsOf(group)
+        .Select(static replica => replica.Quota)
+        .Where(static level => level is { IsOfRows: true, Utilization: >= 0.9 })
+        .Select(static level => $"the tables use {100 * level!.Utilization:0}% of raft.transactions.quota")
+        .FirstOrDefault();
+
     private string? FindProblem(HealthCheckKind kind, object response) => (kind, response) switch
     {
         (HealthCheckKind.Live, _) => HealthRules.FindLivenessProblem(response),

@@ -143,9 +143,10 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
 
         var (run, slot) = _running!.Value;
         faults.OnAbandoned(run.Name, watch);
-        Complete(slot, run.Abandon(new TimeoutException(
+        var cause = new TimeoutException(
             $"the handler did not return within {limit.TotalSeconds:0.###} s (raft.transactions.timeout); let it wait for "
-            + "nothing, and split long work into several commands")));
+            + "nothing, and split long work into several commands");
+        Complete(slot, run.Abandon(cause, hasHung: true));
     }
 
     /// <summary>Runs on the handlers' thread, so it must not use the actor's context.</summary>
@@ -199,9 +200,10 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
     {
         if (faults.HasHungTooOften(run.Name))
         {
-            Complete(slot, run.Abandon(new TimeoutException(
+            var cause = new TimeoutException(
                 $"the handler was not run, because {HandlerFaults.MaxHangingPerType} earlier ones of this command still hang; "
-                + "fix it, and restart the server")));
+                + "fix it, and restart the server");
+            Complete(slot, run.Abandon(cause, hasHung: false));
             return true;
         }
 
@@ -241,6 +243,7 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
         return new(CurrentId, proposal.Data, rows, timestamp, logTime + target.TimeOffset, state.Level, replica.Codec, maxBytes)
         {
             Decoded = proposal.Decoded,
+            Clock = _clock,
             Quota = state.Quota.GetLevel(_pending.Growth),
             FullOutbox = state.FullOutbox,
         };

@@ -264,7 +264,8 @@ internal sealed class OutboxRelay(
         progress.Cancellation = null;
         if (ended.Failure is { } failure)
         {
-            BackOff(progress, $"{failure.GetType().Name}: {failure.Message}", failure);
+            var cause = Exceptions.MakeReadable(failure);
+            BackOff(progress, $"{cause.GetType().Name}: {cause.Message}", cause);
             return;
         }
 

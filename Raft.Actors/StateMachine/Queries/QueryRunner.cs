@@ -1,4 +1,5 @@
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Tables;
@@ -40,7 +41,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             }
         }
 
-        return new StateMachineFailed(0, exception.Message, Outcome.NotDone);
+        return new StateMachineFailed(0, Exceptions.MakeReadable(exception).Message, Outcome.NotDone);
     }
 
     public void RetryIfApplied()

@@ -10,23 +10,25 @@ namespace Raft.Actors.StateMachine.Tables;
 internal sealed partial class IndexDefinition
 {
     private readonly Func<object, object?> _keyOf;
+    private readonly Lazy<ulong> _id;
 
-    /// <param name="table">The table's name.</param>
+    /// <param name="table">The table.</param>
     /// <param name="name">The index's name.</param>
     /// <param name="keyType">The type of the indexed values.</param>
     /// <param name="keyOf">Returns a row's indexed value, or null to leave the row out.</param>
     /// <param name="source">The source code of that function. If a release changes it, the old entries are of no use.</param>
     /// <param name="isUnique">Whether two rows must not have the same value.</param>
-    public IndexDefinition(string table, string name, Type keyType, Func<object, object?> keyOf, string source, bool isUnique)
+    public IndexDefinition(
+        TableDefinition table, string name, Type keyType, Func<object, object?> keyOf, string source, bool isUnique)
     {
         _keyOf = keyOf;
         Name = name;
         IsUnique = isUnique;
         Keys = KeyCodec.Of(Nullable.GetUnderlyingType(keyType) ?? keyType);
-        Id = Capabilities.Hash(Encoding.UTF8.GetBytes($"{table}\n{name}\n{Keys.Signature}\n{Normalize(source)}"));
-        Prefix = new byte[1 + sizeof(ulong)];
-        Prefix[0] = (byte)RowKind.Index;
-        BinaryPrimitives.WriteUInt64BigEndian(Prefix.AsSpan(1), Id);
+
+        // The table's migrations may be declared after its indexes.
+        _id = new(() => Capabilities.Hash(Encoding.UTF8.GetBytes(FormattableString.Invariant(
+            $"{table.Name}\n{name}\n{Keys.Signature}\n{Normalize(source)}\n{table.Rows.GetVersionOfIndex(name)}"))));
     }
 
     public string Name { get; }
@@ -35,9 +37,10 @@ internal sealed partial class IndexDefinition
 
     public KeyCodec Keys { get; }
 
-    public ulong Id { get; }
+    /// <summary>Differs between two releases that may give a row different values, as far as their declarations show.</summary>
+    public ulong Id => _id.Value;
 
-    public byte[] Prefix { get; }
+    public byte[] Prefix => field ??= CreatePrefix();
 
     /// <summary>Creates an entry. Its key ends with the row's, and its value is the length of that part.</summary>
     public static StoredRow CreateEntry(ReadOnlySpan<byte> indexKey, ReadOnlySpan<byte> rowKey) =>
@@ -49,6 +52,14 @@ internal sealed partial class IndexDefinition
 
     /// <summary>Returns the start of the key of a row's entry; null if the index leaves the row out.</summary>
     public byte[]? FindKey(object row) => _keyOf(row) is { } key ? Keys.Encode(key, Prefix) : null;
+
+    private byte[] CreatePrefix()
+    {
+        var prefix = new byte[1 + sizeof(ulong)];
+        prefix[0] = (byte)RowKind.Index;
+        BinaryPrimitives.WriteUInt64BigEndian(prefix.AsSpan(1), Id);
+        return prefix;
+    }
 
     /// <summary>Removes what a reformatting changes: white space, and the lambda's modifier and parameter name.</summary>
     private static string Normalize(string source)

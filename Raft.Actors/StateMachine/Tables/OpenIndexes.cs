@@ -149,8 +149,10 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
     {
         if (table.Count > MaxScannedRows)
         {
-            throw transaction.Abort(new CommandRefusedException(new Unavailable(
-                $"the index {index.Name} of {Definition.Name} is not built yet; a leader builds it if its release declares it")));
+            // A client gives up on an unsupported command as soon as it would delay a later one.
+            var reason = $"the index {index.Name} of {Definition.Name} is not built yet; a leader that declares it builds it";
+            RaftFailure refusal = transaction.IsReadOnly ? new Unavailable(reason) : new CommandNotSupported(reason);
+            throw transaction.Abort(new CommandRefusedException(refusal));
         }
 
         var entries = new MemoryRowStore();

@@ -66,7 +66,8 @@ internal sealed class OpenTable
         var value = Decode(row);
         if (!_transaction.IsReadOnly)
         {
-            tracked = new TrackedRow(row.Key, value) { Stored = RowValue.Decode(row.Value) };
+            tracked = new TrackedRow(row.Key, value) { Stored = RowValue.Decode(row.Value), WasLoaded = true };
+            _transaction.OnLoaded(value, Definition.Rows, tracked.Stored.Value);
             _tracked.Add(row.Key, tracked);
             if (!Definition.Rows.Codec.IsImmutable)
             {
@@ -84,7 +85,7 @@ internal sealed class OpenTable
         {
             return Definition.Rows.Read(RowValue.Decode(row.Value));
         }
-        catch (Exception cause)
+        catch (Exception cause) when (cause is not OutOfMemoryException)
         {
             throw new NotSupportedException($"{Definition.DescribeRow(row.KeySpan)} cannot be read: {cause.Message}", cause);
         }
@@ -111,6 +112,7 @@ internal sealed class OpenTable
         }
 
         tracked.Value = value;
+        tracked.Origin = _transaction.FindOrigin(value, Definition.Rows);
         MarkUnsaved(tracked);
     }
 
@@ -128,9 +130,9 @@ internal sealed class OpenTable
         {
             var stored = RowValue.Decode(row.Value);
             Indexes.Update(key.Span, stored, after: null);
-            if (tracked is not null)
+            if (tracked is { WasLoaded: true })
             {
-                _transaction.RemovedRows.Add((Definition.Rows, tracked.Value, stored));
+                _transaction.UnknownData.Add(Definition.Rows, stored, after: null);
             }
         }
 
@@ -159,8 +161,8 @@ internal sealed class OpenTable
 
     /// <summary>Migrates and indexes the next rows that an earlier release has written.</summary>
     /// <param name="maxBytes">The size of the rows after which to stop.</param>
-    /// <returns>Whether the backfill is complete.</returns>
-    public bool Backfill(int maxBytes)
+    /// <param name="isTimeUp">Returns whether to stop, because the application's functions may be slow.</param>
+    public void Backfill(int maxBytes, Func<bool> isTimeUp)
     {
         AdoptPlan();
         var count = 0;
@@ -168,10 +170,11 @@ internal sealed class OpenTable
         foreach (var row in _catalog!.BackfillFrom is { } from ? Read(KeyRange.All.StartingAt(from)) : [])
         {
             readBytes += row.Bytes.Length;
-            if (count == MaxRowsPerBackfill || (count > 0 && Math.Max(readBytes, _transaction.Bytes) > maxBytes))
+            var isFull = count == MaxRowsPerBackfill || Math.Max(readBytes, _transaction.Bytes) > maxBytes;
+            if (count > 0 && (isFull || isTimeUp()))
             {
                 SetCatalog(_catalog with { BackfillFrom = row.KeySpan[Definition.Prefix.Length..].ToArray() });
-                return false;
+                return;
             }
 
             Backfill(row);
@@ -179,7 +182,6 @@ internal sealed class OpenTable
         }
 
         SetCatalog(Target);
-        return true;
     }
 
     private static bool KeepsItsPlace(TrackedRow row, IndexDefinition index) =>
@@ -215,7 +217,8 @@ internal sealed class OpenTable
         try
         {
             var version = _transaction.Level.Version;
-            var moved = FindMovedRow(row);
+            var isOwnRow = row.Origin?.Json.Equals(row.Stored?.Json) == true;
+            var moved = isOwnRow ? null : row.Origin;
             if ((Definition.Rows.Write(row.Value, moved ?? row.Stored, version) ?? moved) is { } changed)
             {
                 var next = changed with { IndexKeys = Indexes.GetKeys(row.Value) };
@@ -223,7 +226,9 @@ internal sealed class OpenTable
                 Indexes.Update(row.Key.Span, row.Stored, next);
                 Indexes.CheckLater(row.Stored, next);
                 _transaction.Put(row.Key.Span, next.Encode());
+                _transaction.UnknownData.Add(Definition.Rows, row.WasLoaded || moved is null ? row.Stored : null, next);
                 row.Stored = next;
+                row.Origin = null;
             }
 
             row.IsUnsaved = !Definition.Rows.Codec.IsImmutable;
@@ -233,39 +238,6 @@ internal sealed class OpenTable
             // Reading an index saves rows, so a handler could catch this and continue with half of a row's entries.
             throw _transaction.Abort(Unstorable(row.Key.Span, cause));
         }
-    }
-
-    /// <summary>Returns the removed row that a new row continues, if that has properties which this release lacks.</summary>
-    private RowValue? FindMovedRow(TrackedRow row)
-    {
-        if (row.Stored is not null)
-        {
-            return null;
-        }
-
-        var removed = _transaction.RemovedRows;
-        removed.RemoveAll(static one => one.Type.FindUnknown(one.Stored) is null);
-        foreach (var (type, value, stored) in removed)
-        {
-            var isStoredAlike = type == Definition.Rows
-                || (type.Type == Definition.Rows.Type && type.LatestVersion == 0 && Definition.Rows.LatestVersion == 0);
-            if (ReferenceEquals(value, row.Value) && isStoredAlike)
-            {
-                return stored;
-            }
-        }
-
-        foreach (var (type, value, stored) in removed)
-        {
-            if (value.GetType() == row.Value.GetType() && !_unsaved.Exists(other => other != row && other.Value == value))
-            {
-                throw new NotSupportedException(
-                    $"it seems to replace a removed row with the property '{type.FindUnknown(stored)}', which this release "
-                    + "lacks and would drop; run the release that has it, or name it with [RemovedProperty]");
-            }
-        }
-
-        return null;
     }
 
     private Exception Unstorable(ReadOnlySpan<byte> key, Exception cause) => cause is CommandRefusedException
@@ -316,6 +288,12 @@ internal sealed class OpenTable
 
         /// <summary>The row as it was last saved; null if it is new.</summary>
         public RowValue? Stored { get; set; }
+
+        /// <summary>The row from which an assigned object was read. Its unknown properties follow the object.</summary>
+        public RowValue? Origin { get; set; }
+
+        /// <summary>Whether the handler has read the row, and so may have moved a part of it elsewhere.</summary>
+        public bool WasLoaded { get; init; }
 
         public bool IsUnsaved { get; set; }
     }

@@ -9,7 +9,11 @@ namespace Raft.Actors.StateMachine.Tables;
 /// <param name="Up">Converts an old row.</param>
 /// <param name="Down">Converts a new row back, while a server may still need the old type.</param>
 internal sealed record RowMigration(
-    int Version, Type OldType, Type NewType, Func<object, object?> Up, Func<object, object?> Down);
+    int Version, Type OldType, Type NewType, Func<object, object?> Up, Func<object, object?> Down)
+{
+    /// <summary>The names of the indexes in which every row keeps its value.</summary>
+    public ImmutableArray<string> UnchangedIndexes { get; init; } = [];
+}
 
 /// <summary>
 /// Converts between the objects that handlers see and the rows of any release so far. A row's <i>stage</i> is the number of this
@@ -105,7 +109,16 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     }
 
     /// <summary>Returns the name of a property of a row that holds data, and that this release lacks; null if none.</summary>
-    public string? FindUnknown(RowValue row) => CodecAt(StageOf(row)).FindUnknown(row.Json.Span);
+    public string? FindUnknown(RowValue row) => CodecOf(row).FindUnknown(row.Json.Span);
+
+    public RowCodec CodecOf(RowValue row) => CodecAt(StageOf(row));
+
+    /// <summary>Returns whether another table's stored rows mean the same here.</summary>
+    public bool StoresLike(RowType other) => other == this || (other.Type == type && other.LatestVersion + LatestVersion == 0);
+
+    /// <summary>Returns the last migration that may have changed the values in an index; 0 if there is none.</summary>
+    public int GetVersionOfIndex(string index) =>
+        _migrations.FindLast(migration => !migration.UnchangedIndexes.Contains(index))?.Version ?? 0;
 
     private byte[]? Serialize(object value, int stage, RowValue? replaced)
     {

@@ -113,11 +113,17 @@ internal sealed class StateSchema
     public void Save(Transaction transaction)
     {
         transaction.SaveTables();
-        if (transaction.Root is not { } state)
+        if (transaction.Root is { } state)
         {
-            return;
+            RequireSameTables(state);
+            WriteRoot(transaction, state);
         }
 
+        transaction.UnknownData.RequireNoneDropped();
+    }
+
+    private void RequireSameTables(object state)
+    {
         foreach (var (field, _, table) in _members)
         {
             if ((field is null ? state : field.GetValue(state)) != table)
@@ -126,9 +132,6 @@ internal sealed class StateSchema
                     $"the handler has replaced the table {table.Handle.Definition.Name}; keep it, and call Clear() to empty it");
             }
         }
-
-        WriteRoot(transaction, state);
-        transaction.Root = null;
     }
 
     private static void RefuseCollection(Type type, string name)
@@ -186,9 +189,11 @@ internal sealed class StateSchema
     {
         try
         {
-            if (Root?.Write(state, FindRoot(transaction), transaction.Level.Version) is { } changed)
+            var stored = FindRoot(transaction);
+            if (Root?.Write(state, stored, transaction.Level.Version) is { } changed)
             {
                 transaction.Put(RowKeys.Root, changed.Encode());
+                transaction.UnknownData.Add(Root, stored, changed);
             }
         }
         catch (Exception cause) when (cause is not CommandRefusedException)

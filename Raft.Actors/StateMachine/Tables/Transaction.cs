@@ -8,11 +8,17 @@ namespace Raft.Actors.StateMachine.Tables;
 /// </summary>
 internal sealed class Transaction : IRowReader
 {
+    // Objects take several times the memory of their rows, and a command keeps them all to find its changes.
+    private const long MaxLoadedBytes = 16 * 1024 * 1024;
+    private const int BytesPerLoadedRow = 128;
+
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private readonly MemoryRowStore _writes = new();
     private readonly List<OpenTable> _tables = [];
     private readonly RowOverlay _rows;
     private readonly long _maxBytes;
+    private Dictionary<object, (RowType Type, RowValue Row)>? _origins;
+    private long _loadedBytes;
     private volatile bool _hasEnded;
 
     /// <param name="rows">The rows before the transaction.</param>
@@ -42,8 +48,7 @@ internal sealed class Transaction : IRowReader
     /// <summary>The state as the handler sees it; null until it is used.</summary>
     public object? Root { get; set; }
 
-    /// <summary>The rows that the handler has read and then removed. It may add them again elsewhere.</summary>
-    public List<(RowType Type, object Value, RowValue Stored)> RemovedRows => field ??= [];
+    public UnknownDataGuard UnknownData { get; } = new();
 
     public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
     {
@@ -81,6 +86,26 @@ internal sealed class Transaction : IRowReader
                 + "(raft.transactions.max-bytes, or the frame size); split the work into several commands"));
         }
     }
+
+    /// <summary>Records that a command's handler has got the object of a row.</summary>
+    /// <exception cref="InvalidOperationException">It holds too many.</exception>
+    public void OnLoaded(object value, RowType type, RowValue row)
+    {
+        _loadedBytes += row.Json.Length + BytesPerLoadedRow;
+        if (_loadedBytes > MaxLoadedBytes)
+        {
+            throw Abort(new InvalidOperationException(
+                $"the command has read more than {MaxLoadedBytes >> 20} MiB of rows, which it must all keep in memory; scan in a "
+                + "query, use an index, or handle one page per command"));
+        }
+
+        _origins ??= new(ReferenceEqualityComparer.Instance);
+        _origins[value] = (type, row);
+    }
+
+    /// <summary>Returns the row from which the handler got an object, if a table of a type could hold that row.</summary>
+    public RowValue? FindOrigin(object value, RowType type) =>
+        _origins is not null && _origins.TryGetValue(value, out var origin) && type.StoresLike(origin.Type) ? origin.Row : null;
 
     public OpenTable Open(TableDefinition table)
     {

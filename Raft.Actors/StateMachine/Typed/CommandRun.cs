@@ -1,3 +1,4 @@
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
@@ -19,6 +20,9 @@ internal readonly record struct TransactionInput(
 {
     /// <summary>A copy of the command that nothing else refers to; null if it must be decoded.</summary>
     public object? Decoded { get; init; }
+
+    /// <summary>Times the steps of a backfill; null if only their size limits them.</summary>
+    public ITimeProvider? Clock { get; init; }
 
     /// <summary>The memory of the group's rows, and its limit; null if there is none.</summary>
     public QuotaLevel? Quota { get; init; }
@@ -62,6 +66,7 @@ internal sealed class CommandRun
 {
     private const int MaxBackfillBytes = 256 * 1024;
 
+    private static readonly TimeSpan MaxBackfillDuration = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan MaxTimerBackoff = TimeSpan.FromMinutes(5);
 
     // Each attempt of such a timer stalls the group for the time limit, and costs a thread.
@@ -111,7 +116,7 @@ internal sealed class CommandRun
                 _transaction.ThrowIfAborted();
             }
 
-            return Fail(_transaction.AbortCause ?? exception, hasHung: false);
+            return Fail(Exceptions.MakeReadable(_transaction.AbortCause ?? exception), hasHung: false);
         }
         finally
         {
@@ -122,12 +127,12 @@ internal sealed class CommandRun
     }
 
     /// <summary>
-    /// Returns the outcome for a handler that does not return. If it still runs, it can no longer use the state.
+    /// Returns the outcome for a handler that has hung, or is not run. If it still runs, it can no longer use the state.
     /// </summary>
-    public Evaluation Abandon(TimeoutException cause)
+    public Evaluation Abandon(TimeoutException cause, bool hasHung)
     {
         _transaction.End();
-        return Fail(cause, hasHung: true);
+        return Fail(cause, hasHung);
     }
 
     private static string Truncate(string? text, int length) => text?.Length > length ? $"{text[..(length - 1)]}…" : text ?? "";
@@ -183,7 +188,8 @@ internal sealed class CommandRun
         var table = _transaction.Open(definition);
 
         // The last row of a step may grow, and gains index entries.
-        table.Backfill(Math.Min(MaxBackfillBytes, _input.MaxBytes / 4));
+        var end = _input.Clock?.HighResMonotonicClock + MaxBackfillDuration;
+        table.Backfill(Math.Min(MaxBackfillBytes, _input.MaxBytes / 4), () => _input.Clock?.HighResMonotonicClock >= end);
         return table.Indexes.OldDuplicate is { } duplicate ? Truncate(duplicate, TransactionFormat.MaxReasonLength) : null;
     }
 

@@ -99,7 +99,7 @@ public abstract class StateMachine<TState> : TypedStateMachine
         }
 
         var index =
-            Declare(() => new IndexDefinition(definition.Name, name, typeof(TValue), row => value((TRow)row), source, unique));
+            Declare(() => new IndexDefinition(definition, name, typeof(TValue), row => value((TRow)row), source, unique));
         definition.Indexes.Add(index);
         return new TableIndex<TValue, TKey, TRow>(handle, index);
     }
@@ -120,17 +120,29 @@ public abstract class StateMachine<TState> : TypedStateMachine
     /// Converts a row back, without changing its argument, so that writing goes on while old servers run. A row that would lose
     /// something in that is refused with <see cref="CommandNotSupported"/> until the migration has begun.
     /// </param>
+    /// <param name="unchangedIndexes">
+    /// The names of the indexes in which every row keeps its value. The table's other indexes are built again, and on a large
+    /// table they are unavailable meanwhile.
+    /// </param>
     protected void Migrate<TKey, TRow, TOld, TNew>(
-        Func<TState, Table<TKey, TRow>> table, int version, Func<TOld, TNew> up, Func<TNew, TOld> down)
+        Func<TState, Table<TKey, TRow>> table,
+        int version,
+        Func<TOld, TNew> up,
+        Func<TNew, TOld> down,
+        IEnumerable<string>? unchangedIndexes = null)
         where TKey : notnull
-        where TRow : notnull => Select(table).Definition.Rows.Add(CreateMigration(version, up, down));
+        where TRow : notnull
+    {
+        var migration = CreateMigration(version, up, down) with { UnchangedIndexes = [.. unchangedIndexes ?? []] };
+        Select(table).Definition.Rows.Add(migration);
+    }
 
     /// <summary>
     /// Declares that the state's members other than its tables have changed their types. The functions need not copy tables.
     /// </summary>
     /// <typeparam name="TOld">A type with the earlier members.</typeparam>
     /// <typeparam name="TNew"><typeparamref name="TState"/>, or the old type of the next migration.</typeparam>
-    /// <inheritdoc cref="Migrate{TKey, TRow, TOld, TNew}" path="/param[@name!='table']"/>
+    /// <inheritdoc cref="Migrate{TKey, TRow, TOld, TNew}" path="/param[@name!='table' and @name!='unchangedIndexes']"/>
     /// <exception cref="RaftConfigurationException">The state is a table.</exception>
     protected void Migrate<TOld, TNew>(int version, Func<TOld, TNew> up, Func<TNew, TOld> down)
     {

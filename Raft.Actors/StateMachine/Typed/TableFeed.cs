@@ -4,7 +4,7 @@ using Raft.Actors.StateMachine.Tables;
 
 namespace Raft.Actors.StateMachine.Typed;
 
-/// <summary>Passes the table rows that transactions write to watchers, as a key with its table's prefix and as JSON.</summary>
+/// <summary>Passes the table rows that transactions write to watchers, with their stored keys and values.</summary>
 /// <param name="feed">The feed of the server or slot.</param>
 /// <param name="schema">This release's tables.</param>
 internal sealed class TableFeed(ChangeFeed feed, StateSchema schema)
@@ -23,9 +23,9 @@ internal sealed class TableFeed(ChangeFeed feed, StateSchema schema)
         {
             _changes.Add(new KeyChange(revision, row.Key, null));
         }
-        else if (TryGetJson(row, out var json))
+        else if (TryGetValue(row, out var value))
         {
-            _changes.Add(new KeyChange(revision, row.Key, json));
+            _changes.Add(new KeyChange(revision, row.Key, value));
         }
         else
         {
@@ -50,10 +50,10 @@ internal sealed class TableFeed(ChangeFeed feed, StateSchema schema)
     }
 
     /// <summary>Gets a row in the type that this release's queries return. It differs until a migration has begun.</summary>
-    private bool TryGetJson(StoredRow row, out ReadOnlyMemory<byte> json)
+    private bool TryGetValue(StoredRow row, out ReadOnlyMemory<byte> value)
     {
         var stored = RowValue.Decode(row.Value);
-        json = stored.Json;
+        value = row.Value;
         if (FindType(row.KeySpan) is not { } type || stored.Version == type.LatestVersion)
         {
             return true;
@@ -61,7 +61,7 @@ internal sealed class TableFeed(ChangeFeed feed, StateSchema schema)
 
         try
         {
-            json = type.Codec.Write(type.Read(stored));
+            value = new RowValue(type.LatestVersion, [], type.Codec.Write(type.Read(stored))).Encode();
             return true;
         }
         catch (Exception)

@@ -83,7 +83,8 @@ public abstract partial class TypedStateMachine
 
         if (EffectFormat.IsTablesQuery(query))
         {
-            return EffectFormat.WriteTables([.. Schema.Tables.Select(static table => (table.Name, table.Keys.Layout))]);
+            return EffectFormat.WriteTables(
+                Schema.Tables.ConvertAll(static one => new TableListEntry(one.Name, one.Keys.Layout, one.Rows.LatestVersion)));
         }
 
         var handler = Handlers.FindQuery(query) ?? throw new InvalidOperationException(Handlers.DescribeMissing("query", query));

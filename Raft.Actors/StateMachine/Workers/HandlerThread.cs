@@ -52,8 +52,9 @@ internal sealed class HandlerWatch
 [SuppressMessage("Design", "CA1001", Justification = "The semaphores have no wait handles, and live as long as the thread.")]
 internal sealed class HandlerThread
 {
-    // The time is counted in short waits, so that a pause of the whole process counts as only one of them.
+    // The time is counted in short waits, so that a pause of the whole process counts as only a quarter of the limit.
     private const int WaitsPerLimit = 20;
+    private const int PausesPerLimit = 4;
 
     // There are never more than the state machines' dispatchers have threads.
     private static readonly ConcurrentStack<HandlerThread> Idle = new();
@@ -94,14 +95,17 @@ internal sealed class HandlerThread
     private bool TryWait(HandlerWatch watch, TimeSpan limit)
     {
         var milliseconds = (int)Math.Clamp(Math.Ceiling(limit.TotalMilliseconds / WaitsPerLimit), 1, int.MaxValue);
-        var waits = 0;
+        var elapsedTicks = 0L;
+        var since = Stopwatch.GetTimestamp();
         long? previous = null;
         while (!_finished.Wait(milliseconds))
         {
             var running = watch.Running;
-            waits = running == previous && !Debugger.IsAttached ? waits + 1 : 0;
+            var waited = Math.Min(Stopwatch.GetElapsedTime(since).Ticks, limit.Ticks / PausesPerLimit);
+            elapsedTicks = running == previous && !Debugger.IsAttached ? elapsedTicks + waited : 0;
+            since = Stopwatch.GetTimestamp();
             previous = running;
-            if (waits >= WaitsPerLimit && running is { } handler && watch.TryAbandon(handler))
+            if (elapsedTicks >= limit.Ticks && running is { } handler && watch.TryAbandon(handler))
             {
                 return false;
             }

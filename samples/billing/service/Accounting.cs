@@ -19,7 +19,12 @@ public sealed class Accounting : StateMachine<Books>
         _byRequest = Index(books => books.Invoices, "by-request", invoice => (invoice.Customer, invoice.RequestId));
         var byCustomer = Index(books => books.Invoices, "by-customer", invoice => invoice.Customer);
 #if SINCE_4
-        Migrate(books => books.Invoices, version: 1, up: (InvoiceV0 old) => old.Upgrade(), down: InvoiceV0.Of);
+        Migrate(
+            books => books.Invoices,
+            version: 1,
+            up: (InvoiceV0 old) => old.Upgrade(),
+            down: InvoiceV0.Of,
+            unchangedIndexes: ["by-request", "by-customer"]);
 #endif
 
         Command<Register, CustomerId>(register =>

@@ -59,7 +59,8 @@ internal static class ClusterEndpoints
         {
             var health = new ServerHealth(server.System, server.Settings.Group, HealthLimits.Default);
             var problem = await health.FindProblemAsync(HealthCheckKind.Handlers, StatusTimeout, CancellationToken.None)
-                ?? await health.FindProblemAsync(HealthCheckKind.Outbox, StatusTimeout, CancellationToken.None);
+                ?? await health.FindProblemAsync(HealthCheckKind.Outbox, StatusTimeout, CancellationToken.None)
+                ?? health.FindFullTables();
             if (problem is not null)
             {
                 return $"But in {health.Group}, {problem}.";

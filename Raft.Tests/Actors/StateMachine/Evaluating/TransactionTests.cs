@@ -19,6 +19,7 @@ public sealed class TransactionTests
         ["raft.transactions.max-bytes"] = static depot => depot.Data.Notes["long"] = new string('x', 1 << 20),
         ["a key has"] = static depot => depot.Data.Notes[new string('x', 10_000)] = "",
         ["only claimed"] = static _ => throw new StateDamagedException("only claimed"),
+        ["reading its message threw"] = static _ => throw new FormatException("outer", new UnreadableException()),
         ["xxx…"] = static _ => throw new FormatException(new string('x', 1 << 22)),
     };
 
@@ -43,6 +44,28 @@ public sealed class TransactionTests
         Assert.All([RowKind.Table, RowKind.Index, RowKind.Timer, RowKind.Outbox], kind => Assert.Empty(group.RowsOf(kind)));
         Assert.Equal("1", ResultOf(group.Ask(new Apply(Increment))));
         Assert.Single(group.Log, static entry => entry.Cause is not null && $"{entry.Message}".Contains("failed to run"));
+    }
+
+    [Fact]
+    public void Exception_without_a_readable_message_fails_only_its_request()
+    {
+        var group = new ScriptedGroup(1, static () => new Depot());
+
+        Assert.IsType<CommandFailed>(group.Try(static (Depot _) => throw new UnreadableException()));
+        Assert.IsType<StateMachineFailed>(group.TryRead(static (Depot _) => throw new UnreadableException()));
+    }
+
+    [Fact]
+    public void Command_cannot_hold_a_large_table_in_memory_but_a_query_can_scan_it()
+    {
+        var group = new ScriptedGroup(1, static () => new Depot());
+        for (var row = 0; row < 18; row++)
+        {
+            group.Do(static (Depot depot) => depot.Data.Notes[$"{depot.Data.Notes.Count}"] = new string('x', 1_000_000));
+        }
+
+        Assert.Contains("has read more than", group.Fail(static (Depot depot) => _ = depot.Data.Notes.Values.Count()).Reason);
+        Assert.Equal(18, group.Get(static (Depot depot) => depot.Data.Notes.Values.Count()));
     }
 
     [Fact]
@@ -184,12 +207,24 @@ public sealed class TransactionTests
         using var hang = new Hang();
         var group = new ScriptedGroup(1, static () => new Depot(), environment => environment with { RunHandlers = hang.Run });
 
+        group.Do(static (Depot _, CommandContext context) => context.Schedule("sound", TimeSpan.FromSeconds(1), Increment));
         var responses = group.AskTogether([.. Enumerable.Repeat(hang.Command, HandlerFaults.MaxHangingPerType + 2)]);
 
         Assert.Equal(2, responses.Cast<CommandFailed>().Count(static failure => failure.Reason.Contains("was not run")));
+
+        // The timer's command has the same type, but did not hang itself.
+        group.Advance(seconds: 2);
+        hang.End();
+        group.Advance(seconds: 10);
+        Assert.Equal(1, group.Get(static (Depot depot) => depot.Data.Total));
     }
 
     private static string? ResultOf(object response) => (string?)Assert.IsType<Applied>(response).Result;
+
+    private sealed class UnreadableException : Exception
+    {
+        public override string Message => throw new FormatException();
+    }
 
     /// <summary>A handler that hangs, and a runner that abandons exactly that one, however slow the machine is.</summary>
     private sealed class Hang : IDisposable

@@ -1,3 +1,5 @@
+using Raft.Actors.Client;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Tests.Actors.StateMachine.Typed;
@@ -41,6 +43,81 @@ public sealed class SchemaChangeTests
 
         Assert.Contains("Note", failure.Reason);
         Assert.Equal([new(50, "note 0"), new(2, "note 2"), new(1, "note 1")], ValuesOf<Noted>(group));
+    }
+
+    [Fact]
+    public void Unknown_property_follows_its_object_between_rows_or_fails_the_command()
+    {
+        var group = new ScriptedGroup(1, static () => new Release<Noted>());
+        group.Do(static (Release<Noted> release) => release.Add(6, static key => new Noted(key, $"note {key}")));
+        group.Deploy(static () => new Indexed());
+
+        group.Do(static (Indexed old) =>
+        {
+            (old.Prices[0], old.Prices[1]) = (old.Prices[1], old.Prices[0]);
+            old.Prices[3] = old.Prices[2];
+            old.Prices[14] = old.Prices[4];
+            _ = old.ByAmount.Contains(4);
+            old.Prices.Remove(2);
+            old.Prices.Remove(4);
+        });
+        var nested = group.Fail(static (Indexed old) =>
+        {
+            old.Data.Archive[5] = [old.Prices[5]];
+            old.Prices.Remove(5);
+        });
+        group.Deploy(static () => new Release<Noted>());
+
+        Assert.Contains("Euros.Note", nested.Reason);
+        Assert.Equal(new[] { 1, 0, 2, 5, 4 }.Select(static key => new Noted(key, $"note {key}")), ValuesOf<Noted>(group));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Migration_that_changes_indexed_values_never_leaves_the_old_entries_in_use(bool isHeldBack)
+    {
+        var group = Start(servers: 1, rows: 2000);
+        group.Deploy(static () => new Indexed());
+        group.Advance(seconds: 5);
+        group.Configure = ScriptedGroup.With(settings => settings with { StateMachineMaxVersion = isHeldBack ? 0 : null });
+        group.Deploy(static () => new Rescaled());
+
+        var duplicate = group.Fail(static (Rescaled release) => release.Prices.Add(-1, new(199_900)));
+
+        Assert.Contains("'-1' and '1999'", duplicate.Reason);
+    }
+
+    [Fact]
+    public void Backfill_step_ends_when_its_time_is_up()
+    {
+        var rows = ((TypedStateMachine)Start(servers: 1, rows: 10).Leader.StateMachine!).Rows.Store;
+        var transaction = new Transaction(rows, new SchemaLevel(1, "build"));
+        var checks = 0;
+
+        transaction.Open(new Migrated().Schema.Tables[0]).Backfill(int.MaxValue, isTimeUp: () => ++checks == 3);
+
+        Assert.Equal(3, transaction.GetWrites().Count(static row => RowKeys.KindOf(row.KeySpan) == RowKind.Table));
+    }
+
+    [Fact]
+    public void Watcher_gets_rows_in_the_type_of_its_release_or_must_read_anew()
+    {
+        var group = Start(servers: 3, rows: 0);
+        var old = group.Leader;
+        var upgraded = group.Group.Servers.First(server => server != old);
+        group.Deploy(static () => new Migrated(), upgraded);
+        var watcher = new WatchedTable<int, Cents>("Prices", ((IStateMachine)new Migrated()).Query(EffectFormat.TablesQuery));
+        group.Do(static (Release<Euros> release) => release.Prices[1] = new(7));
+
+        var fromOld = ReadChanges();
+        group.MakeLeader(upgraded);
+
+        Assert.Equal(new Cents(700), Assert.Single(watcher.Decode(ReadChanges())).Value);
+        Assert.IsType<ChangesCompacted>(Assert.Throws<RaftRequestException>(() => watcher.Decode(fromOld).ToList()).Failure);
+
+        ImmutableArray<KeyChange> ReadChanges() =>
+            Assert.IsType<ChangesRead>(group.Ask(new ReadChanges(1, watcher.Prefix))).Changes;
     }
 
     [Fact]
@@ -132,7 +209,7 @@ public sealed class SchemaChangeTests
         var early = group.Try(static (Indexed indexed) => Record.Exception(() => indexed.ByAmount.Contains(10_000)));
         group.Advance(seconds: 5);
 
-        Assert.Contains("by-amount of Prices is not built yet", Assert.IsType<Unavailable>(early).Reason);
+        Assert.Contains("by-amount of Prices is not built yet", Assert.IsAssignableFrom<RaftFailure>(early).Message);
         Assert.True(group.Get(static (Indexed indexed) => indexed.ByAmount.Contains(10_000)));
     }
 
@@ -242,6 +319,8 @@ public sealed class SchemaChangeTests
         where TRow : notnull
     {
         public Table<TKey, TRow> Prices { get; } = new();
+
+        public Table<int, List<TRow>> Archive { get; } = new();
     }
 
     private sealed class Renamed
@@ -267,11 +346,20 @@ public sealed class SchemaChangeTests
             Enumerable.Range(0, count).ToList().ForEach(key => Prices.Add(key, create(key)));
     }
 
-    private sealed class Indexed : Release<Euros>
+    private class Indexed : Release<Euros>
     {
         public Indexed() => ByAmount = Index(static books => books.Prices, "by-amount", static row => row.Amount, unique: true);
 
         public TableIndex<int, int, Euros> ByAmount { get; }
+    }
+
+    private sealed class Rescaled : Indexed
+    {
+        public Rescaled() => Migrate(
+            static books => books.Prices,
+            version: 1,
+            up: static (Euros old) => new Euros(100 * old.Amount),
+            down: static row => new Euros(row.Amount / 100));
     }
 
     private sealed class Migrated : Release<Cents>
