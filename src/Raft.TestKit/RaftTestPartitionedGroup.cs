@@ -8,7 +8,6 @@ using Raft.Partitions.Hosting;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 using Raft.Partitions.StateMachine;
-using Raft.Settings;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.Servers;
