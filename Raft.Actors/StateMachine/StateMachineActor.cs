@@ -210,29 +210,35 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
 
         if (message is not RunQueries)
         {
-            var isTrusted = _condition is { Fault: null, IsUnavailable: false };
-            _relay.Run(isTrusted ? _state.Outbox : null, _state.IsLeader);
-            RunTransactions();
+            FollowUpOrIsolate();
         }
 
         _loader.AssertInvariants();
         _replica.Busy.Since = null;
     }
 
-    private void RunTransactions()
+    private void FollowUpOrIsolate()
     {
         try
         {
-            _queries.RetryIfApplied();
-            _upkeep.Run();
-            _evaluator.Run();
+            FollowUp();
         }
         catch (StateDamagedException damage)
         {
-            // The evaluator then refuses its commands, and their clients retry on the next leader.
+            // The relay then stops, and the evaluator refuses its commands, which their clients retry on the next leader.
             IsolateDamaged(damage.Message);
-            _evaluator.Run();
+            FollowUp();
         }
+    }
+
+    /// <summary>Starts the work that any message may have made due.</summary>
+    private void FollowUp()
+    {
+        var isTrusted = _condition is { Fault: null, IsUnavailable: false };
+        _relay.Run(isTrusted ? _state.Outbox : null, _state.IsLeader);
+        _queries.RetryIfApplied();
+        _upkeep.Run();
+        _evaluator.Run();
     }
 
     private void OnEntriesRead(EntriesRead read)

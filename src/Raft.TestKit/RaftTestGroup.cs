@@ -245,13 +245,16 @@ public sealed class RaftTestGroup
     private object TryAsk(Func<SimulatedServer?> selectServer, IRaftRequest request, TimeSpan timeout)
     {
         var attempts = 0;
+        var upgradedBy = Time + TimeSpan.FromSeconds(1);
         object? response = null;
         SimulatedServer? target = null;
         RunLocked(() => _world.RunUntil(
             _world.Elapsed + timeout,
             () =>
             {
-                if (response is RaftFailure { Outcome: Outcome.NotDone, IsPermanent: false } and not SnapshotNotTaken)
+                // Once the leader has had time to raise the group's version, only the test can end this refusal.
+                var isFinal = response is SnapshotNotTaken || (response is CommandNotSupported && Time > upgradedBy);
+                if (response is RaftFailure { Outcome: Outcome.NotDone, IsPermanent: false } && !isFinal)
                 {
                     response = null;
                     target = null;

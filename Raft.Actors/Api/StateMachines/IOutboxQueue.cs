@@ -49,6 +49,9 @@ internal readonly record struct OutboxId(long Number, int Position, long Timesta
 /// <param name="Payload">The serialized message.</param>
 internal readonly record struct PendingMessage(OutboxId Id, string Key, EncodedPayload Payload)
 {
+    /// <summary>The CRC-32C of the payload when it was read from its row. A message may wait in memory for days.</summary>
+    public uint Checksum { get; init; }
+
     /// <summary>The approximate size in memory, in bytes.</summary>
     public long Size => 256L + (2L * Key.Length) + Payload.Length;
 }

@@ -56,6 +56,7 @@ internal sealed class OutboxRelay(
     /// <summary>Reports the outbox's status, and starts the deliveries and removals that are due.</summary>
     /// <param name="outbox">The outbox; null while the state is not trusted.</param>
     /// <param name="isLeader">Whether this server leads, and has applied all entries of earlier terms.</param>
+    /// <exception cref="StateDamagedException">A message that is due is damaged.</exception>
     public void Run(IOutboxQueue? outbox, bool isLeader)
     {
         if (outbox is null || !isLeader)
@@ -236,6 +237,11 @@ internal sealed class OutboxRelay(
     private void StartAttempt(Progress progress)
     {
         var message = progress.Message;
+        if (Crc32C.Of(message.Payload.Bytes.Span) != message.Checksum)
+        {
+            throw new StateDamagedException("an outbox message in memory does not match its checksum");
+        }
+
         var cancellation = new CancellationTokenSource();
         progress.Attempts++;
         progress.Cancellation = cancellation;

@@ -72,6 +72,7 @@ internal static class EffectRows
     public static PendingMessage ReadMessage(StoredRow row)
     {
         var reader = new WireReader(row.Value);
-        return new PendingMessage(MessageIdOf(row.KeySpan), reader.Text(), reader.Payload());
+        var message = new PendingMessage(MessageIdOf(row.KeySpan), reader.Text(), reader.Payload());
+        return message with { Checksum = Crc32C.Of(message.Payload.Bytes.Span) };
     }
 }

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Raft.Actors.StateMachine.Evaluating;
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Workers;
@@ -165,6 +166,24 @@ public sealed class TransactionTests
         Assert.Contains("damaged", Assert.IsType<Unavailable>(response).Reason);
         Assert.Equal("intact", group.Get(static (Depot depot) => depot.Data.Notes["a"]));
         Assert.Equal(1, group.Status.Integrity.Repairs);
+    }
+
+    [Fact]
+    public void Damaged_message_is_delivered_by_the_next_leader_instead()
+    {
+        var attempts = new List<string>();
+        var failingOnce = new OutboxTarget("test", (delivery, _) =>
+        {
+            attempts.Add(Convert.ToHexString(delivery.Payload.Bytes.Span));
+            return attempts.Count == 1 ? Task.FromException(new IOException()) : Task.CompletedTask;
+        });
+        var group = new ScriptedGroup(3, static () => new Depot(), environment => environment with { Outbox = failingOnce });
+        group.Do(static (Depot _, CommandContext context) => context.Send(new Letter("intact")));
+
+        MemoryMarshal.AsMemory(Assert.Single(group.RowsOf(RowKind.Outbox)).Value).Span[^3] ^= 1;
+        group.Advance(seconds: 20);
+
+        Assert.Equal([attempts[0], attempts[0]], attempts);
     }
 
     [Fact]
