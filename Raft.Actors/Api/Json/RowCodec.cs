@@ -35,7 +35,7 @@ internal sealed class RowCodec
     /// <summary>Whether a value certainly cannot change in place, at any depth. A root's tables do not count.</summary>
     public bool IsImmutable => ValueModel.Of(_type).IsImmutable;
 
-    private JsonShape Shape => _contract.ShapeOf(_type);
+    public JsonShape Shape => _contract.ShapeOf(_type);
 
     /// <summary>Returns the codec of a table's rows.</summary>
     /// <exception cref="NotSupportedException">No value of the type can be stored, or it contains a table.</exception>

@@ -78,6 +78,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>Describes a handler that hangs, or a backfill that fails; null if there is none.</summary>
     public string? HandlerProblem { get; set; }
 
+    /// <summary>Why this release cannot use the stored rows; null if it can.</summary>
+    public string? SchemaConflict { get; set; }
+
     /// <summary>The result of the last replica consistency check, and any unrepaired damage or divergence.</summary>
     public IntegrityStatus Integrity { get; private set; } = new();
 

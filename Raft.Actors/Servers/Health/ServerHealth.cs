@@ -47,7 +47,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
 
         if (kind == HealthCheckKind.Handlers)
         {
-            return Extension?.MetricsOf(group).Select(static replica => replica.HandlerProblem).OfType<string>().FirstOrDefault();
+            return FindSchemaConflict() ?? FindInReplicas(static replica => replica.HandlerProblem);
         }
 
         if (kind == HealthCheckKind.Quota)
@@ -75,7 +75,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
     public string? FindReadinessProblem(RaftStatus status) => AdditionalHealthChecks.Of(system).IsStopping
         ? "the server is stopping"
-        : FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status);
+        : FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status) ?? FindSchemaConflict();
 
     /// <summary>
     /// Returns whether the server is a member: its own configuration lists it, and no other server has reported that it was
@@ -115,6 +115,12 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         .Where(static level => level is { IsOfRows: true, Utilization: >= 0.9 })
         .Select(static level => $"the tables use {100 * level!.Utilization:0}% of raft.transactions.quota")
         .FirstOrDefault();
+
+    /// <summary>Such a server is not ready, so that a rolling deploy stops at the first one.</summary>
+    private string? FindSchemaConflict() => FindInReplicas(static replica => replica.SchemaConflict);
+
+    private string? FindInReplicas(Func<ServerMetrics, string?> problemOf) =>
+        Extension?.MetricsOf(group).Select(problemOf).OfType<string>().FirstOrDefault();
 
     private string? FindProblem(HealthCheckKind kind, object response) => (kind, response) switch
     {

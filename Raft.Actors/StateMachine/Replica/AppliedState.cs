@@ -198,6 +198,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
         Quota.SetUsed(router.RowBytes);
         replica.Metrics.Quota = Quota.GetLevel();
+        replica.Metrics.SchemaConflict = router.FindConflict();
         replica.Metrics.FailingTimers = ITimerQueue.Of(Machine)?.Failure;
         FullOutbox = Outbox is { Level: var level } && level.Bytes >= replica.Settings.Outbox.MaxBytes
             ? new OutboxFull(level.Count, level.Bytes)

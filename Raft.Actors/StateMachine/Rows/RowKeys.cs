@@ -28,6 +28,9 @@ internal enum RowKind : byte
 
     /// <summary>An index entry, by the index's ID, the indexed value and the row's key.</summary>
     Index = 8,
+
+    /// <summary>The columns of a table's rows or of the root row, by the start of their keys and their version.</summary>
+    Layout = 9,
 }
 
 /// <summary>Creates the keys of rows.</summary>

@@ -18,22 +18,26 @@ internal sealed class OpenTable
     private readonly List<TrackedRow> _unsaved = [];
     private CatalogEntry? _catalog;
 
-    /// <exception cref="NotSupportedException">The stored keys have another type.</exception>
+    /// <exception cref="NotSupportedException">This release would misread the stored table.</exception>
     public OpenTable(Transaction transaction, TableDefinition definition)
     {
         _transaction = transaction;
         Definition = definition;
         Indexes = new OpenIndexes(transaction, this);
-        _catalog = definition.ReadCatalog(transaction, transaction.Level);
+        _catalog = definition.ReadCatalog(transaction);
         if (_catalog is null)
         {
             definition.RequireNotRenamed(transaction);
         }
-        else if (_catalog.KeyType != Target.KeyType && Count > 0)
+        else if (_catalog.KeyType != Definition.KeyType && Count > 0)
         {
             throw new NotSupportedException(
-                $"the table {definition.Name} has keys of type {_catalog.KeyType}, but this release declares {Target.KeyType}; "
-                + "roll back, or add a table with another name and move the rows with commands");
+                $"the table {definition.Name} has keys of type {_catalog.KeyType}, but this release declares "
+                + $"{definition.KeyType}; roll back, or add a table with another name and move the rows with commands");
+        }
+        else
+        {
+            definition.Layouts.RequireCompatible(transaction);
         }
     }
 
@@ -201,6 +205,7 @@ internal sealed class OpenTable
             if (!row.Value.Span.SequenceEqual(bytes))
             {
                 Indexes.Update(row.KeySpan, stored, next);
+                Definition.Layouts.Record(_transaction, next);
                 _transaction.Put(row.KeySpan, bytes);
             }
 
@@ -223,6 +228,7 @@ internal sealed class OpenTable
             {
                 var next = changed with { IndexKeys = Indexes.GetKeys(row.Value) };
                 AdoptPlan();
+                Definition.Layouts.Record(_transaction, next);
                 Indexes.Update(row.Key.Span, row.Stored, next);
                 Indexes.CheckLater(row.Stored, next);
                 _transaction.Put(row.Key.Span, next.Encode());
@@ -264,7 +270,7 @@ internal sealed class OpenTable
     private void AdoptPlan()
     {
         // The key's type can differ only if the table was empty.
-        if (_catalog?.KeyType != Target.KeyType)
+        if (_catalog?.KeyType != Definition.KeyType)
         {
             SetCatalog(Target);
         }

@@ -13,6 +13,9 @@ internal sealed record RowMigration(
 {
     /// <summary>The names of the indexes in which every row keeps its value.</summary>
     public ImmutableArray<string> UnchangedIndexes { get; init; } = [];
+
+    /// <summary>Whether <see cref="Up"/> may discard data, so that <see cref="Down"/> cannot restore the old row.</summary>
+    public bool IsLossy { get; init; }
 }
 
 /// <summary>
@@ -25,6 +28,8 @@ internal sealed record RowMigration(
 internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> codecOf)
 {
     private readonly List<RowMigration> _migrations = [];
+
+    public string Owner => owner;
 
     public Type Type => type;
 
@@ -66,7 +71,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         var value = CodecAt(stage).Read(row.Json.Span);
         for (; stage < _migrations.Count; stage++)
         {
-            value = _migrations[stage].Up(value) ?? throw ReturnedNull(stage);
+            value = ConvertUp(value, stage);
         }
 
         return value;
@@ -98,11 +103,13 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
 
         var json = Serialize(stored, stage, replaced);
         RowValue? row = json is null ? null : new RowValue(VersionOf(stage), [], json);
-        if (stage < _migrations.Count && !ReadsAs((row ?? replaced)!.Value, value))
+        if (stage < _migrations.Count
+            && JsonDifference.Find(Codec.Write(value), Codec.Write(Read((row ?? replaced)!.Value))) is { } lost)
         {
             throw new CommandRefusedException(new CommandNotSupported(
                 $"a row of {owner} cannot be stored until migration {_migrations[stage].Version} has begun, because converting "
-                + "it down and up again changes it; upgrade all servers, and raise raft.state-machine.max-version if it is set"));
+                + $"it down and up again changes '{lost}'; upgrade all servers, and raise "
+                + "raft.state-machine.max-version if set"));
         }
 
         return row;
@@ -119,6 +126,28 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     /// <summary>Returns the last migration that may have changed the values in an index; 0 if there is none.</summary>
     public int GetVersionOfIndex(string index) =>
         _migrations.FindLast(migration => !migration.UnchangedIndexes.Contains(index))?.Version ?? 0;
+
+    /// <summary>Converts a row, unless the function has forgotten a part of it. Once stored, that could not be undone.</summary>
+    private object ConvertUp(object old, int stage)
+    {
+        var migration = _migrations[stage];
+        var before = migration.IsLossy ? null : CodecAt(stage).Write(old);
+        var converted = migration.Up(old) ?? throw ReturnedNull(stage);
+        if (before is null)
+        {
+            return converted;
+        }
+
+        var restored = migration.Down(converted) ?? throw ReturnedNull(stage);
+        if (JsonDifference.Find(before, CodecAt(stage).Write(restored)) is { } lost)
+        {
+            throw new NotSupportedException(
+                $"migration {migration.Version} would lose '{lost}', which differs after converting the row up and down again; "
+                + "copy it in both functions, or pass lossy: true. The stored row is unchanged");
+        }
+
+        return converted;
+    }
 
     private byte[]? Serialize(object value, int stage, RowValue? replaced)
     {
@@ -144,9 +173,9 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
 
     private bool ReadsAs(RowValue row, object value) => Codec.Rewrite(value, Codec.Write(Read(row))) is null;
 
-    private RowCodec CodecAt(int stage) => stage == _migrations.Count ? Codec : codecOf(_migrations[stage].OldType);
+    public RowCodec CodecAt(int stage) => stage == _migrations.Count ? Codec : codecOf(_migrations[stage].OldType);
 
-    private int VersionOf(int stage) => stage == 0 ? 0 : _migrations[stage - 1].Version;
+    public int VersionOf(int stage) => stage == 0 ? 0 : _migrations[stage - 1].Version;
 
     private int StageAt(int version)
     {

@@ -17,6 +17,7 @@ internal sealed class StateSchema
     private readonly object _initial;
     private readonly List<TableMember> _members = [];
     private readonly List<string> _knownNames;
+    private readonly StoredLayouts? _rootLayouts;
 
     /// <param name="type">The state's type.</param>
     /// <param name="initial">The initial state. It is only ever copied.</param>
@@ -34,6 +35,7 @@ internal sealed class StateSchema
 
         RefuseCollection(type, "the state");
         Root = new RowType("the state", type, RowCodec.OfRoot);
+        _rootLayouts = new StoredLayouts(Root, [.. RowKeys.Root]);
         for (var level = type; level is not null; level = level.BaseType)
         {
             foreach (var field in level.GetFields(Declared))
@@ -83,6 +85,21 @@ internal sealed class StateSchema
             throw new NotSupportedException(
                 $"its migrations have the versions {string.Join(", ", numbers)}; number them 1, 2, 3 and so on across all "
                 + "tables, and keep the old ones, because a backup may need them");
+        }
+    }
+
+    /// <summary>Returns why this release cannot use a table or the root row as they are stored; null if it can use all.</summary>
+    public string? FindConflict(Transaction transaction)
+    {
+        try
+        {
+            _rootLayouts?.RequireCompatible(transaction);
+            Tables.ForEach(table => transaction.Open(table));
+            return null;
+        }
+        catch (NotSupportedException conflict)
+        {
+            return conflict.Message;
         }
     }
 
@@ -165,6 +182,8 @@ internal sealed class StateSchema
 
     private object ReadRoot(Transaction transaction)
     {
+        _rootLayouts!.RequireCompatible(transaction);
+
         // There is no root row if the state of an earlier release was a single table.
         var stored = FindRoot(transaction) ?? new RowValue(Root!.LatestVersion, [], Root.Codec.Write(_initial));
         object state;
@@ -194,6 +213,7 @@ internal sealed class StateSchema
             {
                 transaction.Put(RowKeys.Root, changed.Encode());
                 transaction.UnknownData.Add(Root, stored, changed);
+                _rootLayouts!.Record(transaction, changed);
             }
         }
         catch (Exception cause) when (cause is not CommandRefusedException)

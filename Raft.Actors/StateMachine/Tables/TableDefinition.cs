@@ -14,6 +14,7 @@ internal readonly record struct SchemaLevel(int Version, string Build);
 internal sealed class TableDefinition(string name, Type keyType, Type rowType)
 {
     private Target? _target;
+    private DecodedEntry? _lastRead;
 
     public string Name => name;
 
@@ -22,11 +23,15 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
 
     public KeyCodec Keys { get; } = KeyCodec.Of(keyType);
 
+    public string KeyType => field ??= Keys.Signature;
+
     public RowType Rows { get; } = new(name, rowType, RowCodec.Of);
 
     public List<IndexDefinition> Indexes { get; } = [];
 
     public byte[] Prefix { get; } = RowKeys.TablePrefix(name);
+
+    public StoredLayouts Layouts => field ??= new(Rows, Prefix);
 
     public byte[] CatalogKey { get; } = RowKeys.Named(RowKind.Catalog, name);
 
@@ -36,19 +41,24 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
     public CatalogEntry GetTarget(SchemaLevel level) => FindTarget(level).Entry;
 
     /// <summary>Returns the table's catalog entry; null if it has never had a row.</summary>
-    public CatalogEntry? ReadCatalog(IRowReader rows, SchemaLevel level)
+    public CatalogEntry? ReadCatalog(IRowReader rows)
     {
         if (rows.Seek(CatalogKey, SeekMode.At) is not { } row)
         {
             return null;
         }
 
-        var target = FindTarget(level);
-        return row.Value.Span.SequenceEqual(target.Bytes) ? target.Entry : CatalogEntry.Decode(row.Value);
+        var last = _lastRead;
+        if (last is null || !last.Row.IsSameInstance(row))
+        {
+            _lastRead = last = new DecodedEntry(row, CatalogEntry.Decode(row.Value));
+        }
+
+        return last.Entry;
     }
 
-    public bool NeedsBackfill(IRowReader rows, SchemaLevel level) => ReadCatalog(rows, level) is { } entry
-        && (entry.BackfillFrom is not null || entry.Plan != GetTarget(level).Plan || entry.KeyType != GetTarget(level).KeyType);
+    public bool NeedsBackfill(IRowReader rows, SchemaLevel level) => ReadCatalog(rows) is { } entry
+        && (entry.BackfillFrom is not null || entry.Plan != GetTarget(level).Plan || entry.KeyType != KeyType);
 
     /// <summary>
     /// Refuses a table that has never had a row if it may be another one's new name, because it would look empty.
@@ -84,12 +94,14 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
         ImmutableArray<ulong> indexes = [.. Indexes.Select(static index => index.Id).Order()];
         var build = indexes.IsEmpty ? null : level.Build;
         var plan = FormattableString.Invariant($"{Rows.GetWrittenVersion(level.Version)} {string.Join(' ', indexes)} {build}");
-        var entry = new CatalogEntry(Keys.Signature, indexes, HashOf(plan), BackfillFrom: null)
+        var entry = new CatalogEntry(KeyType, indexes, HashOf(plan), BackfillFrom: null)
         {
             Siblings = [.. KnownNames.Select(HashOf).Order()],
         };
-        return _target = new Target(level, entry, entry.Encode());
+        return _target = new Target(level, entry);
     }
 
-    private sealed record Target(SchemaLevel Level, CatalogEntry Entry, byte[] Bytes);
+    private sealed record Target(SchemaLevel Level, CatalogEntry Entry);
+
+    private sealed record DecodedEntry(StoredRow Row, CatalogEntry Entry);
 }

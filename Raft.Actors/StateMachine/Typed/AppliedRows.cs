@@ -24,6 +24,9 @@ internal sealed class AppliedRows
     /// <summary>The level at which no table was found to need a backfill; null since the catalog last changed.</summary>
     public SchemaLevel? BackfilledFor { get; set; }
 
+    /// <summary>Whether this release was found to fit the catalog and the layouts since they last changed.</summary>
+    public bool IsKnownCompatible { get; set; }
+
     /// <summary>Applies a write, and returns the new row or a tombstone; null if there was nothing to delete.</summary>
     public StoredRow? Apply(RowWrite write)
     {
@@ -64,6 +67,7 @@ internal sealed class AppliedRows
             Outbox = loaded.Outbox;
             Header = loaded.Header;
             BackfilledFor = null;
+            IsKnownCompatible = false;
         });
     }
 
@@ -98,6 +102,11 @@ internal sealed class AppliedRows
                 // A backup with an unreadable entry is rejected here, before it replaces the state.
                 _ = CatalogEntry.Decode(row.Value);
                 BackfilledFor = null;
+                IsKnownCompatible = false;
+                break;
+            case RowKind.Layout:
+                _ = RowLayout.Decode(row.Value);
+                IsKnownCompatible = false;
                 break;
             case RowKind.Timer:
                 Timers.Set(EffectRows.ReadTimer(row));

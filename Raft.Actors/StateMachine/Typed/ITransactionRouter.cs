@@ -44,6 +44,9 @@ internal interface ITransactionRouter
     /// <summary>Returns the library's commands that are due: those that begin an epoch, and the steps of backfills.</summary>
     IEnumerable<Apply> GetUpkeep(Tables.SchemaLevel level);
 
+    /// <summary>Returns why this release cannot use the rows as they are stored; null if it can.</summary>
+    string? FindConflict();
+
     static ITransactionRouter? Of(IStateMachine? machine) =>
         machine is ITransactionRouter { HasTransactions: true } router ? router : null;
 }

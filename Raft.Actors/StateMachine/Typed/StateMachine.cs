@@ -124,16 +124,21 @@ public abstract class StateMachine<TState> : TypedStateMachine
     /// The names of the indexes in which every row keeps its value. The table's other indexes are built again, and on a large
     /// table they are unavailable meanwhile.
     /// </param>
+    /// <param name="lossy">
+    /// Whether <paramref name="up"/> may discard data. By default, a row that <paramref name="down"/> would not restore exactly
+    /// stays as it is, and its requests fail.
+    /// </param>
     protected void Migrate<TKey, TRow, TOld, TNew>(
         Func<TState, Table<TKey, TRow>> table,
         int version,
         Func<TOld, TNew> up,
         Func<TNew, TOld> down,
-        IEnumerable<string>? unchangedIndexes = null)
+        IEnumerable<string>? unchangedIndexes = null,
+        bool lossy = false)
         where TKey : notnull
         where TRow : notnull
     {
-        var migration = CreateMigration(version, up, down) with { UnchangedIndexes = [.. unchangedIndexes ?? []] };
+        var migration = CreateMigration(version, up, down, lossy) with { UnchangedIndexes = [.. unchangedIndexes ?? []] };
         Select(table).Definition.Rows.Add(migration);
     }
 
@@ -144,19 +149,19 @@ public abstract class StateMachine<TState> : TypedStateMachine
     /// <typeparam name="TNew"><typeparamref name="TState"/>, or the old type of the next migration.</typeparam>
     /// <inheritdoc cref="Migrate{TKey, TRow, TOld, TNew}" path="/param[@name!='table' and @name!='unchangedIndexes']"/>
     /// <exception cref="RaftConfigurationException">The state is a table.</exception>
-    protected void Migrate<TOld, TNew>(int version, Func<TOld, TNew> up, Func<TNew, TOld> down)
+    protected void Migrate<TOld, TNew>(int version, Func<TOld, TNew> up, Func<TNew, TOld> down, bool lossy = false)
     {
         RequireConstructor();
         var root = Schema.Root ?? throw new RaftConfigurationException(
             $"the state of {GetType().Name} is a table; use Migrate(state => state, {version}, up, down)");
-        root.Add(CreateMigration(version, up, down));
+        root.Add(CreateMigration(version, up, down, lossy));
     }
 
-    private static RowMigration CreateMigration<TOld, TNew>(int version, Func<TOld, TNew> up, Func<TNew, TOld> down)
+    private static RowMigration CreateMigration<TOld, TNew>(int version, Func<TOld, TNew> up, Func<TNew, TOld> down, bool isLossy)
     {
         ArgumentNullException.ThrowIfNull(up);
         ArgumentNullException.ThrowIfNull(down);
-        return new RowMigration(version, typeof(TOld), typeof(TNew), old => up((TOld)old), row => down((TNew)row));
+        return new(version, typeof(TOld), typeof(TNew), old => up((TOld)old), row => down((TNew)row)) { IsLossy = isLossy };
     }
 
     private static TState CreateState() => typeof(TState).IsValueType || typeof(TState).GetConstructor([]) is not null

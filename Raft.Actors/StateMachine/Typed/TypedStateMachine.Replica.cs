@@ -142,6 +142,13 @@ public abstract partial class TypedStateMachine
         return FindUpkeep(level);
     }
 
+    string? ITransactionRouter.FindConflict()
+    {
+        var conflict = Rows.IsKnownCompatible ? null : Schema.FindConflict(new Transaction(Rows.Store, LocalLevel));
+        Rows.IsKnownCompatible = conflict is null;
+        return conflict;
+    }
+
     /// <summary>Connects a typed state machine to the feed of its server or slot. Other state machines are left alone.</summary>
     /// <param name="machine">A new state machine.</param>
     /// <param name="feed">The feed; null if the group cannot be watched.</param>

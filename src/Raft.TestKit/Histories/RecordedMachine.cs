@@ -45,6 +45,8 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
 
     public IEnumerable<Apply> GetUpkeep(SchemaLevel level) => Router.GetUpkeep(level);
 
+    public string? FindConflict() => Router.FindConflict();
+
     public object? Query(object query) => machine.Query(query);
 
     public IStateMachineSnapshot TakeSnapshot() => machine.TakeSnapshot();

@@ -164,6 +164,63 @@ public sealed class SchemaChangeTests
     }
 
     [Fact]
+    public void Release_that_would_misread_the_rows_is_not_ready_and_writes_none()
+    {
+        AssertRefused(new Wrapped<int>(5), new Wrapped<string>("B5"), "'Value' is stored as a number, but is a string");
+        AssertRefused(
+            new Wrapped<Before[]>([Before.Closed]), new Wrapped<After[]>([]), "'Value[].Closed' is stored as 1, but is 2");
+        AssertRefused(new Euros(1), new Cents(1), """[PayloadName("Amount")]""");
+        AssertRefused(new Euros(1), new Stamped(1), "'Token' gives a stored row another value at each read");
+
+        static void AssertRefused<TOld, TNew>(TOld old, TNew next, string reason)
+            where TOld : notnull
+            where TNew : notnull
+        {
+            var group = new ScriptedGroup(1, static () => new Release<TOld>());
+            group.Do((Release<TOld> release) => release.Prices[0] = old);
+
+            group.Deploy(static () => new Release<TNew>());
+            Assert.Contains(reason, group.Fail((Release<TNew> release) => release.Prices[1] = next).Reason);
+            Assert.Contains(reason, group.Metrics.SchemaConflict);
+
+            // An empty table may change freely.
+            group.Deploy(static () => new Release<TOld>());
+            group.Do(static (Release<TOld> release) => release.Prices.Remove(0, out _));
+            group.Deploy(static () => new Release<TNew>());
+            group.Do((Release<TNew> release) => release.Prices[1] = next);
+            Assert.Single(ValuesOf<TNew>(group));
+            Assert.Null(group.Metrics.SchemaConflict);
+        }
+    }
+
+    [Fact]
+    public void Renumbered_enum_in_the_root_is_refused()
+    {
+        var group = new ScriptedGroup(1, static () => new Scripted<Before>());
+        group.Do(static (Scripted<Before> release) => release.Data = Before.Closed);
+
+        group.Deploy(static () => new Scripted<After>());
+
+        Assert.Contains("'Closed' is stored as 1", group.Fail(static (Scripted<After> release) => _ = release.Data).Reason);
+    }
+
+    [Fact]
+    public void Migration_that_forgets_a_property_changes_no_row_unless_it_is_declared_lossy()
+    {
+        var group = new ScriptedGroup(1, static () => new Release<Noted>());
+        group.Do(static (Release<Noted> release) => release.Prices[0] = new(1, "forgotten"));
+
+        group.Deploy(static () => new Forgetful(isLossy: false));
+        group.Advance(seconds: 5);
+
+        Assert.Contains("migration 1 would lose 'Note'", group.Metrics.HandlerProblem);
+        Assert.Equal(0, RowValue.Decode(Assert.Single(group.RowsOf(RowKind.Table)).Value).Version);
+
+        group.Deploy(static () => new Forgetful(isLossy: true));
+        Assert.Equal([new Euros(1)], ValuesOf<Euros>(group));
+    }
+
+    [Fact]
     public void Index_is_right_whichever_release_has_led_before()
     {
         var group = Start(servers: 3, rows: 600);
@@ -308,6 +365,26 @@ public sealed class SchemaChangeTests
     private static List<TRow> ValuesOf<TRow>(ScriptedGroup group)
         where TRow : notnull => group.Get(static (Release<TRow> release) => release.Prices.Values.ToList());
 
+    private enum Before
+    {
+        Open,
+        Closed,
+    }
+
+    private enum After
+    {
+        Open,
+        InProgress,
+        Closed,
+    }
+
+    private sealed record Wrapped<T>(T Value);
+
+    private sealed record Stamped(int Amount)
+    {
+        public Guid Token { get; init; } = Guid.NewGuid();
+    }
+
     private sealed record Euros(int Amount);
 
     private sealed record Noted(int Amount, string? Note);
@@ -351,6 +428,16 @@ public sealed class SchemaChangeTests
         public Indexed() => ByAmount = Index(static books => books.Prices, "by-amount", static row => row.Amount, unique: true);
 
         public TableIndex<int, int, Euros> ByAmount { get; }
+    }
+
+    private sealed class Forgetful : Release<Euros>
+    {
+        public Forgetful(bool isLossy) => Migrate(
+            static books => books.Prices,
+            version: 1,
+            up: static (Noted old) => new Euros(old.Amount),
+            down: static row => new Noted(row.Amount, null),
+            lossy: isLossy);
     }
 
     private sealed class Rescaled : Indexed

@@ -57,6 +57,9 @@ internal sealed partial class PartitionMachine : ITransactionRouter
         }
     }
 
+    public string? FindConflict() =>
+        _slots.Select(static slot => ((ITransactionRouter?)slot?.Machine)?.FindConflict()).OfType<string>().FirstOrDefault();
+
     private static TypedStateMachine? FindTyped(IStateMachine machine) => ITransactionRouter.Of(machine)?.FindTarget([])?.Machine;
 
     private static IStateMachine InitializeLazily(IStateMachine machine)
