@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Raft.Actors.Api.Json;
 using Raft.Actors.StateMachine.Rows;
 
 namespace Raft.Actors.StateMachine.Tables;
@@ -22,7 +21,9 @@ internal sealed class StoredLayouts(RowType type, byte[] prefix)
 
             foreach (var first in KeyRange.All.Read(rows, prefix).Take(1))
             {
-                if ((layout.FindConflict(RowLayout.Decode(stored.Value)) ?? FindVaryingDefault(first)) is { } conflict)
+                var conflict = layout.FindConflict(RowLayout.Decode(stored.Value))
+                    ?? type.FindVaryingDefault(RowValue.Decode(first.Value));
+                if (conflict is not null)
                 {
                     throw new NotSupportedException($"this release cannot use {type.Owner}, so roll back or fix it: {conflict}");
                 }
@@ -52,25 +53,5 @@ internal sealed class StoredLayouts(RowType type, byte[] prefix)
         byte[] key = [(byte)RowKind.Layout, .. prefix, 0, 0, 0, 0];
         BinaryPrimitives.WriteInt32BigEndian(key.AsSpan(^sizeof(int)), version);
         return key;
-    }
-
-    /// <summary>Finds a new property whose initializer would give an old row another value at each read.</summary>
-    private string? FindVaryingDefault(StoredRow sample)
-    {
-        var row = RowValue.Decode(sample.Value);
-        try
-        {
-            var codec = type.CodecOf(row);
-            var varying = JsonDifference.Find(codec.Write(codec.Read(row.Json.Span)), codec.Write(codec.Read(row.Json.Span)));
-            return varying is null
-                ? null
-                : $"the initializer of the new property '{varying}' gives a stored row another value at each read; set it in the "
-                    + "handler that creates the row";
-        }
-        catch (Exception cause) when (cause is not OutOfMemoryException)
-        {
-            // The requests that use this row report its error. It says nothing about the other rows.
-            return null;
-        }
     }
 }
