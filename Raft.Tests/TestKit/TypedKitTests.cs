@@ -79,6 +79,24 @@ public sealed class TypedKitTests : IDisposable
     }
 
     [Fact]
+    public void Release_that_would_misread_the_rows_is_reported()
+    {
+        ReadState(new PrizeTable<Prize>());
+        ReadState(new PrizeTable<Prize>());
+
+        Assert.Contains("old numbers", FailureOf(() => ReadState(new PrizeTable<RenumberedPrize>())));
+        Assert.Contains("initializer", FailureOf(() => ReadState(new PrizeTable<RandomPrize>())));
+    }
+
+    [Fact]
+    public void Release_that_would_misread_a_state_without_tables_is_reported()
+    {
+        ReadState(new SinglePrize<Prize>());
+
+        Assert.Contains("old numbers", FailureOf(() => ReadState(new SinglePrize<RenumberedPrize>())));
+    }
+
+    [Fact]
     public void Recording_is_refused_if_a_command_never_succeeds()
     {
         var check = new ReleaseCheck(_file) { AddsSamples = true };
@@ -107,6 +125,59 @@ public sealed class TypedKitTests : IDisposable
     public sealed record RenamedTicket(Guid Secret);
 
     public sealed record RetypedTicket(int Code);
+
+    public enum Medal
+    {
+        Gold,
+        Silver,
+    }
+
+    public enum RenumberedMedal
+    {
+        Platinum,
+        Gold,
+        Silver,
+    }
+
+    public record Prize
+    {
+        public Medal Medal { get; set; }
+    }
+
+    public sealed record RandomPrize : Prize
+    {
+        public Guid Code { get; set; } = Guid.NewGuid();
+    }
+
+    public sealed record RenumberedPrize
+    {
+        public RenumberedMedal Medal { get; set; }
+    }
+
+    private sealed class PrizeTable<TPrize> : StateMachine<Table<int, TPrize>>
+        where TPrize : class, new()
+    {
+        public PrizeTable() => Command<Draw, Ticket>(draw =>
+        {
+            State[draw.Number] = new TPrize();
+            return new Ticket(Guid.Empty);
+        });
+    }
+
+    public sealed class Shelf<TPrize>
+    {
+        public TPrize? Prize { get; set; }
+    }
+
+    private sealed class SinglePrize<TPrize> : StateMachine<Shelf<TPrize>>
+        where TPrize : class, new()
+    {
+        public SinglePrize() => Command<Draw, Ticket>(_ =>
+        {
+            State.Prize = new TPrize();
+            return new Ticket(Guid.Empty);
+        });
+    }
 
     private class Release<TKey, TRow> : StateMachine<Table<TKey, TRow>>
         where TKey : notnull

@@ -38,8 +38,11 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
                 $"Every {failed.Name} failed, so pass one that succeeds: {failed.Failure!.Reason}", failed.Exception);
         }
 
-        var samples = outcomes.SelectMany(static outcome => outcome.Writes).Select(ToSample).OfType<Sample>();
-        return [.. samples.Select(static sample => JsonSerializer.Serialize(sample, Options)).Distinct()];
+        var samples = outcomes.SelectMany(static outcome => outcome.Writes).Select(ToSample).OfType<Sample>().ToList();
+        var layouts = samples.Where(static sample => sample.Kind is RowKind.Root or RowKind.Table)
+            .DistinctBy(static row => row.Table)
+            .Select(ToLayoutSample);
+        return [.. samples.Concat(layouts).Select(static sample => JsonSerializer.Serialize(sample, Options)).Distinct()];
     }
 
     /// <summary>Returns why this release cannot read a line; null if it can.</summary>
@@ -75,7 +78,7 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
         return type.FindUnknown(row) is { } unknown
             ? $"{sample.Description} has data in '{unknown}', which this release does not see. If the property was renamed, give "
                 + "it [PayloadName] with the old name; if it was removed on purpose, give its type [RemovedProperty]"
-            : null;
+            : type.FindVaryingDefault(row);
     }
 
     private Evaluation Run(object command, int position)
@@ -106,12 +109,25 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
         _ => null,
     };
 
+    private Sample ToLayoutSample(Sample row) =>
+        row with { Kind = RowKind.Layout, Value = Convert.ToBase64String(FindLayout(row)!.EncodeWith(null)) };
+
+    /// <summary>Returns this release's layout of a sample's rows; null if it lacks their table, which the rows report.</summary>
+    private RowLayout? FindLayout(Sample sample)
+    {
+        var type = sample.Table is null ? machine.Schema.Root : machine.Schema.Tables.Find(one => one.Name == sample.Table)?.Rows;
+        return type is null ? null : RowLayout.Of(type.CodecOf(new RowValue(sample.Version ?? 0, [], default)));
+    }
+
     private string? Read(Sample sample)
     {
         switch (sample.Kind)
         {
             case RowKind.Root:
                 return machine.Schema.Root is { } root ? ReadRow(sample, root, []) : "the state is now a table; keep its class";
+            case RowKind.Layout:
+                var conflict = FindLayout(sample)?.FindConflict(RowLayout.Decode(Convert.FromBase64String(sample.Value)));
+                return conflict is null ? null : $"{sample.Description} would be misread: {conflict}";
             case RowKind.Timer:
                 var timer = new PendingTimer(default, "recorded", Due: 0, IsWallClock: false, sample.ToPayload());
                 var command = machine.Handlers.DecodeTimerCommand(timer);
@@ -149,9 +165,9 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
         [JsonIgnore]
         public string Description => Kind switch
         {
-            RowKind.Root => "the state",
             RowKind.Timer => "a timer",
             RowKind.Outbox => "a message (pass its type to ReadState)",
+            _ when Table is null => "the state",
             _ => $"a row of {Table}",
         };
 
