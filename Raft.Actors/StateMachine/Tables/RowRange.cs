@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using System.Collections;
 using Raft.Actors.StateMachine.Keys;
 using Raft.Actors.StateMachine.Rows;
@@ -108,7 +107,7 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
     public RowPage<TKey, TRow> Page(string? cursor, int limit)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
-        var range = string.IsNullOrEmpty(cursor) ? _range : _range.ResumingAfter(ParseCursor(cursor));
+        var range = string.IsNullOrEmpty(cursor) ? _range : _range.ResumingAfter(PageCursor.Decode(cursor));
         var table = Handle.Open();
         var rows = new List<KeyValuePair<TKey, TRow>>();
         var last = ReadOnlyMemory<byte>.Empty;
@@ -116,7 +115,7 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
         {
             if (rows.Count == limit)
             {
-                return new RowPage<TKey, TRow>(rows, Base64Url.EncodeToString(last.Span));
+                return new RowPage<TKey, TRow>(rows, PageCursor.Encode(last.Span));
             }
 
             rows.Add(new(KeyOf(row), (TRow)table.Load(row)));
@@ -140,10 +139,6 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
 
     private protected RowRange<TOrder, TKey, TRow> EqualTo(TOrder value) =>
         With(value is null ? _range.EndingBefore([]) : _range.WithPrefix(Encode(value)));
-
-    private static byte[] ParseCursor(string cursor) => Base64Url.IsValid(cursor)
-        ? Base64Url.DecodeFromChars(cursor)
-        : throw new ArgumentException("the cursor is malformed; pass the previous page's Next, or null", nameof(cursor));
 
     private byte[] Encode(TOrder value) => Order.Encode(value ?? throw new ArgumentNullException(nameof(value)));
 

@@ -74,6 +74,17 @@ public sealed class TableTests
     }
 
     [Fact]
+    public void Cursor_that_no_page_returned_is_refused()
+    {
+        Add(("Rome", 1), ("Zug", 1));
+        var next = _group.Get(static (Depot depot) => depot.ByCity.Page(null, 1)).Next!;
+
+        Assert.All(
+            ["junk", "not a cursor!", next[..8], $"AAAA{next[4..]}"],
+            cursor => Assert.Contains("malformed", _group.Fail((Depot depot) => depot.ByCity.Page(cursor, 1)).Reason));
+    }
+
+    [Fact]
     public void Unique_index_refuses_a_duplicate_but_allows_a_swap_and_many_nulls()
     {
         Add(("Rome", 1), ("Rome", 1), ("Rome", 1));
