@@ -198,7 +198,7 @@ internal static class PodActions
             // A pod counts as restarted until its discovery, which polls the node, has seen a leader.
             var incarnation = removed.Server.IncarnationCount;
             await cluster.UntilAsync(HasNoLeader, TimeToSeeLeader);
-            if (HasNoLeader() || service.Root.Leader?.Node is not { } before)
+            if (HasNoLeader() || service.Root.HasUnnoticedLoss || service.Root.Leader?.Node is not { } before)
             {
                 return;
             }

@@ -44,6 +44,12 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
         ? [.. Replicas.Where(one => !one.Disk.IsJournalDamaged && leader.Configuration.IsVoter(one.Id, one.Disk.Durable.Journal))]
         : [];
 
+    /// <summary>
+    /// Whether the leader still counts a voter that has lost its journal. Removing another now would lose the majority, and no
+    /// leader could know; this is <see cref="CanLose"/> in the other order (seeds 2194 and 7700000974).
+    /// </summary>
+    public bool HasUnnoticedLoss => Voters.Count < Leader?.Node?.Configuration.Voters.Length;
+
     /// <summary>The configuration of the last leader.</summary>
     public Configuration KnownConfiguration { get; private set; } = Configuration.Empty;
 
