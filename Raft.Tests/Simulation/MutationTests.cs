@@ -4,7 +4,7 @@ using Raft.Simulation.Commands;
 namespace Raft.Tests.Simulation;
 
 /// <summary>
-/// Mutation testing takes hours. This test quickly verifies that every mutation still applies to the source.
+/// Mutation testing takes minutes. This test quickly verifies that every mutation still applies to the source.
 /// </summary>
 [Trait("Category", "Simulation")]
 public sealed class MutationTests

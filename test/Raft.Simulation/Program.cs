@@ -10,6 +10,7 @@ try
         ["scenario", .. var options] => ScenariosCommand.Run(options),
         ["hashes", .. var options] => HashesCommand.Run(options),
         ["mutations", .. var options] => MutationsCommand.Run(options),
+        ["detect"] => DetectCommand.Run(),
         _ => throw new UsageException("missing or unknown command"),
     };
 }
@@ -42,8 +43,9 @@ catch (UsageException exception)
               prints the trace hashes of N seeds, for comparison with those of another process
           hashes --check [--parallel P]
               runs the seeds in Traces/hashes.txt; exits with 1 if a hash differs from that file
-          mutations [--kind KIND] [--seeds N] [--only TEXT]
-              injects bugs into a copy of the library, one at a time, and counts the seeds needed to detect each;
+          mutations [--kind KIND] [--seeds N] [--only TEXT,TEXT] [--parallel P] [--record]
+              injects bugs into a copy of the library, one at a time; tries the seed or scenario in Traces/detectors.txt,
+              then N seeds (default: 2000); --record updates that file;
               exits with 1 if a bug is not detected
         """);
     return 2;

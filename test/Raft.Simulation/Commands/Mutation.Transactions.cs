@@ -26,14 +26,14 @@ internal sealed partial record Mutation
         ForTransactions("a slot move keeps the head", Applier,
             "state.Sessions.Head = TransactionId.OfEntry(entry.Index);", string.Empty, needs: "split,merge"),
         ForTransactions("no drain at a term's start", Evaluator,
-            "_drainIndex = request.Round.After;", "_drainIndex = null;", needs: "burst,transfer") with { KnownSeed = 307 },
+            "_drainIndex = request.Round.After;", "_drainIndex = null;", needs: "burst,transfer"),
         ForTransactions("no drain after a restore or a slot move", Evaluator,
             "_mustDrain = route == CommandRoute.AppendAndDrain;", string.Empty, needs: "split,merge"),
         ForTransactions("no drain after a rejection", Applier, "evaluator.Drain();", string.Empty, needs: "burst"),
         ForTransactions("late output is appended after a transfer has begun", "Node/Leader/ProposalQueue.cs",
             "Round++;", string.Empty, needs: "burst"),
         ForTransactions("a leader with a blocked evaluator keeps leading", "Node/Leader/LeaderRole.cs",
-            "Admission.ProbeIfEvaluationStalls();", string.Empty) with { KnownSeed = 126 },
+            "Admission.ProbeIfEvaluationStalls();", string.Empty),
     ];
 
     private static IEnumerable<Mutation> TransactionRows =>
@@ -43,8 +43,7 @@ internal sealed partial record Mutation
         ForTransactions("a removed row keeps its index entries", "StateMachine/Tables/OpenTable.cs",
             "Indexes.Update(key.Span, stored, after: null);", string.Empty),
         ForTransactions("a new index counts as complete", "StateMachine/Tables/CatalogEntry.cs",
-            "CompleteIndexes.Intersect(target.CompleteIndexes)", "target.CompleteIndexes", needs: "release")
-            with { KnownSeed = 220 },
+            "CompleteIndexes.Intersect(target.CompleteIndexes)", "target.CompleteIndexes", needs: "release"),
         ForTransactions("a unique index is not checked", "StateMachine/Tables/Transaction.cs",
             "_tables[i].Indexes.RequireUnique();", string.Empty),
         ForTransactions("no backfill after a restore or a release", "StateMachine/Typed/TypedStateMachine.Replica.cs",

@@ -20,8 +20,8 @@ internal sealed partial record Mutation(string Name, string File, string Origina
     /// <summary>The features, faults and actions without which a product seed cannot expose the bug, and is skipped.</summary>
     public string Needs { get; init; } = string.Empty;
 
-    /// <summary>A seed that has exposed the bug, and is tried first. If the traces have changed, the search goes on.</summary>
-    public long? KnownSeed { get; init; }
+    /// <summary>The mutation's position in <see cref="All"/>.</summary>
+    public int Number => All.TakeWhile(other => other.Name != Name).Count();
 
     /// <summary>All mutations. Each breaks a guarantee, and the simulation must detect it.</summary>
     public static IReadOnlyList<Mutation> All { get; } =
@@ -130,9 +130,8 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         new("entries timestamped by the wall clock", "Node/Leader/LeaderState.cs",
             "_clock.Stamp(_state.Now)",
             "Akka.Actor.Internal.InternalCurrentActorCellKeeper.Current.System.Scheduler.Now.ToUnixTimeMilliseconds()"),
-        new("a new leader's timestamps start from the wall clock alone", "Storage/Log/LogClock.cs",
-            "Math.Max(wallClock.ToUnixTimeMilliseconds(), lastTimestamp)",
-            "wallClock.ToUnixTimeMilliseconds() + (0 * lastTimestamp)"),
+        new("a new leader's timestamps start from the wall clock alone", "Node/Leader/LeaderState.cs",
+            "new LogClock(wallClock, lastTimestamp,", "new LogClock(wallClock, 0,"),
         new("commands of expired sessions applied", "StateMachine/Sessions/SessionTable.cs",
             "            return SessionVerdict.Reply(new SessionExpired(request.SessionId));\n        }\n\n        var isKnown",
             "            return SessionVerdict.Apply;\n        }\n\n        var isKnown"),
@@ -369,9 +368,10 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "claim => claim == ended", "claim => claim.Owner == ended.Owner"),
         ForLocks("locks: waiters are lost on a leader change", "StateMachine/Coordinator.cs",
             "    public object? Apply(in Command command)\n    {\n",
-            "    private long _term;\n\n    public object? Apply(in Command command)\n    {\n        if (_term != command.Term)\n"
-                + "        {\n            _term = command.Term;\n            _resources = _resources.ToImmutableSortedDictionary("
-                + "held => held.Key, held => held.Value with { Waiters = [] });\n        }\n\n"),
+            "    public object? Apply(in Command command)\n    {\n"
+                + "if (!command.Term.Equals(ActiveMutation.Fields.GetOrAdd(this, (object)0L))) {"
+                + "ActiveMutation.Fields.AddOrUpdate(this, command.Term); _resources = _resources.ToImmutableSortedDictionary("
+                + "held => held.Key, held => held.Value with { Waiters = [] }); }"),
         ForLocks("locks: waiters are missing from snapshots", "StateMachine/CoordinationSnapshot.cs",
             "resource.Value.Holders, resource.Value.Waiters", "resource.Value.Holders, []"),
         ForLocks("locks: only one of several free permits is granted", "StateMachine/Resource.cs",

@@ -1,178 +1,168 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Text.RegularExpressions;
-using Raft.Simulation.Seeds;
+using System.Text.Json;
 
 namespace Raft.Simulation.Commands;
 
 /// <summary>
-/// Runs mutation testing. It injects one bug at a time into a copy of the library, and counts the seeds until the simulation
-/// detects it; a scenario file may also detect it. An undetected bug reveals a blind spot of the simulation.
+/// Runs mutation testing. It weaves the bugs into a copy of the library, switches on one at a time, and searches for a seed or
+/// scenario that detects it. An undetected bug reveals a blind spot of the simulation.
 /// </summary>
-internal static partial class MutationsCommand
+internal static class MutationsCommand
 {
-    private const string Output = "bin/Release/net10.0";
     private const string Simulation = "test/Raft.Simulation";
-    private const string Program = $"{Simulation}/{Output}/Raft.Simulation.dll";
-    private const int FirstSeeds = 8;
+    private const string Program = $"{Simulation}/bin/Release/net10.0/Raft.Simulation.dll";
+    private const string DetectorsFile = $"{Simulation}/Traces/detectors.txt";
+    private const int MaxShownLength = 110;
 
     public static int Run(string[] args)
     {
-        var arguments = new Arguments(args, "--seeds", "--only", "--kind");
+        var arguments = new Arguments(args, "--seeds", "--only", "--kind", "--parallel", "--record!");
         var seeds = arguments.Number("--seeds") ?? 2000;
+        var parallel = (int)(arguments.Number("--parallel") ?? Environment.ProcessorCount);
         var only = (arguments.Text("--only") ?? string.Empty).Split(',');
         var kind = CaseArguments.KindOf(arguments);
         var selected = Mutation.All.Where(mutation => kind is null || mutation.Kind == kind)
-            .Where(mutation => only.Any(part => mutation.Name.Contains(part, StringComparison.OrdinalIgnoreCase)));
+            .Where(mutation => only.Any(part => mutation.Name.Contains(part, StringComparison.OrdinalIgnoreCase)))
+            .ToList();
+        if (selected.Count == 0)
+        {
+            throw new UsageException("no mutation matches --only and --kind; see Commands/Mutation.cs for their names");
+        }
+
         var root = Root();
+        var detectors = ReadDetectors(root);
+        var requests = new ConcurrentQueue<DetectRequest>(
+            selected.Select(mutation => new DetectRequest(mutation.Number, detectors.GetValueOrDefault(mutation.Name), seeds)));
+        var gate = new Lock();
+        var found = 0;
         var copy = Directory.CreateTempSubdirectory("raft-mutations-").FullName;
-        var missed = 0;
-        var cleanRuns = new HashSet<string>();
         try
         {
             Copy(root, copy);
-            Build(copy, "the unmodified library", Simulation);
-            Console.WriteLine("| bug | seeds | found as |\n|---|---|---|");
-            foreach (var mutation in selected)
+            Weave(copy, selected);
+            Build(copy);
+            Console.WriteLine("| bug | seed or scenario | found as |\n|---|---|---|");
+            Parallel.For(0, parallel, _ =>
             {
-                Detection? detection;
-                try
+                while (!requests.IsEmpty)
                 {
-                    detection = RunMutation(mutation, copy, seeds);
-                    RequireCleanBaseline(copy, mutation, detection, cleanRuns);
+                    RunWorker(copy, requests, Report);
                 }
-                catch (InvalidOperationException exception)
-                {
-                    // Continue with the remaining mutations.
-                    Console.WriteLine(exception.Message);
-                    missed++;
-                    continue;
-                }
-
-                missed += detection is null ? 1 : 0;
-                Console.WriteLine($"| {mutation.Name} | {detection?.By ?? $"NOT FOUND in {seeds}"} | {detection?.Violation} |");
-            }
+            });
         }
         finally
         {
             Directory.Delete(copy, recursive: true);
         }
 
-        Console.WriteLine($"{missed} not found");
-        return missed > 0 ? 1 : 0;
-    }
+        Console.WriteLine($"{found} found, {selected.Count - found} not found");
+        return found == selected.Count ? 0 : 1;
 
-    private static Detection? RunMutation(Mutation mutation, string copy, long seeds)
-    {
-        var file = Path.Combine(copy, mutation.Project, mutation.File);
-        var assembly = $"{Path.GetFileName(mutation.Project)}.dll";
-        var library = Path.Combine(copy, Simulation, Output, assembly);
-        var originalLibrary = File.ReadAllBytes(library);
-        var originalSource = File.ReadAllText(file);
-        if (originalSource.Split(mutation.Original).Length != 2)
+        void Report(Mutation mutation, Detection detection)
         {
-            throw new InvalidOperationException(
-                $"'{mutation.Name}': the text does not occur exactly once in {mutation.File}; update the mutation");
-        }
-
-        File.WriteAllText(file, originalSource.Replace(mutation.Original, mutation.Replacement, StringComparison.Ordinal));
-        try
-        {
-            // The simulation project is unchanged, so compile only the mutated library.
-            Build(copy, $"'{mutation.Name}'", mutation.Project, "--no-restore", "--no-dependencies");
-            File.Copy(Path.Combine(copy, mutation.Project, Output, assembly), library, overwrite: true);
-
-            if (mutation.KnownSeed is { } known && DetectWithSeeds(copy, mutation, known, Math.Min(seeds, 1)) is { } detection)
+            lock (gate)
             {
-                return detection;
-            }
+                Console.WriteLine($"| {mutation.Name} | {detection.Detector ?? "NOT FOUND"} | {Shorten(detection.Details)} |");
+                if (detection.Detector is null)
+                {
+                    return;
+                }
 
-            if (mutation.Kind is SimulationKind.Product or SimulationKind.Storage)
+                found++;
+                detectors[mutation.Name] = detection.Detector;
+                if (arguments.Has("--record"))
+                {
+                    WriteDetectors(root, detectors);
+                }
+            }
+        }
+    }
+
+    /// <summary>Reads the seed or scenario that last detected each mutation, by the mutation's name.</summary>
+    public static Dictionary<string, string> ReadDetectors(string root) => File.ReadLines(Path.Combine(root, DetectorsFile))
+        .Select(static line => line.Split(' ', 2))
+        .ToDictionary(static fields => fields[1], static fields => fields[0]);
+
+    private static void WriteDetectors(string root, Dictionary<string, string> detectors)
+    {
+        var lines = Mutation.All.Where(mutation => detectors.ContainsKey(mutation.Name))
+            .Select(mutation => $"{detectors[mutation.Name]} {mutation.Name}\n");
+        File.WriteAllText(Path.Combine(root, DetectorsFile), string.Concat(lines));
+    }
+
+    /// <summary>Sends requests to one worker process, until there are no more or a mutation has crashed it.</summary>
+    private static void RunWorker(string copy, ConcurrentQueue<DetectRequest> requests, Action<Mutation, Detection> report)
+    {
+        using var worker = StartDotnet(copy, Program, "detect");
+        while (requests.TryDequeue(out var request))
+        {
+            worker.StandardInput.WriteLine(JsonSerializer.Serialize(request));
+            var detection = ReadDetection(worker);
+            report(Mutation.All[request.Mutation], detection ?? new Detection(null, "the worker process crashed"));
+            if (detection is null)
             {
-                return DetectWithSeeds(copy, mutation, 1, seeds);
+                break;
             }
+        }
 
-            // Run the cheapest detectors first: a few seeds, then the scenario files (which cover situations that random
-            // seeds rarely produce), then the remaining seeds.
-            var first = Math.Min(seeds, FirstSeeds);
-            return DetectWithSeeds(copy, mutation, 1, first)
-                ?? DetectWithScenarios(copy)
-                ?? DetectWithSeeds(copy, mutation, 1 + first, seeds - first);
-        }
-        finally
-        {
-            File.WriteAllText(file, originalSource);
-            File.WriteAllBytes(library, originalLibrary);
-        }
+        worker.Kill();
+        worker.WaitForExit();
     }
 
-    private static Detection? DetectWithSeeds(string copy, Mutation mutation, long from, long seeds)
+    private static Detection? ReadDetection(Process worker)
     {
-        string[] selection = ["--kind", $"{mutation.Kind}", "--with", mutation.Needs, "--from", $"{from}", "--seeds", $"{seeds}"];
-        var found = seeds == 0
-            ? Match.Empty
-            : FirstViolation().Match(Dotnet(copy, [Program, "run", "--until-violation", .. selection]).Output);
-        var seed = found.Groups["seed"].Value;
-        var command = $"run --kind {mutation.Kind} --from {seed} --seeds 1";
-        return found.Success ? new Detection(seed, Shorten(found.Groups["violation"].Value), command) : null;
-    }
-
-    private static Detection? DetectWithScenarios(string copy)
-    {
-        var found = FailedScenario().Match(Dotnet(copy, Program, "scenario").Output);
-        return found.Success ? new Detection(found.Groups["file"].Value, Shorten(found.Groups["what"].Value), "scenario") : null;
-    }
-
-    /// <summary>Repeats the failed run with the unmodified library. A run that fails anyway has not detected the bug.</summary>
-    private static void RequireCleanBaseline(string copy, Mutation mutation, Detection? detection, HashSet<string> cleanRuns)
-    {
-        if (detection is null || cleanRuns.Contains(detection.Command))
+        while (worker.StandardOutput.ReadLine() is { } line)
         {
-            return;
+            if (line.StartsWith(DetectCommand.ResponsePrefix, StringComparison.Ordinal))
+            {
+                return JsonSerializer.Deserialize<Detection>(line[DetectCommand.ResponsePrefix.Length..]);
+            }
         }
 
-        if (Dotnet(copy, [Program, .. detection.Command.Split(' ')]).Code != 0)
-        {
-            throw new InvalidOperationException($"'{mutation.Name}': '{detection.Command}' also fails unmutated; fix that first");
-        }
-
-        cleanRuns.Add(detection.Command);
+        return null;
     }
 
-    private static void Build(string copy, string description, string project, params string[] options)
+    private static void Weave(string copy, List<Mutation> mutations)
     {
-        var build = Dotnet(
-            copy,
-            [
-                "build", "-c", "Release", "-v", "q", "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false",
-                "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false", .. options, project,
-            ]);
-        if (build.Code != 0)
+        File.WriteAllText(Path.Combine(copy, "Raft.Actors", "ActiveMutation.cs"), MutantSchema.SwitchSource);
+        foreach (var file in mutations.GroupBy(mutation => Path.GetFullPath(Path.Combine(copy, mutation.Project, mutation.File))))
         {
-            throw new InvalidOperationException($"{description} does not compile: {build.Output}");
+            File.WriteAllText(file.Key, MutantSchema.Weave(File.ReadAllText(file.Key), file));
         }
     }
 
-    private static string Shorten(string violation) => violation.Length > 110 ? violation[..110] + "…" : violation;
+    private static void Build(string copy)
+    {
+        using var build = StartDotnet(
+            copy, "build", "-c", "Release", "-v", "q", "-clp:ErrorsOnly", "-p:RunAnalyzers=false",
+            "-p:EnforceCodeStyleInBuild=false", "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false",
+            Simulation);
+        var output = build.StandardOutput.ReadToEnd();
+        build.WaitForExit();
+        if (build.ExitCode != 0)
+        {
+            throw new InvalidOperationException($"a mutation does not compile; update it: {output}");
+        }
+    }
 
-    private static (int Code, string Output) Dotnet(string directory, params string[] arguments)
+    private static string Shorten(string violation)
+    {
+        var line = violation.Split('\n')[0];
+        return line.Length > MaxShownLength ? line[..MaxShownLength] + "…" : line;
+    }
+
+    private static Process StartDotnet(string directory, params string[] arguments)
     {
         var start = new ProcessStartInfo("dotnet", arguments)
         {
             WorkingDirectory = directory,
+            RedirectStandardInput = true,
             RedirectStandardOutput = true,
-            RedirectStandardError = true,
         };
         start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
         start.Environment["DOTNET_CLI_USE_MSBUILD_SERVER"] = "0";
-
-        // Most runs take seconds, which is too short for profile-guided compilation to pay.
-        start.Environment["DOTNET_TieredPGO"] = "0";
-        using var process = Process.Start(start)!;
-        process.ErrorDataReceived += static (_, _) => { };
-        process.BeginErrorReadLine();
-        var output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        return (process.ExitCode, output);
+        return Process.Start(start)!;
     }
 
     private static string Root()
@@ -210,13 +200,4 @@ internal static partial class MutationsCommand
             }
         }
     }
-
-    [GeneratedRegex(@"seed (?<seed>\d+) breaks a rule:\s+(at [\d.]+ s: )?(?<violation>[^\n]*)")]
-    private static partial Regex FirstViolation();
-
-    [GeneratedRegex(@"FAILED (?<file>[\w-]+)\.scenario:\d+: (?<what>[^\n]*)")]
-    private static partial Regex FailedScenario();
-
-    /// <summary>The seed or scenario that detected a bug, its violation, and the arguments that repeat the run.</summary>
-    private sealed record Detection(string By, string Violation, string Command);
 }

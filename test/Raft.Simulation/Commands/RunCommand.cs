@@ -27,8 +27,7 @@ internal static class RunCommand
 
         // Print the first seed now, because a run that runs out of memory prints nothing more.
         Console.WriteLine($"starting at seed {from}, {parallel} at a time");
-        var required = ParseRequired(arguments.Text("--with"));
-        var selected = SeedThreads.From(from).Where(seed => required.Length == 0 || HasDrawn(seed, options, required));
+        var selected = SelectSeeds(from, options, arguments.Text("--with"));
         SeedThreads.Run((int)parallel, selected.TakeWhile((_, started) => MayStart(started)), seed =>
         {
             total.Begin(seed);
@@ -51,6 +50,13 @@ internal static class RunCommand
         bool MayStart(int started) => started < seeds && !(clock.Elapsed > time) && !(stopsEarly && total.HasViolations);
     }
 
+    /// <summary>Returns the seeds that draw all of the comma-separated features, faults and actions.</summary>
+    public static IEnumerable<ulong> SelectSeeds(ulong from, SimulationOptions options, string? with)
+    {
+        var required = ParseRequired(with);
+        return SeedThreads.From(from).Where(seed => required.Length == 0 || HasDrawn(seed, options, required));
+    }
+
     private static string[] ParseRequired(string? text)
     {
         var names = text?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];
@@ -67,7 +73,7 @@ internal static class RunCommand
         .Except(Step.DrawSchedule(seed, options.Duration).Faults.Select(static step => step.Kind))
         .Any();
 
-    private static SimulationResult RunOne(ulong seed, SimulationOptions options)
+    public static SimulationResult RunOne(ulong seed, SimulationOptions options)
     {
         try
         {
