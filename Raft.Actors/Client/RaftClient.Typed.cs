@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.Client;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Typed;
 
 namespace Raft;
 
@@ -69,7 +70,7 @@ public sealed partial class RaftClient : IRaftGroup
 
         // A low-level state machine would take the removal for one of its application's commands.
         _ = await ListOutboxAsync(cancellationToken).ConfigureAwait(false);
-        var removal = EffectFormat.WriteRemoval([message]);
+        var removal = EffectChangeFormat.WriteChanges([new(EffectRows.MessageKey(message), EffectAction.Remove)]);
         var applied = await ApplyAsync(removal, timeout: null, cancellationToken).ConfigureAwait(false);
         return applied.Result is > 0;
     }

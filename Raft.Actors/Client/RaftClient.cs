@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Raft.Actors.Client;
+using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
@@ -271,11 +272,18 @@ public sealed partial class RaftClient
             throw new RaftRequestException(new ClientStopped(Outcome.NotDone));
         }
 
+        var original = request.Request;
         request = CaptureObjects(request);
         using var span = request.Request is Apply ? Traces.Source.StartActivity("raft.request", ActivityKind.Client) : null;
+        span?.SetTag(Traces.CommandTypeTag, (((Apply)original).Command as ICommand)?.GetType().Name);
         if (request.Request is Apply { TraceParent: null } apply && Traces.Current is { } cause)
         {
             request = request with { Request = apply with { TraceParent = cause } };
+        }
+
+        if (request.Request is Apply command && OutboxScope.IsActive)
+        {
+            request = request with { Request = command with { IsFromOutbox = true } };
         }
 
         object response;

@@ -43,6 +43,7 @@ internal sealed class NodeStatusReporter(
         Journal = state.Identity.Journal,
         NotServing = serving.NotServingReason ?? machine.StallReason,
         Lagging = serving.LagReason,
+        ClockProblem = leader?.Clocks.Problem,
         NeedsRestart = machine.IsBlockedAlone(state.Settings.MaxBlocked),
         QueryDuration = machine.QueryDuration,
         LeaderPriority = state.Settings.LeaderPriority,

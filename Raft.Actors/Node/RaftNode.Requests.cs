@@ -117,6 +117,7 @@ internal sealed partial class RaftNode
     {
         _leader?.Reads.RefuseAll(reason);
         _leader?.Quiescence.RefuseHeld(reason);
+        _leader?.Drain.RefuseHeld(reason);
         _followerReads.RefuseAll(reason);
         _restores.RefuseAll(reason);
         foreach (var client in _proposals.TakeWaiting())

@@ -79,6 +79,7 @@ internal sealed partial class RaftNode
 
             // 6. The state machine. Rebuilding its state may restart the node.
             _machine.QueryVersionIfUnsupported();
+            _machine.CheckEffectsIfCaughtUp();
             IsolateIfDamaged();
             _faults.RebuildIfSkipped();
         }

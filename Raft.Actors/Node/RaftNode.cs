@@ -77,7 +77,10 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var clock = Context.System.Scheduler;
         var state = _state = new NodeState(
             environment.Settings, environment.Metrics, () => clock.HighResMonotonicClock, new Random(environment.Seed),
-            environment.MeasureDisk);
+            environment.MeasureDisk)
+        {
+            WallClock = () => clock.Now,
+        };
         var effects = _effects = new ActorEffects(this, Context);
         _termination = new NodeTermination(effects);
         _proposals = new ProposalQueue(state.Settings.Admission, state.Metrics);
@@ -165,6 +168,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         {
             RunHandlers = _environment.RunHandlers,
             RowMemory = _environment.RowMemory,
+            GroupClock = _machine.GroupClock,
             MaxEntryBytes = FrameSizeCheck.GetMaxFrameSize(Context.System) - FrameSizeCheck.Overhead,
         };
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(replica));

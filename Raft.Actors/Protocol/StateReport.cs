@@ -15,4 +15,7 @@ internal sealed record StateReport(long LastApplied, long StoppedAt)
 
     /// <summary>The number of other voters that the follower cannot reach.</summary>
     public int UnreachablePeers { get; init; }
+
+    /// <summary>The follower's wall clock when it responded, in milliseconds since the Unix epoch.</summary>
+    public long WallClock { get; init; }
 }

@@ -23,6 +23,9 @@ internal readonly record struct RowWrite(ReadOnlyMemory<byte> Key, ReadOnlyMemor
 internal sealed record TransactionRecord(
     TransactionId Id, TransactionId Predecessor, string Name, RowWrite[] Writes, EncodedPayload Result)
 {
+    /// <summary>The wall time that the handler saw, in milliseconds since the Unix epoch.</summary>
+    public long Timestamp { get; init; }
+
     /// <summary>The response in place of the result; null if the handler succeeded.</summary>
     public CommandFailed? Failure { get; init; }
 

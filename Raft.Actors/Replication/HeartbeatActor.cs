@@ -117,6 +117,7 @@ internal sealed class HeartbeatActor(
             new HeartbeatAcknowledged(response.Header, link.Term, sent.Round, sent.SentAt, _capabilities, _notServing, _state)
             {
                 CanQuiesce = response.CanQuiesce,
+                WallClock = response.State?.WallClock,
                 Report = _report,
                 LowDisk = _lowDisk,
             });

@@ -67,6 +67,9 @@ internal sealed record HeartbeatAcknowledged(
     /// <summary>Whether the follower is ready to quiesce.</summary>
     public bool CanQuiesce { get; init; }
 
+    /// <summary>The <see cref="StateReport.WallClock"/> of this very response; null if it has none.</summary>
+    public long? WallClock { get; init; }
+
     /// <summary>The follower's integrity report; null if it has sent none.</summary>
     public ReplicaReport? Report { get; init; }
 

@@ -1,12 +1,12 @@
 using Akka.Persistence;
 using Raft.Actors.StateMachine.Applying;
 using Raft.Actors.StateMachine.Backups;
+using Raft.Actors.StateMachine.Delivery;
 using Raft.Actors.StateMachine.Durable;
 using Raft.Actors.StateMachine.Evaluating;
 using Raft.Actors.StateMachine.Integrity;
 using Raft.Actors.StateMachine.Loading;
 using Raft.Actors.StateMachine.Messages;
-using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Quarantine;
 using Raft.Actors.StateMachine.Queries;
 using Raft.Actors.StateMachine.Replica;
@@ -31,6 +31,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private readonly StoredMarks _marks;
     private readonly TimedCommands _timedCommands;
     private readonly OutboxRelay _relay;
+    private readonly EffectCheck _effectCheck;
     private readonly BackgroundReaders _readers;
     private readonly StateScrubs _scrubs;
     private readonly StateQuarantine _quarantine;
@@ -59,7 +60,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _state = new(_replica, _condition);
         _marks = new(_replica);
         _timedCommands = new(_replica, _condition, _state);
-        _relay = new(Context, Timers, environment.Settings, environment.Outbox, environment.Metrics, _replica.Random);
+        _relay = new(_replica);
+        _effectCheck = new(_replica, _condition, _state);
         _readers = new(_replica, _state);
         _scrubs = new(_replica, _condition, _state, _readers);
         _quarantine = new(_replica, _condition, _state, _marks, _readers);
@@ -178,6 +180,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _queries.RefuseWaiting();
         _state.Quota.SetUsed(0);
         _replica.Metrics.HandlerProblem = null;
+        _replica.Metrics.Effects = null;
         using (_state.Disk)
         {
             _preloader.Cancel();
@@ -235,7 +238,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private void FollowUp()
     {
         var isTrusted = _condition is { Fault: null, IsUnavailable: false };
-        _relay.Run(isTrusted ? _state.Outbox : null, _state.IsLeader);
+        _relay.Run(isTrusted && _state.IsLeader ? _state.Router : null, _state.LastApplied);
         _queries.RetryIfApplied();
         _upkeep.Run();
         _evaluator.Run();
@@ -335,6 +338,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 break;
             case LeadershipChanged changed:
                 _state.LeaderTerm = changed.Term;
+                _relay.EndDrain();
                 _evaluator.EndRound();
                 _timedCommands.Schedule();
                 break;
@@ -362,6 +366,15 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 return true;
             case RoundEnded:
                 _evaluator.EndRound();
+                return true;
+            case DrainOutbox drain:
+                _relay.BeginDrain(drain);
+                return true;
+            case ResumeOutbox:
+                _relay.EndDrain();
+                return true;
+            case CheckEffects check:
+                _effectCheck.Continue(check);
                 return true;
             case UpkeepEnded ended:
                 _upkeep.OnEnded(ended);
@@ -467,6 +480,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     {
         var hasQuota = _state.Router is not null || (_state.Machine as IQuotaReporter)?.Quota is not null;
         _replica.Metrics.Quota = hasQuota ? QuotaLevel.Unknown : null;
+        _replica.Metrics.IsEffectCheckDue = _state.Router is not null;
         if (_state.Machine is IDiskReserveRule rule)
         {
             Context.Parent.Tell(new DiskReserveRuleFound(rule));

@@ -154,46 +154,49 @@ public sealed class RaftBuilder
     /// <typeparam name="THandler">
     /// The service. Each attempt resolves it in a new scope. It is registered as scoped, unless you have registered it.
     /// </typeparam>
+    /// <param name="options">The timeout, concurrency and retry policy; by default those of <c>raft.outbox</c>.</param>
     /// <exception cref="InvalidOperationException">The builder was not created by <c>AddRaft</c>.</exception>
-    public RaftBuilder AddOutboxHandler<TMessage, THandler>()
+    public RaftBuilder AddOutboxHandler<TMessage, THandler>(OutboxHandlerOptions? options = null)
         where TMessage : notnull
         where THandler : class, IOutboxHandler<TMessage>
     {
         RequireServices("AddOutboxHandler with a service").TryAddScoped<THandler>();
-        OutboxHandlers.Add(static (all, services) => all.Add<TMessage>(async (message, cancellationToken) =>
+        OutboxHandlers.Add((all, services) => all.Add<TMessage>((message, token) => RunAsync(services, message, token), options));
+        return this;
+
+        static async Task RunAsync(IServiceProvider services, OutboxMessage<TMessage> message, CancellationToken token)
         {
             await using var scope = services.CreateAsyncScope();
-            await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(message, cancellationToken);
-        }));
-        return this;
+            await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(message, token);
+        }
     }
 
     /// <summary>Adds a delegate that carries out the outbox messages of one type, from any group.</summary>
     /// <typeparam name="TMessage">The type of the messages. An abstract type covers the types that derive from it.</typeparam>
     /// <param name="handler">The delegate, which has the contract of <see cref="IOutboxHandler{T}"/>.</param>
-    public RaftBuilder AddOutboxHandler<TMessage>(Func<OutboxMessage<TMessage>, CancellationToken, Task> handler)
+    /// <param name="options">The timeout, concurrency and retry policy; by default those of <c>raft.outbox</c>.</param>
+    public RaftBuilder AddOutboxHandler<TMessage>(
+        Func<OutboxMessage<TMessage>, CancellationToken, Task> handler, OutboxHandlerOptions? options = null)
         where TMessage : notnull
     {
         ArgumentNullException.ThrowIfNull(handler);
-        OutboxHandlers.Add((all, _) => all.Add(handler));
+        OutboxHandlers.Add((all, _) => all.Add(handler, options));
         return this;
     }
 
     /// <summary>
     /// Adds the actor that carries out the outbox messages of one type, from any group. It receives each
     /// <see cref="OutboxMessage{T}"/>, and confirms it by responding with <see cref="Status.Success"/>. After any other response,
-    /// or after a timeout, the message is retried with backoff.
+    /// or none in time, the message is retried with backoff, but never while it still waits in the mailbox.
     /// </summary>
     /// <typeparam name="TMessage">The type of the messages. An abstract type covers the types that derive from it.</typeparam>
     /// <typeparam name="TActorKey">The actor's key in the registry of Akka.Hosting.</typeparam>
-    public RaftBuilder AddOutboxActor<TMessage, TActorKey>()
+    /// <param name="options">The timeout, concurrency and retry policy; by default those of <c>raft.outbox</c>.</param>
+    public RaftBuilder AddOutboxActor<TMessage, TActorKey>(OutboxHandlerOptions? options = null)
         where TMessage : notnull
     {
-        OutboxHandlers.Add(static (all, services) => all.Add<TMessage>(async (message, cancellationToken) =>
-        {
-            var actor = await services.GetRequiredService<IReadOnlyActorRegistry>().GetAsync<TActorKey>(cancellationToken);
-            await Raft.OutboxHandlers.AskAsync(actor, message, cancellationToken);
-        }));
+        OutboxHandlers.Add((all, services) => all.AddActor<TMessage>(
+            token => services.GetRequiredService<IReadOnlyActorRegistry>().GetAsync<TActorKey>(token), options));
         return this;
     }
 

@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.Identity;
 using Raft.Settings;
@@ -40,6 +41,14 @@ internal sealed class RuntimeSettings
         Builder = builder;
         Services = services;
         Outbox = builder.OutboxHandlers.Aggregate(new OutboxHandlers(), (all, add) => add(all, services));
+        if (services.GetService(typeof(IHostApplicationLifetime)) is IHostApplicationLifetime lifetime)
+        {
+            // A handler may need any of the application's hosted services, which start after the servers and stop before them.
+            var started = lifetime.ApplicationStarted;
+            var stopping = lifetime.ApplicationStopping;
+            Outbox = Outbox.While(() => started.IsCancellationRequested && !stopping.IsCancellationRequested);
+        }
+
         var section = configuration?.GetSection(SectionName);
         var reference = builder.Features.Aggregate(HostingDefaults.Config, static (all, feature) =>
             all.WithFallback(feature.Defaults));

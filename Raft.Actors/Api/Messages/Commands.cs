@@ -77,6 +77,9 @@ public sealed record Apply(object Command) : IRaftRequest
     /// <summary>Whether the sender lacks <see cref="Role.Operate"/>, which some built-in commands require.</summary>
     internal bool IsRestricted { get; init; }
 
+    /// <summary>Whether an outbox handler sends the command, which a full outbox must admit or it would never drain.</summary>
+    internal bool IsFromOutbox { get; init; }
+
     /// <summary>Sets the command without copying it, for bytes that nobody will change.</summary>
     internal object OwnedCommand
     {

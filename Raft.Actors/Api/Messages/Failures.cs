@@ -121,10 +121,10 @@ public sealed record DiskFull(ServerId Server, long FreeBytes, long ReserveBytes
 }
 
 /// <summary>
-/// The leader refused a command, because it sends messages, and the outbox is full. The command was not applied.
-/// Reads and other commands still work.
+/// The leader refused a command, because it sends a type of message of which the outbox is full. The command was not
+/// applied. Reads and other commands still work.
 /// </summary>
-/// <param name="Messages">The number of undelivered messages.</param>
+/// <param name="Messages">The number of undelivered messages of that type.</param>
 /// <param name="Bytes">Their size in memory, in bytes.</param>
 public sealed record OutboxFull(long Messages, long Bytes) : RaftFailure(Outcome.NotDone)
 {

@@ -86,6 +86,12 @@ public sealed record RaftStatus(
     public string? Lagging { get; init; }
 
     /// <summary>
+    /// On a leader, describes a server whose wall clock is more than <c>raft.health.max-clock-skew</c> from the others'. Null if
+    /// there is none, and on all other servers.
+    /// </summary>
+    public string? ClockProblem { get; init; }
+
+    /// <summary>
     /// Whether the state machine has been blocked on this server alone for <c>raft.health.max-blocked</c>, which fails the
     /// liveness check.
     /// </summary>

@@ -47,6 +47,7 @@ public sealed record RaftSettings
         LeaderLeaseTimeout = ReadDuration(raft, "leader-lease-timeout");
         LeaderPriority = ReadInt(raft, "leader-priority");
         MaxLag = ReadDuration(raft, "health.max-lag");
+        MaxClockSkew = ReadDuration(raft, "health.max-clock-skew");
         MaxBlocked = ReadDuration(raft, "health.max-blocked");
         QuiesceAfter = ReadDuration(raft, "quiesce-after");
         PreVote = ReadBoolean(raft, "pre-vote");
@@ -69,6 +70,7 @@ public sealed record RaftSettings
         Watch = new WatchSettings(raft);
         Transactions = new TransactionSettings(raft);
         Outbox = new OutboxSettings(raft);
+        Timers = new TimerSettings(raft);
         Integrity = new IntegritySettings(raft);
         Dispatcher = ReadString(raft, "dispatcher");
         StateMachineDispatcher = ReadString(raft, "state-machine.dispatcher");
@@ -148,6 +150,12 @@ public sealed record RaftSettings
     /// (<c>raft.health.max-lag</c>); see <see cref="RaftStatus.Lagging"/>. Must be positive. The default is 3 seconds.
     /// </summary>
     public TimeSpan MaxLag { get; init; }
+
+    /// <summary>
+    /// How far a server's wall clock may be from the majority's before the verdict reports it, and handlers see the majority's
+    /// time instead (<c>raft.health.max-clock-skew</c>). Must be positive. The default is 5 seconds.
+    /// </summary>
+    public TimeSpan MaxClockSkew { get; init; }
 
     /// <summary>
     /// How long the state machine may be blocked on this server alone before the liveness check fails
@@ -239,6 +247,9 @@ public sealed record RaftSettings
 
     /// <summary>The settings for the delivery of outbox messages (<c>raft.outbox</c>).</summary>
     public OutboxSettings Outbox { get; init; }
+
+    /// <summary>The settings for the timers of a typed state machine (<c>raft.timers</c>).</summary>
+    public TimerSettings Timers { get; init; }
 
     /// <summary>The settings for consistency checks, scrubbing and repair (<c>raft.integrity</c>).</summary>
     public IntegritySettings Integrity { get; init; }
@@ -404,6 +415,7 @@ public sealed record RaftSettings
             $"must be at least two heartbeats ({FormatDuration(HeartbeatInterval * 2)}), or a healthy leader would step down");
         Check(LeaderPriority >= 0, "raft.leader-priority", LeaderPriority, "must not be negative");
         CheckPositive(MaxLag, "raft.health.max-lag");
+        CheckPositive(MaxClockSkew, "raft.health.max-clock-skew");
         Check(
             MaxBlocked >= MaxLag, "raft.health.max-blocked", MaxBlocked,
             $"must not be below raft.health.max-lag ({FormatDuration(MaxLag)})");
@@ -421,6 +433,7 @@ public sealed record RaftSettings
         Check(
             StateMachineMaxVersion is not < 0, "raft.state-machine.max-version", StateMachineMaxVersion!, "must not be negative");
         Outbox.Validate();
+        Timers.Validate();
         Integrity.Validate();
         Check(
             LogTimeInterval >= TimeSpan.FromMilliseconds(10) && LogTimeInterval <= TimeSpan.FromDays(1),

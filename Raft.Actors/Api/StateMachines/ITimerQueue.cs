@@ -2,14 +2,11 @@ namespace Raft;
 
 /// <summary>The pending timers of a state machine.</summary>
 /// <remarks>
-/// All times are in milliseconds. The <c>clockOffset</c> is the last entry's timestamp minus its log time. It converts wall-clock
-/// times to log time, and grows while the group has no leader.
+/// All times are in milliseconds. The <c>clockOffset</c> is the group's wall time minus the last entry's log time. It
+/// converts wall-clock times to log time.
 /// </remarks>
 internal interface ITimerQueue
 {
-    /// <summary>Describes the timers whose commands have failed; null if there are none.</summary>
-    string? Failure => null;
-
     /// <summary>Returns the log time at which the next timer is due; null if none is pending.</summary>
     long? GetNextDue(long clockOffset);
 

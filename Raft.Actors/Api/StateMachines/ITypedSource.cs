@@ -8,7 +8,5 @@ internal interface ITypedSource
 {
     ITimerQueue? Timers { get; }
 
-    IOutboxQueue? Outbox { get; }
-
     ICommandFilter? Filter { get; }
 }

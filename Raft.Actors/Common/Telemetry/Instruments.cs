@@ -81,7 +81,7 @@ internal static class Instruments
 
     public static Counter<long> SnapshotFailures { get; } = Meter.CreateCounter<long>(
         "raft.snapshot.failures", "{snapshot}",
-        "The number of snapshots that could not be taken, sent or received. They are retried.");
+        "The number of snapshots that could not be taken, sent or received.");
 
     public static Counter<long> Repairs { get; } = Meter.CreateCounter<long>(
         "raft.integrity.repairs", "{repair}",
@@ -168,6 +168,10 @@ internal static class Instruments
         "raft.quota.utilization", null, "The used fraction of the quota; in a partition, that of its fullest hash slot.",
         static server => server.Quota is { IsKnown: true } level ? level.Utilization : null);
 
+    public static Histogram<double> CommandDuration { get; } = Meter.CreateHistogram(
+        "raft.command.duration", "s", "The time that the leader takes to run the handler of a command or timer.",
+        advice: LatencyBuckets);
+
     public static Counter<long> CommandFailures { get; } = Meter.CreateCounter<long>(
         "raft.command.failures", "{command}", "The number of commands and timers that failed, and were rolled back.");
 
@@ -176,11 +180,26 @@ internal static class Instruments
 
     public static ObservableGauge<int> OutboxMessages { get; } = Gauge<int>(
         "raft.outbox.messages", "{message}", "The number of messages whose delivery is not confirmed yet.",
-        static server => server.Outbox?.Count);
+        static server => server.Effects?.Messages);
 
     public static ObservableGauge<double> OutboxAge { get; } = Gauge<double>(
         "raft.outbox.age", "s", "How long the oldest undelivered message has waited, or 0 if there is none.",
         static server => server.OutboxAge?.TotalSeconds);
+
+    public static ObservableGauge<int> OutboxParked { get; } = Gauge<int>(
+        "raft.outbox.parked", "{message}", "The number of messages that wait for an operator to retry or drop them.",
+        static server => server.Effects?.ParkedMessages);
+
+    public static ObservableGauge<int> TimersPending { get; } = Gauge<int>(
+        "raft.timers.pending", "{timer}", "The number of timers that have yet to fire.", static server => server.Effects?.Timers);
+
+    public static ObservableGauge<int> TimersParked { get; } = Gauge<int>(
+        "raft.timers.parked", "{timer}", "The number of timers that wait for an operator to retry or drop them.",
+        static server => server.Effects?.ParkedTimers);
+
+    public static ObservableGauge<int> EffectsPaused { get; } = Gauge<int>(
+        "raft.effects.paused", null, "1 if an operator or a restore has paused the timers or the outbox, otherwise 0.",
+        static server => server.Effects is { } effects ? Convert.ToInt32(effects.Paused != EffectKinds.None) : null);
 
     public static ObservableGauge<long> FollowerLag { get; } = Meter.CreateObservableGauge(
         "raft.follower.lag",
@@ -195,7 +214,7 @@ internal static class Instruments
                 server.AgeOf(follower.LastContact) ?? 0, server.TagsWith("peer", follower.Id.Value)))),
         "s", "The time since the leader sent the last heartbeat that a follower acknowledged. Reported by the leader only.");
 
-    /// <summary>The counters whose only tags are the group and the server.</summary>
+    /// <summary>The counters that start at zero with only the group and the server as tags.</summary>
     public static ImmutableArray<Counter<long>> Counters { get; } =
     [
         LeaderChanges, NodeRestarts, ProposalsCommitted, ProposalsLost, SnapshotFailures, Repairs, OutboxFailures,

@@ -34,6 +34,8 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>The state that was last published to the server's observers. It survives node restarts.</summary>
     public ObservedState State { get; private set; } = ObservedState.Unknown(group, server);
 
+    public string Group => group;
+
     public bool IsLeader => State.Role == RaftRole.Leader;
 
     /// <summary>The number of voters that respond to this leader, including itself if it is a voter.</summary>
@@ -63,17 +65,20 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>How much of its quota the state uses, or null if it has no quota.</summary>
     public QuotaLevel? Quota { get; set; }
 
-    /// <summary>The replica's undelivered messages, or null if it has no outbox or no trusted state.</summary>
-    public OutboxStatus? Outbox { get; set; }
+    /// <summary>The replica's timers and outbox, or null if it has none.</summary>
+    public EffectStatus? Effects { get; set; }
 
     /// <summary>How long the oldest undelivered message has waited.</summary>
-    public TimeSpan? OutboxAge => Outbox?.AgeAt(Now);
+    public TimeSpan? OutboxAge => Effects?.AgeAt(Now);
 
     /// <summary>Why this leader fails to fire a timed command; null if it does not.</summary>
     public string? TimerFailure { get; set; }
 
-    /// <summary>Describes the timers whose transactions have failed; null if there are none.</summary>
-    public string? FailingTimers { get; set; }
+    /// <summary>Whether the replica has yet to find that this release can read all pending timers and messages.</summary>
+    public bool IsEffectCheckDue { get; set; }
+
+    /// <summary>Describes a timer or message that this release cannot read; null if none was found.</summary>
+    public string? UnreadableEffect { get; set; }
 
     /// <summary>Describes a handler that hangs, or a backfill that fails; null if there is none.</summary>
     public string? HandlerProblem { get; set; }
@@ -164,9 +169,18 @@ internal sealed class ServerMetrics(string group, ServerId server)
     public void RecordRepair() => Instruments.Repairs.Add(1, _tags);
 
     /// <summary>Counts a failed attempt to deliver an outbox message.</summary>
-    public void RecordOutboxFailure() => Instruments.OutboxFailures.Add(1, _tags);
+    public void RecordOutboxFailure(string type) => Instruments.OutboxFailures.Add(1, TagsWith("type", type));
 
-    public void RecordCommandFailure() => Instruments.CommandFailures.Add(1, _tags);
+    public void RecordCommandFailure(string type) => Instruments.CommandFailures.Add(1, TagsWith("type", type));
+
+    /// <summary>Records how long a command's handler has run.</summary>
+    public void RecordCommand(string type, TimeSpan since)
+    {
+        if (Instruments.CommandDuration.Enabled)
+        {
+            Instruments.CommandDuration.Record((Now - since).TotalSeconds, TagsWith("type", type));
+        }
+    }
 
     /// <summary>Sets the integrity status that the gauges report.</summary>
     public void SetIntegrity(IntegrityStatus integrity) => Integrity = integrity;

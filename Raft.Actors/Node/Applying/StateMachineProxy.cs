@@ -21,6 +21,7 @@ internal sealed class StateMachineProxy(
     private IActorRef _actor = ActorRefs.Nobody;
     private string? _loadFailure;
     private bool _hasQueriedVersion;
+    private bool _hasRequestedEffectCheck;
     private TimeSpan _loadStartedAt;
 
     // The last index of the log with which the node started.
@@ -158,6 +159,9 @@ internal sealed class StateMachineProxy(
 
     /// <summary>The marker that the state machine actor sets while it handles a message.</summary>
     public BusyMarker Busy { get; } = new();
+
+    /// <summary>The wall time for handlers and timers, which the leader role keeps up to date.</summary>
+    public GroupClock GroupClock { get; } = new();
 
     /// <summary>Describes a state machine that has work to do, but makes no progress; otherwise null.</summary>
     public string? StallReason
@@ -440,6 +444,21 @@ internal sealed class StateMachineProxy(
 
     /// <summary>Records that there is no state, and nothing local to rebuild it from.</summary>
     public void MarkStateMissing() => HasState = false;
+
+    /// <summary>Requests the check of the pending timers and messages once, when the state has caught up.</summary>
+    public void CheckEffectsIfCaughtUp()
+    {
+        if (_hasRequestedEffectCheck || !HasTransactions || !HasState || IsReplaying)
+        {
+            return;
+        }
+
+        if (state.Role == RaftRole.Leader ? state.Log.TermAt(LastApplied) == state.Term : Lag.IsMeasured)
+        {
+            _hasRequestedEffectCheck = true;
+            Tell(new CheckEffects());
+        }
+    }
 
     /// <summary>Queries the state machine's version once, if it is not known to support the group's version.</summary>
     public void QueryVersionIfUnsupported()

@@ -232,6 +232,7 @@ internal sealed class AppendEntriesHandler(
                 Lagging = serving.LagReason ?? machine.StallReason,
                 LeaderPriority = state.Settings.LeaderPriority,
                 UnreachablePeers = countUnreachablePeers(),
+                WallClock = state.WallClock().ToUnixTimeMilliseconds(),
             },
             CanQuiesce = quiescence.CanQuiesce,
             ReportRevision = report?.Revision,

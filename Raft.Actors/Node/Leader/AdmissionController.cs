@@ -70,6 +70,7 @@ internal sealed class AdmissionController(
                 Decoded = size <= DecodedCommand.MaxBytes ? decoded : null,
                 Session = apply.Session,
                 IsTimed = isTimed,
+                IsFromOutbox = apply.IsFromOutbox,
                 MinimumVersion = apply.MinimumVersion,
                 TraceParent = Traces.FilterTraceParent(apply.TraceParent),
             };

@@ -21,7 +21,11 @@ internal sealed class EvaluationQueue(NodeState state, StateMachineProxy machine
         _round ??= new EvaluationRound(leadership.Term, proposals.Round, state.Log.LastIndex);
         proposals.BeginEvaluation(proposal, state.Now);
         _unsent.Add(new AdmittedProposal(
-            proposal.Kind, proposal.Data, proposal.Extensions, proposal.Session, proposal.Decoded, leadership.Timestamp));
+            proposal.Kind, proposal.Data, proposal.Extensions, proposal.Session, proposal.Decoded, leadership.Timestamp)
+        {
+            TraceParent = proposal.TraceParent,
+            IsFromOutbox = proposal.IsFromOutbox,
+        });
     }
 
     /// <summary>Sends the proposals that were admitted while the mailbox was drained.</summary>

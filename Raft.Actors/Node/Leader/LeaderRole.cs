@@ -60,8 +60,10 @@ internal sealed class LeaderRole
         Changes = new ConfigurationChanges(state, effects, _leadership, Followers, leadershipTransfer, Admission, types, machine);
         _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);
         Monitor = new FollowerMonitor(state, machine, _leadership, Followers, observations);
+        Clocks = new ClockComparison(state, effects, Followers, machine.GroupClock);
+        Drain = new OutboxDrain(state, effects, machine, leadershipTransfer);
         TransferInitiator = new LeadershipTransferInitiator(
-            state, effects, machine, _leadership, Followers, Monitor, leadershipTransfer, proposals);
+            state, effects, machine, _leadership, Followers, Monitor, leadershipTransfer, proposals, Drain);
         var skips = new SkipRequests(state, effects, machine, _leadership, Followers, Admission);
         Checks = new ConsistencyChecks(state, effects, machine, _leadership, Followers, leadershipTransfer, Admission, snapshots);
         _requests = new LeaderRequestRouter(
@@ -97,6 +99,12 @@ internal sealed class LeaderRole
     /// <summary>Reports the followers' status to observers and metrics.</summary>
     public FollowerMonitor Monitor { get; }
 
+    /// <summary>Finishes the running deliveries before a planned end of the leadership.</summary>
+    public OutboxDrain Drain { get; }
+
+    /// <summary>Compares the servers' wall clocks.</summary>
+    public ClockComparison Clocks { get; }
+
     /// <summary>Quiesces the group while it is idle.</summary>
     public LeaderQuiescence Quiescence { get; }
 
@@ -122,6 +130,7 @@ internal sealed class LeaderRole
         _state.Append(Admission.NewEntry(EntryKind.Noop, EncodedPayload.None));
         LimitCommitToDurable(_state.Journal.DurableIndex);
         Followers.Start();
+        Clocks.Compare();
         Reads.TakeOver(pendingReads);
         _leadership.StartTimer(_effects.Timers);
     }
@@ -139,6 +148,9 @@ internal sealed class LeaderRole
                 return true;
             case ProposalsEvaluated evaluated:
                 Admission.OnEvaluated(evaluated);
+                return true;
+            case DrainOutbox drained:
+                Drain.OnDrained(drained);
                 return true;
             case LaterTermSeen seen:
                 OnLaterTermSeen(seen);
@@ -160,7 +172,7 @@ internal sealed class LeaderRole
             case ForwardedRequest forwarded:
                 return Handle(forwarded.Request);
             case IRaftRequest request:
-                return Quiescence.TryHold(request) || _requests.Handle(request);
+                return Quiescence.TryHold(request) || Drain.TryHold(request) || _requests.Handle(request);
             case QuiescenceExpired ended:
                 return Quiescence.OnEnded(ended);
             case RequestReadIndex readIndexRequest:
@@ -226,6 +238,7 @@ internal sealed class LeaderRole
         _effects.Timers.Cancel(NodeTick.Check);
         Followers.StopAll();
         Quiescence.End();
+        Drain.Finish();
         foreach (var pending in _proposals.TakeUncommitted())
         {
             _effects.Tell(pending.Client, new LeadershipLost(pending.Index, term));
@@ -314,6 +327,7 @@ internal sealed class LeaderRole
     {
         var header = acknowledged.Header;
         Followers.Find(header.From)?.OnHeartbeatAcknowledged(acknowledged, _state.Now);
+        Clocks.OnHeartbeatAcknowledged(acknowledged);
         _state.Metrics.RecordRoundTrip(header.From, acknowledged.SentAt);
         if (JournalIdentityCheck.CountsTowardQuorum(_state, _effects, header))
         {
@@ -362,6 +376,8 @@ internal sealed class LeaderRole
             MaintainMembership();
             Admission.ProbeIfEvaluationStalls();
             CompareApplied();
+            Clocks.Compare();
+            Drain.OnTick();
             TransferInitiator.OnTick();
             Checks.OnTick();
             Monitor.OnTick();

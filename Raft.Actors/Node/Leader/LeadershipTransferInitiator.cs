@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class LeadershipTransferInitiator(
     NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
-    FollowerMonitor monitor, LeadershipTransferTracker leadershipTransfer, ProposalQueue proposals)
+    FollowerMonitor monitor, LeadershipTransferTracker leadershipTransfer, ProposalQueue proposals, OutboxDrain drain)
 {
     // A leader that is still serving waits this many election timeouts between automatic leadership transfers, because each
     // transfer blocks commands.
@@ -23,7 +23,8 @@ internal sealed class LeadershipTransferInitiator(
     private TimeSpan _nextAttemptAt;
 
     /// <summary>Whether a later tick may start a transfer although no request arrives, so the group must not quiesce.</summary>
-    public bool MayTransferSoon => machine.QueryDuration > state.Settings.HeartbeatInterval || followers.Members.Any(IsPreferred);
+    public bool MayTransferSoon =>
+        drain.IsActive || machine.QueryDuration > state.Settings.HeartbeatInterval || followers.Members.Any(IsPreferred);
 
     /// <summary>Handles an operator's request to transfer leadership.</summary>
     public void OnTransferRequest(TransferLeadership request)
@@ -233,7 +234,7 @@ internal sealed class LeadershipTransferInitiator(
 
         var delay = leadershipTransfer.PreferenceDelay;
         var stable = followers.Members.Where(follower => IsPreferred(follower) && state.Now - follower.HealthySince >= delay);
-        if (SelectTargetFrom(stable) is { IsNone: false } preferred)
+        if (SelectTargetFrom(stable) is { IsNone: false } preferred && drain.TryFinish())
         {
             effects.Logger.Info("{Server} yielded to {Target}, which has a higher raft.leader-priority", state.Name, preferred);
             leadershipTransfer.OnPreferenceFollowed();

@@ -22,6 +22,9 @@ internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMem
     /// <summary>Whether it is the state machine's own timed command, which may always use the disk reserve.</summary>
     public bool IsTimed { get; init; }
 
+    /// <inheritdoc cref="Apply.IsFromOutbox"/>
+    public bool IsFromOutbox { get; init; }
+
     public int Size => Data.Length + Extensions.Length + LogEntry.Overhead;
 }
 

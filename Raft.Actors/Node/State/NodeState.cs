@@ -42,6 +42,9 @@ internal sealed class NodeState
     /// <summary>The current time on a monotonic clock.</summary>
     public TimeSpan Now => _clock();
 
+    /// <summary>Reads the wall clock, which may be wrong. Nothing in the consensus depends on it.</summary>
+    public Func<DateTimeOffset> WallClock { get; init; } = static () => DateTimeOffset.UnixEpoch;
+
     /// <summary>This server's id.</summary>
     public ServerId Self => Settings.ServerId;
 

@@ -25,7 +25,6 @@ internal static class EffectFormat
 
     // Neither JSON nor a slot's envelope starts with these.
     private const byte FireTimerTag = 0xE1;
-    private const byte RemoveMessagesTag = 0xE2;
     private const byte ListMessagesTag = 0xE3;
     private const byte UpkeepTag = 0xE4;
     private const byte ListTablesTag = 0xE5;
@@ -43,7 +42,8 @@ internal static class EffectFormat
     public static bool IsCommand(ReadOnlySpan<byte> bytes) => bytes switch
     {
         [FireTimerTag, ..] => ReadFireTimer(bytes.ToArray()) is not null,
-        [RemoveMessagesTag, ..] => ReadRemoval(bytes.ToArray()) is not null,
+        [EffectChangeFormat.ChangeTag, ..] => EffectChangeFormat.ReadChanges(bytes.ToArray()) is not null,
+        [EffectChangeFormat.PauseTag, ..] => EffectChangeFormat.ReadPause(bytes) is not null,
         [UpkeepTag, ..] => ReadUpkeep(bytes.ToArray()) is not null,
         _ => false,
     };
@@ -52,7 +52,8 @@ internal static class EffectFormat
     public static string NameOf(ReadOnlyMemory<byte> command) => command.Span switch
     {
         [FireTimerTag, ..] => "(timer)",
-        [RemoveMessagesTag, ..] => "(outbox)",
+        [EffectChangeFormat.ChangeTag, ..] => "(attempts)",
+        [EffectChangeFormat.PauseTag, ..] => "(pause or resume)",
         _ => ReadUpkeep(command) is { Length: > 0 } table ? $"(backfill of {table})" : "(epoch)",
     };
 
@@ -83,22 +84,16 @@ internal static class EffectFormat
         ? TryRead(ListTablesTag, bytes, static reader => ReadAll(reader, ReadTable))
         : null;
 
-    public static byte[] WriteRemoval(IReadOnlyCollection<OutboxId> ids) =>
-        Write(RemoveMessagesTag, writer => WriteAll(writer, ids, Write));
-
-    public static List<OutboxId>? ReadRemoval(ReadOnlyMemory<byte> bytes) =>
-        TryRead(RemoveMessagesTag, bytes, static reader => ReadAll(reader, ReadOutboxId));
-
     /// <summary>Lists the oldest of the messages that are next in their sequences. The later ones wait for these.</summary>
-    public static ReadOnlyMemory<byte> WriteList(IOutboxQueue outbox) => Write(ListMessagesTag, writer =>
+    public static ReadOnlyMemory<byte> WriteList(int count, IEnumerable<OutboxListEntry> heads) => Write(ListMessagesTag, writer =>
     {
-        var first = outbox.Sequences.Select(static messages => messages.First()).OrderBy(static message => message.Id.Timestamp);
-        writer.Write7BitEncodedInt(outbox.Level.Count);
+        var first = heads.OrderBy(static message => message.Id.Timestamp);
+        writer.Write7BitEncodedInt(count);
         WriteAll(writer, [.. first.Take(MaxListed)], static (writer, message) =>
         {
             Write(writer, message.Id);
             WriteString(writer, message.Key[..Math.Min(message.Key.Length, MaxListedKeyLength)]);
-            WriteString(writer, TypedPayloads.TypeNameIn(message.Payload));
+            WriteString(writer, message.Type);
         });
     });
 

@@ -44,6 +44,7 @@ internal static class HeartbeatFormat
             writer.OptionalText(state.Lagging);
             writer.Index(state.LeaderPriority);
             writer.Index(state.UnreachablePeers);
+            writer.Signed(state.WallClock);
         }
 
         writer.Bool(message.CanQuiesce);
@@ -93,5 +94,6 @@ internal static class HeartbeatFormat
         Lagging = reader.OptionalText(),
         LeaderPriority = reader.Int(),
         UnreachablePeers = reader.Int(),
+        WallClock = reader.Signed(),
     };
 }

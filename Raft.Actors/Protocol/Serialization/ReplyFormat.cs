@@ -113,6 +113,7 @@ internal static class ReplyFormat
         writer.Journal(message.Journal);
         writer.OptionalText(message.NotServing);
         writer.OptionalText(message.Lagging);
+        writer.OptionalText(message.ClockProblem);
         writer.Bool(message.NeedsRestart);
         writer.Duration(message.QueryDuration);
         writer.Index(message.LeaderPriority);
@@ -162,6 +163,7 @@ internal static class ReplyFormat
         Journal = reader.Journal(),
         NotServing = reader.OptionalText(),
         Lagging = reader.OptionalText(),
+        ClockProblem = reader.OptionalText(),
         NeedsRestart = reader.Bool(),
         QueryDuration = reader.Duration(),
         LeaderPriority = reader.Int(),

@@ -37,6 +37,7 @@ internal static class RequestFormat
             writer.Duration(message.EnqueueTimeout);
             SessionFormat.WriteOptional(ref writer, message.Session);
             writer.OptionalText(message.TraceParent);
+            writer.Bool(message.IsFromOutbox);
         }
     }
 
@@ -64,6 +65,7 @@ internal static class RequestFormat
             MinimumVersion = minimumVersion,
             IsRestricted = isRestricted,
             TraceParent = reader.TraceParent(),
+            IsFromOutbox = reader.Bool(),
             Decoded = payload is { IsObject: true, Length: <= DecodedCommand.MaxBytes } ? new(payload, decoded) : null,
         };
     }

@@ -10,9 +10,9 @@ internal static class TransactionFormat
     public const int MaxReasonLength = 1000;
 
     /// <summary>An upper bound on the size of all but the writes and the result, in bytes.</summary>
-    public const int MaxOverhead = 64 + (3 * (MaxNameLength + MaxNameLength + MaxReasonLength));
+    public const int MaxOverhead = 80 + (3 * (MaxNameLength + MaxNameLength + MaxReasonLength));
 
-    private const byte Version = 1;
+    private const byte Version = 2;
 
     // One byte each for the key's length and the value's presence.
     private const int MinimumWriteSize = 2;
@@ -38,6 +38,7 @@ internal static class TransactionFormat
         writer.Payload(transaction.Result);
         Write(ref writer, transaction.Failure);
         writer.Bool(transaction.IsBackfill);
+        writer.Signed(transaction.Timestamp);
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
     }
 
@@ -57,6 +58,7 @@ internal static class TransactionFormat
         {
             Failure = ReadFailure(ref reader),
             IsBackfill = reader.Bool(),
+            Timestamp = reader.Signed(),
         };
         reader.End();
         return transaction;

@@ -154,11 +154,12 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             {
                 return Members.Where(static member => member.Status!.Integrity.Problem is not null)
                     .Select(static member => $"{member.Label} reports: {member.Status!.Integrity.Problem}")
-                    .FirstOrDefault() ?? BrokenLink;
+                    .FirstOrDefault() ?? BrokenLink ?? Leader?.ClockProblem;
             }
 
             var states = string.Join(", ", failed.Select(static member => $"{member.Label} is {NameOf(member.State)}"));
-            return $"{states}. {Advise(failed.MaxBy(static member => member.State)!)}{string.Concat(Transfers)}";
+            var clock = Leader?.ClockProblem is { } problem ? $". Also, {problem}" : null;
+            return $"{states}. {Advise(failed.MaxBy(static member => member.State)!)}{string.Concat(Transfers)}{clock}";
         }
     }
 

@@ -41,21 +41,26 @@ internal static class HealthRules
         return problems.Count == 0 ? null : string.Join("; ", problems);
     }
 
-    /// <summary>Reports a message that is stuck, or an outbox that is nearly full.</summary>
-    /// <param name="outbox">A replica's outbox; null if it has none.</param>
+    /// <summary>Reports timers and messages that are paused, parked, failing or stuck, and a nearly full outbox.</summary>
+    /// <param name="effects">A replica's timers and outbox; null if it has none.</param>
     /// <param name="age">How long its oldest message has waited.</param>
     /// <param name="settings">The limits.</param>
-    public static string? FindOutboxProblem(OutboxStatus? outbox, TimeSpan? age, OutboxSettings settings)
+    public static string? FindEffectProblem(EffectStatus? effects, TimeSpan? age, RaftSettings settings)
     {
-        if (outbox is null || !(age >= settings.StuckAfter || outbox.Bytes >= settings.MaxBytes / 4 * 3))
+        if (effects is null)
         {
             return null;
         }
 
-        var cause = outbox.LastFailure is null ? "see the leader's log" : $"the last attempt failed with {outbox.LastFailure}";
-        return $"{outbox.Count} messages are undelivered, and use {100 * outbox.Bytes / settings.MaxBytes}% of "
-            + $"raft.outbox.max-bytes. The oldest has waited for {age?.TotalSeconds:0} s; {cause}. Fix its handler, or drop it "
-            + $"with 'raftctl outbox drop {outbox.OldestId}'";
+        string?[] problems =
+        [
+            effects.IsCopy ? "the data was restored from another group, which may still send the same messages" : null,
+            FindPause("timers are", "timer", "raft.timers", effects.Paused.HasFlag(EffectKinds.Timers), settings.Timers.Paused)
+                ?? FindFailedTimers(effects),
+            FindPause("the outbox is", "outbox", "raft.outbox", effects.Paused.HasFlag(EffectKinds.Outbox), settings.Outbox.Paused)
+                ?? FindOutboxProblem(effects, age, settings.Outbox),
+        ];
+        return problems.Any(static problem => problem is not null) ? string.Join("; ", problems.OfType<string>()) : null;
     }
 
     /// <summary>Reports a timed command that the leader repeats in vain.</summary>
@@ -72,4 +77,44 @@ internal static class HealthRules
         && entriesSinceSnapshot > 2 * threshold && !(age <= limit) && status.Restore is null
             ? $"no snapshot has been taken for {entriesSinceSnapshot} entries; check the server's log for the cause"
             : null;
+
+    private static string? FindPause(string subject, string command, string section, bool isInGroup, bool isInSettings)
+    {
+        if (isInGroup)
+        {
+            return $"{subject} paused until 'raftctl {command} resume'";
+        }
+
+        return isInSettings ? $"{subject} paused on this server ({section}.paused)" : null;
+    }
+
+    private static string? FindFailedTimers(EffectStatus effects) => effects.FailedTimer is { } timer
+        ? $"{effects.FailingTimers} timers fail and are retried, and {effects.ParkedTimers} are parked, such as '{timer.Name}' "
+            + $"({timer.LastError}). See 'raftctl timer list'"
+        : null;
+
+    private static string? FindOutboxProblem(EffectStatus effects, TimeSpan? age, OutboxSettings settings)
+    {
+        if (effects.OldestMessage is not { } oldest)
+        {
+            return null;
+        }
+
+        var usage = $"{effects.Messages} messages are undelivered, and use {100 * effects.FullestBytes / settings.MaxBytes}% of "
+            + "raft.outbox.max-bytes";
+        if (effects.ParkedMessage is { } parked)
+        {
+            return $"{usage}. {effects.ParkedMessages} are parked, such as {parked.Name} ({parked.LastError}). Fix the cause, "
+                + "and run 'raftctl outbox retry --parked'";
+        }
+
+        if (!(age >= settings.StuckAfter || effects.FullestBytes >= settings.MaxBytes / 4 * 3))
+        {
+            return null;
+        }
+
+        var cause = oldest.LastError is null ? "no attempt has failed yet" : $"the last attempt failed with {oldest.LastError}";
+        return $"{usage}. The oldest has waited for {age?.TotalSeconds:0} s; {cause}. Fix its handler, or drop it with 'raftctl "
+            + $"outbox drop {oldest.Name}'";
+    }
 }

@@ -38,11 +38,8 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
 
         if (kind == HealthCheckKind.Outbox)
         {
-            return Extension?.MetricsOf(group)
-                .Select(replica => HealthRules.FindOutboxProblem(replica.Outbox, replica.OutboxAge, _settings.Value.Outbox)
-                    ?? HealthRules.FindTimerProblem(replica.TimerFailure)
-                    ?? replica.FailingTimers)
-                .FirstOrDefault(static problem => problem is not null);
+            return FindInReplicas(replica => HealthRules.FindEffectProblem(replica.Effects, replica.OutboxAge, _settings.Value)
+                ?? HealthRules.FindTimerProblem(replica.TimerFailure));
         }
 
         if (kind == HealthCheckKind.Handlers)
@@ -75,7 +72,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
     public string? FindReadinessProblem(RaftStatus status) => AdditionalHealthChecks.Of(system).IsStopping
         ? "the server is stopping"
-        : FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status) ?? FindSchemaConflict();
+        : FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status) ?? FindSchemaConflict() ?? FindDueCheck();
 
     /// <summary>
     /// Returns whether the server is a member: its own configuration lists it, and no other server has reported that it was
@@ -117,7 +114,12 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         .FirstOrDefault();
 
     /// <summary>Such a server is not ready, so that a rolling deploy stops at the first one.</summary>
-    private string? FindSchemaConflict() => FindInReplicas(static replica => replica.SchemaConflict);
+    private string? FindSchemaConflict() => FindInReplicas(static replica => replica.SchemaConflict ?? replica.UnreadableEffect);
+
+    /// <summary>A partition's replica does not count, because it may start at any time, and on a server that is in use.</summary>
+    private string? FindDueCheck() => FindInReplicas(replica => replica.IsEffectCheckDue && replica.Group == group
+        ? "the node is still checking that it can read the pending timers and messages"
+        : null);
 
     private string? FindInReplicas(Func<ServerMetrics, string?> problemOf) =>
         Extension?.MetricsOf(group).Select(problemOf).OfType<string>().FirstOrDefault();

@@ -23,7 +23,7 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
     private readonly IScheduler _clock = replica.Clock;
     private readonly Queue<AdmittedProposal> _queue = new();
     private readonly List<EvaluatedProposal> _output = [];
-    private readonly List<(string Command, Exception Cause)> _failures = [];
+    private readonly List<Evaluation> _failures = [];
     private PendingTransactions _pending = new();
     private EvaluationRound? _round;
     private long _lastCounter;
@@ -208,6 +208,7 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
         }
 
         _running = (run, slot);
+        var startedAt = _clock.HighResMonotonicClock;
         var handler = watch.Enter();
         Evaluation evaluation;
         bool isInTime;
@@ -220,6 +221,7 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
             isInTime = watch.TryExit(handler);
         }
 
+        replica.Metrics.RecordCommand(run.Name, startedAt);
         if (isInTime)
         {
             Complete(slot, evaluation);
@@ -238,14 +240,26 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
     private TransactionInput CreateInput(AdmittedProposal proposal, TransactionTarget target, long timestamp, long logTime)
     {
         var fitting = replica.MaxEntryBytes - TransactionFormat.MaxOverhead - proposal.Extensions.Length;
-        var maxBytes = (int)Math.Min(replica.Settings.Transactions.MaxBytes, fitting);
+        var isBookkeeping = proposal.Data is { Format: PayloadFormat.Bytes, Bytes.Span: [EffectChangeFormat.ChangeTag, ..] };
+        var settings = replica.Settings;
+        var maxBytes = (int)Math.Min(isBookkeeping ? int.MaxValue : settings.Transactions.MaxBytes, fitting);
         var rows = _pending.GetRows(target);
-        return new(CurrentId, proposal.Data, rows, timestamp, logTime + target.TimeOffset, state.Level, replica.Codec, maxBytes)
+
+        // An earlier leader's clock may have been slightly ahead, and time should not go back for that.
+        var wall = replica.GroupClock.Read(_clock, settings.MaxClockSkew);
+        var now = timestamp - wall.Now <= settings.MaxClockSkew.TotalMilliseconds ? Math.Max(timestamp, wall.Now) : wall.Now;
+        return new(CurrentId, proposal.Data, rows, now, logTime + target.TimeOffset, state.Level, replica.Codec, maxBytes)
         {
             Decoded = proposal.Decoded,
             Clock = _clock,
             Quota = state.Quota.GetLevel(_pending.Growth),
-            FullOutbox = state.FullOutbox,
+            LogTimestamp = timestamp,
+            ReachedTime = wall.IsConfirmed ? wall.Reached : null,
+            Outbox = replica.Outbox,
+            FullTypes = state.Effects.FullTypes,
+            MaxOutboxBytes = proposal.IsFromOutbox ? 2 * settings.Outbox.MaxBytes : 0,
+            MaxTimerAttempts = settings.Timers.MaxAttempts,
+            TraceParent = proposal.TraceParent,
         };
     }
 
@@ -259,7 +273,7 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
 
         if (evaluation.Exception is not null)
         {
-            _failures.Add((evaluation.Name, evaluation.Exception));
+            _failures.Add(evaluation);
         }
 
         // A failure and a result without writes join the chain too, because they depend on what the handler has read.
@@ -282,11 +296,7 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
             return;
         }
 
-        foreach (var (command, cause) in _failures)
-        {
-            faults.OnFailed(command, cause);
-        }
-
+        _failures.ForEach(faults.OnFailed);
         var evaluated = new ProposalsEvaluated(_round!, [.. _output], _mustDrain);
         _failures.Clear();
         _output.Clear();

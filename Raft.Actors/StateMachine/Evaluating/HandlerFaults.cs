@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Typed;
 using Raft.Actors.StateMachine.Workers;
 
 namespace Raft.Actors.StateMachine.Evaluating;
@@ -20,15 +21,30 @@ internal sealed class HandlerFaults(ReplicaContext replica)
     public bool HasHungTooOften(string command) =>
         _hanging.Count >= MaxHangingPerType && _hanging.Count(one => one.Command == command) >= MaxHangingPerType;
 
-    public void OnFailed(string command, Exception cause)
+    public void OnFailed(Evaluation failed)
     {
-        replica.Metrics.RecordCommandFailure();
-        if (_logLimiter.ShouldLog((command, cause.GetType()), replica.Clock.HighResMonotonicClock, out var suppressed))
+        var cause = failed.Exception!;
+        var timer = failed.FailedTimer;
+        replica.Metrics.RecordCommandFailure(failed.Name);
+        var kind = (failed.Name, cause.GetType(), timer?.Record.IsParked);
+        if (!_logLimiter.ShouldLog(kind, replica.Clock.HighResMonotonicClock, out var count))
         {
-            replica.Log.Warning(
-                cause, "{Server} failed to run {Command}, and rolled it back: {Reason}{Suppressed}",
-                replica.Settings.PersistenceId, command, cause.Message, LogRateLimiter.FormatSuppressed(suppressed));
+            return;
         }
+
+        var server = replica.Settings.PersistenceId;
+        var suppressed = LogRateLimiter.FormatSuppressed(count);
+        if (timer is { Record.IsParked: true })
+        {
+            replica.Log.Error(
+                "{Server} parked the timer '{Name}' ({Type}) until an operator retries or drops it: {Reason}{Suppressed}",
+                server, timer.Name, failed.Name, timer.Record.LastError, suppressed);
+            return;
+        }
+
+        replica.Log.Warning(
+            cause, "{Server} failed to run {Command}, and rolled it back: {Reason}{Suppressed}",
+            server, timer is null ? failed.Name : $"{failed.Name} for the timer '{timer.Name}'", cause.Message, suppressed);
     }
 
     public void OnAbandoned(string command, HandlerWatch watch)

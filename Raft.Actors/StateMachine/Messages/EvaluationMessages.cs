@@ -17,10 +17,17 @@ internal sealed record EvaluationRound(long Term, long Number, long After);
 /// <param name="Extensions">Its extensions.</param>
 /// <param name="Session">Its client session, if any.</param>
 /// <param name="Decoded">See <see cref="PendingReply.Decoded"/>.</param>
-/// <param name="Timestamp">The leader's time at the admission.</param>
+/// <param name="Timestamp">The log's timestamp at the admission.</param>
 internal sealed record AdmittedProposal(
     EntryKind Kind, EncodedPayload Data, ReadOnlyMemory<byte> Extensions, CommandSession? Session, object? Decoded,
-    long Timestamp);
+    long Timestamp)
+{
+    /// <inheritdoc cref="Apply.TraceParent"/>
+    public string? TraceParent { get; init; }
+
+    /// <inheritdoc cref="Apply.IsFromOutbox"/>
+    public bool IsFromOutbox { get; init; }
+}
 
 /// <summary>What the node does with an <see cref="AdmittedProposal"/>. By default, it appends the proposal as it is.</summary>
 /// <param name="Transaction">The data of the <see cref="EntryKind.Transaction"/> entry to append instead.</param>

@@ -1,63 +1,135 @@
+using System.Runtime.InteropServices;
 using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.StateMachine.Outbox;
 
-/// <summary>The messages among the applied rows, by ordering key. A message stays until a transaction deletes it.</summary>
-internal sealed class OutboxTable : IOutboxQueue
+/// <summary>The row of an undelivered message.</summary>
+/// <param name="Id">The message's ID, without its slot.</param>
+/// <param name="Group">The name of the group that sent it, which stays in its ID after a restore under another name.</param>
+/// <param name="Key">The ordering key.</param>
+/// <param name="Payload">The serialized message.</param>
+internal sealed record PendingMessage(OutboxId Id, string Group, string Key, EncodedPayload Payload)
 {
+    /// <summary>Whether the release that sent the message had a handler for it.</summary>
+    public bool HadHandler { get; init; }
+
+    /// <summary>The W3C <c>traceparent</c> of the command that sent it; null if that was not traced.</summary>
+    public string? TraceParent { get; init; }
+
+    /// <summary>Returns the ID that handlers and operators see.</summary>
+    public string FormatId(int slot) => (Id with { Slot = slot }).Format(Group);
+}
+
+/// <summary>A message's entry in an <see cref="OutboxTable"/>. Its payload stays in its row, which has a checksum.</summary>
+/// <param name="Id">The message's ID, without its slot.</param>
+/// <param name="Group">See <see cref="PendingMessage.Group"/>.</param>
+/// <param name="Key">The ordering key.</param>
+/// <param name="Type">The stored name of its type.</param>
+/// <param name="Size">The approximate size in memory, in bytes.</param>
+/// <param name="Record">Its attempts.</param>
+internal sealed record QueuedMessage(OutboxId Id, string Group, string Key, string Type, long Size, AttemptRecord Record)
+{
+    /// <inheritdoc cref="PendingMessage.FormatId"/>
+    public string FormatId(int slot) => (Id with { Slot = slot }).Format(Group);
+}
+
+/// <summary>The messages among the applied rows, by ordering key. A message stays until a transaction deletes it.</summary>
+internal sealed class OutboxTable
+{
+    private const long OverheadBytes = 256;
+
     private static readonly Comparer<OutboxId> BySendOrder = Comparer<OutboxId>.Create(static (one, other) =>
         (one.Number, one.Position, one.Timestamp).CompareTo((other.Number, other.Position, other.Timestamp)));
 
-    private readonly Dictionary<OutboxId, LinkedListNode<PendingMessage>> _byId = [];
-    private readonly Dictionary<string, LinkedList<PendingMessage>> _byKey = new(StringComparer.Ordinal);
+    private readonly Dictionary<OutboxId, LinkedListNode<QueuedMessage>> _byId = [];
+    private readonly Dictionary<string, LinkedList<QueuedMessage>> _byKey = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (int Count, long Bytes)> _byType = new(StringComparer.Ordinal);
+    private readonly SortedSet<OutboxId> _heads = new(BySendOrder);
+    private readonly SortedSet<OutboxId> _parked = new(BySendOrder);
 
-    // The first message of each key.
-    private readonly SortedSet<OutboxId> _first = new(BySendOrder);
-    private long _bytes;
+    public int Count => _byId.Count;
 
-    public OutboxLevel Level => new(_byId.Count, _bytes, _byId.Count == 0 ? null : _first.Min);
+    public int ParkedCount => _parked.Count;
 
-    public IEnumerable<IEnumerable<PendingMessage>> Sequences => _first.Select(id => _byId[id].List!);
+    public QueuedMessage? Oldest => Count == 0 ? null : Find(_heads.Min);
 
-    /// <summary>Returns all messages, in an order that is the same on every replica and keeps each key's order.</summary>
-    public PendingMessage[] ToArray() => [.. Sequences.SelectMany(static messages => messages)];
+    public QueuedMessage? OldestParked => ParkedCount == 0 ? null : Find(_parked.Min);
 
-    public bool Contains(OutboxId id) => _byId.ContainsKey(id);
+    /// <summary>The first message of each ordering key, the oldest first.</summary>
+    public IEnumerable<QueuedMessage> Heads => _heads.Select(id => _byId[id].Value);
 
-    public IEnumerable<Apply> CreateRemovals(IEnumerable<OutboxId> ids) => [new Apply(EffectFormat.WriteRemoval([.. ids]))];
+    public IReadOnlyDictionary<string, (int Count, long Bytes)> UsageByType => _byType;
+
+    /// <summary>Receives the ordering key of each change, so that the leader need not scan the keys; null on a follower.</summary>
+    public Action<string>? OnChanged { get; set; }
+
+    public QueuedMessage? Find(OutboxId id) => _byId.GetValueOrDefault(id with { Slot = 0 })?.Value;
+
+    /// <summary>Returns the messages with an ordering key, in the order sent.</summary>
+    public IEnumerable<QueuedMessage> WithKey(string key) => _byKey.GetValueOrDefault(key) ?? [];
 
     public void Add(PendingMessage message)
     {
         if (!_byKey.TryGetValue(message.Key, out var sequence))
         {
             sequence = _byKey[message.Key] = new();
-            _first.Add(message.Id);
+            _heads.Add(message.Id);
         }
 
-        _byId.Add(message.Id, sequence.AddLast(message));
-        _bytes += message.Size;
+        var size = OverheadBytes + (sizeof(char) * message.Key.Length) + message.Payload.Length;
+        var type = TypedPayloads.TypeNameIn(message.Payload);
+        var queued = new QueuedMessage(message.Id, message.Group, message.Key, type, size, AttemptRecord.None);
+        _byId.Add(message.Id, sequence.AddLast(queued));
+        AddUsage(queued, count: 1);
+        OnChanged?.Invoke(message.Key);
     }
 
-    public bool Remove(OutboxId id)
+    /// <exception cref="InvalidDataException">There is no such message.</exception>
+    public void SetRecord(OutboxId id, AttemptRecord record)
+    {
+        var node = _byId.GetValueOrDefault(id) ?? throw new InvalidDataException("a record of attempts belongs to no message");
+        node.Value = node.Value with { Record = record };
+        _parked.Remove(id);
+        if (record.IsParked)
+        {
+            _parked.Add(id);
+        }
+
+        OnChanged?.Invoke(node.Value.Key);
+    }
+
+    public void Remove(OutboxId id)
     {
         if (!_byId.Remove(id, out var node))
         {
-            return false;
+            return;
         }
 
         var sequence = node.List!;
         sequence.Remove(node);
-        _bytes -= node.Value.Size;
-        _first.Remove(id);
+        AddUsage(node.Value, count: -1);
+        _heads.Remove(id);
+        _parked.Remove(id);
         if (sequence.First is { } next)
         {
-            _first.Add(next.Value.Id);
+            _heads.Add(next.Value.Id);
         }
         else
         {
             _byKey.Remove(node.Value.Key);
         }
 
-        return true;
+        OnChanged?.Invoke(node.Value.Key);
+    }
+
+    private void AddUsage(QueuedMessage message, int count)
+    {
+        ref var usage = ref CollectionsMarshal.GetValueRefOrAddDefault(_byType, message.Type, out _);
+        usage.Count += count;
+        usage.Bytes += count * message.Size;
+        if (usage.Count == 0)
+        {
+            _byType.Remove(message.Type);
+        }
     }
 }

@@ -46,10 +46,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     /// <summary>Whether this server leads, and has applied everything that earlier leaders have committed.</summary>
     public bool IsLeader => LeaderTerm == LastAppliedTerm;
 
-    public IOutboxQueue? Outbox => (Machine as ITypedSource)?.Outbox;
-
-    /// <summary>The refusal of commands that send messages; null unless the outbox is full.</summary>
-    public OutboxFull? FullOutbox { get; private set; }
+    public EffectUsage Effects { get; } = new(replica);
 
     /// <summary>The state machine, if its commands are transactions.</summary>
     public ITransactionRouter? Router => ITransactionRouter.Of(Machine);
@@ -199,10 +196,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         Quota.SetUsed(router.RowBytes);
         replica.Metrics.Quota = Quota.GetLevel();
         replica.Metrics.SchemaConflict = router.FindConflict();
-        replica.Metrics.FailingTimers = ITimerQueue.Of(Machine)?.Failure;
-        FullOutbox = Outbox is { Level: var level } && level.Bytes >= replica.Settings.Outbox.MaxBytes
-            ? new OutboxFull(level.Count, level.Bytes)
-            : null;
+        replica.Metrics.Effects = Effects.Measure(router.Targets);
     }
 
     /// <summary>Reports that the state was replaced. The change feed has then missed the commands up to its revision.</summary>

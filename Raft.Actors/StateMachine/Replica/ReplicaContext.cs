@@ -36,6 +36,9 @@ internal record ReplicaEnvironment(
     /// <summary>Runs the handlers of commands, and times them.</summary>
     public HandlerRunner RunHandlers { get; init; } = HandlerThread.RunInline;
 
+    /// <summary>The wall time that the servers agree on, while this one leads.</summary>
+    public GroupClock GroupClock { get; init; } = new();
+
     /// <summary>The memory that the rows of this process share.</summary>
     public RowMemory RowMemory { get; init; } = new(long.MaxValue);
 

@@ -31,6 +31,12 @@ internal enum RowKind : byte
 
     /// <summary>The columns of a table's rows or of the root row, by the start of their keys and their version.</summary>
     Layout = 9,
+
+    /// <summary>The attempts to deliver a message, by its ID. They are apart from it, because it may be large.</summary>
+    Attempts = 10,
+
+    /// <summary>The one row that says whether timers and the outbox are paused.</summary>
+    EffectControl = 11,
 }
 
 /// <summary>Creates the keys of rows.</summary>

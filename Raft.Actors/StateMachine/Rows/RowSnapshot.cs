@@ -11,9 +11,9 @@ internal sealed class RowSnapshot(IEnumerable<StoredRow> rows) : ICanonicalSnaps
 {
     private const int BlockBytes = 48 * 1024;
 
-    public string Format => "rows/1";
+    public string Format => "rows/2";
 
-    private static ReadOnlySpan<byte> Signature => "rows/1\n"u8;
+    private static ReadOnlySpan<byte> Signature => "rows/2\n"u8;
 
     public IEnumerable<ReadOnlyMemory<byte>> Blocks()
     {

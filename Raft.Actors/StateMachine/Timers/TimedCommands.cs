@@ -2,6 +2,7 @@ using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Workers;
 
 namespace Raft.Actors.StateMachine.Timers;
 
@@ -22,18 +23,26 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
 
     // The last proposal, until it has taken effect or the retry interval has passed. Nothing else is proposed meanwhile.
     private (Apply Command, long Due, bool WasOverdue)? _proposed;
+    private TimerClaims? _claims;
 
-    private long ClockOffset => state.Sessions.Timestamp - state.Sessions.Time;
+    private WallTime WallTime => replica.GroupClock.Read(replica.Clock, replica.Settings.MaxClockSkew);
 
-    // A timer's command may send messages, so timers wait while the outbox is full.
+    private long ClockOffset => WallTime.Reached - state.Sessions.Time;
+
+    // The setting is for the application's timers. Locks must expire regardless.
     private ITimerQueue? Timers => state.IsLeader && condition is { Fault: null, IsFetching: false, Isolation: null }
-        && state.FullOutbox is null
+        && !(replica.Settings.Timers.Paused && state.Router is not null)
             ? ITimerQueue.Of(state.Machine)
             : null;
 
     /// <summary>Proposes the timed commands that are overdue, or else waits for the next one.</summary>
     public void Schedule()
     {
+        if (!state.IsLeader || condition.IsUnavailable)
+        {
+            _claims = null;
+        }
+
         if (Timers is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
         {
             _proposed = null;
@@ -94,7 +103,11 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
             case RaftFailure { IsPermanent: true } failure:
                 ReportFailure(failure.Message);
                 break;
-            case Applied when wasOverdue && IsNext(command, due):
+            case Applied when state.Router is not null && !WallTime.IsConfirmed:
+                // A timer for a time of day fires only once the followers have reported their clocks.
+                Wait(replica.Settings.HeartbeatInterval);
+                break;
+            case Applied when wasOverdue && state.Router is null && IsNext(command, due):
                 ReportFailure("it was applied, but is still the next one; handle it in Apply, and then change Next");
                 break;
             case Applied:
@@ -132,6 +145,12 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
     private void Propose(ITimerQueue timers, long due)
     {
         var commands = timers.GetDue(Math.Max(due, state.Sessions.Time), ClockOffset).Take(MaxInFlight).ToList();
+        if (state.Router is { } router)
+        {
+            _claims ??= new TimerClaims(replica, router);
+            commands = _claims.Plan(commands);
+        }
+
         if (commands is [.., var last])
         {
             var replyTo = new WrappingRef(replica.Self, "timers", response => new TimedCommandEnded(last, response));

@@ -12,6 +12,7 @@ internal sealed class AppliedRows
 {
     // The last transaction number before the latest load, which an older backup must not rewind.
     private long _numberBeforeLoad;
+    private EffectControl _controlBeforeLoad;
 
     public IRowStore Store { get; private set; } = new MemoryRowStore();
 
@@ -20,6 +21,8 @@ internal sealed class AppliedRows
     public OutboxTable Outbox { get; private set; } = new();
 
     public StateHeader Header { get; private set; }
+
+    public EffectControl Control { get; private set; }
 
     /// <summary>The level at which no table was found to need a backfill; null since the catalog last changed.</summary>
     public SchemaLevel? BackfilledFor { get; set; }
@@ -51,7 +54,13 @@ internal sealed class AppliedRows
         }
 
         // Only a restore's load happens at the same entry on every replica.
-        var known = epoch.Cause == EpochCause.Restore ? Math.Max(Header.LastNumber, _numberBeforeLoad) : Header.LastNumber;
+        var known = Header.LastNumber;
+        if (epoch.Cause == EpochCause.Restore)
+        {
+            known = Math.Max(known, _numberBeforeLoad);
+            Apply(_controlBeforeLoad.AfterRestore(Control, Header).ToRow().ToWrite());
+        }
+
         var number = Math.Max(epoch.ContinueAfter(known), epoch.Revision);
         Apply(new StateHeader(Header.IsInitialized, number, epoch).ToRow().ToWrite());
     }
@@ -62,10 +71,12 @@ internal sealed class AppliedRows
         return new RowSnapshot.Reader(loaded.OnStored, store =>
         {
             _numberBeforeLoad = Header.LastNumber;
+            _controlBeforeLoad = Control;
             Store = store;
             Timers = loaded.Timers;
             Outbox = loaded.Outbox;
             Header = loaded.Header;
+            Control = loaded.Control;
             BackfilledFor = null;
             IsKnownCompatible = false;
         });
@@ -113,6 +124,13 @@ internal sealed class AppliedRows
                 break;
             case RowKind.Outbox:
                 Outbox.Add(EffectRows.ReadMessage(row));
+                break;
+            case RowKind.Attempts:
+                Outbox.SetRecord(EffectRows.MessageIdOf(row.KeySpan), EffectRows.ReadRecord(row));
+                break;
+            case RowKind.EffectControl:
+                Control = EffectControl.Decode(row);
+                Timers.IsPaused = Control.Paused.HasFlag(EffectKinds.Timers);
                 break;
         }
     }

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.Api.Json;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Actors.StateMachine.Typed;
@@ -16,18 +17,18 @@ public sealed class CommandContext
 {
     private readonly Transaction _transaction;
     private readonly HandlerTable _handlers;
-    private readonly long _timestamp;
-    private readonly long _logTime;
+    private readonly TransactionInput _input;
+    private readonly PendingTimer? _timer;
     private long? _number;
     private int _timers;
     private int _messages;
 
-    internal CommandContext(Transaction transaction, HandlerTable handlers, long timestamp, long logTime)
+    internal CommandContext(Transaction transaction, HandlerTable handlers, in TransactionInput input, PendingTimer? timer)
     {
         _transaction = transaction;
         _handlers = handlers;
-        _timestamp = timestamp;
-        _logTime = logTime;
+        _input = input;
+        _timer = timer;
     }
 
     /// <summary>
@@ -37,15 +38,26 @@ public sealed class CommandContext
     public long TransactionNumber => _number ??= TakeNumber();
 
     /// <summary>
-    /// The leader's wall clock when it accepted the command, in UTC, to the millisecond. It goes back only if a slot moves to a
-    /// partition whose leader's clock is behind.
+    /// The wall time, in UTC, to the millisecond. It is the leader's, unless a majority of the servers contradicts that. It goes
+    /// back when clocks are corrected, so order events by <see cref="TransactionNumber"/>.
     /// </summary>
-    public DateTimeOffset Timestamp => DateTimeOffset.FromUnixTimeMilliseconds(_timestamp);
+    public DateTimeOffset Timestamp => DateTimeOffset.FromUnixTimeMilliseconds(_input.Timestamp);
 
     /// <summary>
     /// The total time for which the group has had a leader. Changes of a wall clock do not affect it, so use it for durations.
     /// </summary>
-    public TimeSpan LogTime => TimeSpan.FromMilliseconds(_logTime);
+    public TimeSpan LogTime => TimeSpan.FromMilliseconds(_input.LogTime);
+
+    /// <summary>
+    /// The time for which the running timer was scheduled, in UTC, however late it fires; null for a client's command.
+    /// </summary>
+    public DateTimeOffset? ScheduledTime => _timer is null ? null : DateTimeOffset.FromUnixTimeMilliseconds(_timer.ScheduledAt);
+
+    /// <summary>The <c>traceparent</c> that timers and messages continue; null if the command is not traced.</summary>
+    internal string? TraceParent { get; set; }
+
+    /// <summary>The refusal of the command, if it has sent a type of message of which the outbox is full.</summary>
+    internal OutboxFull? FullOutbox { get; private set; }
 
     /// <summary>Schedules a command after a delay, in place of any timer with the same name.</summary>
     /// <param name="name">The timer's name, such as <c>hold/12</c>.</param>
@@ -57,18 +69,23 @@ public sealed class CommandContext
     /// <exception cref="InvalidOperationException">The state machine has no handler for the command.</exception>
     /// <exception cref="ArgumentException">The command would not be read back equal (docs/guide/serialization.md).</exception>
     public void Schedule(string name, TimeSpan delay, ICommand command) =>
-        Schedule(name, _logTime + ToMilliseconds(delay), isWallClock: false, command);
+        Write(CreateTimer(name, Timestamp, command) with
+        {
+            Due = _input.LogTime + ToMilliseconds(delay),
+            IsWallClock = false,
+            ScheduledAt = _input.Timestamp + ToMilliseconds(delay),
+        });
 
     /// <summary>Schedules a command at a wall-clock time, in place of any timer with the same name.</summary>
     /// <param name="name">The timer's name, such as <c>nightly</c>.</param>
     /// <param name="time">
-    /// The time, by the leader's clock. If it has passed, also while the group was down, the timer fires as soon as possible.
+    /// The time, which a majority of the servers' clocks must have reached. If it has passed, also while the group was down, the
+    /// timer fires as soon as possible.
     /// </param>
     /// <param name="command">The command. It commits exactly once and never early; if it fails, it is retried.</param>
     /// <exception cref="InvalidOperationException">The state machine has no handler for the command.</exception>
     /// <exception cref="ArgumentException">The command would not be read back equal (docs/guide/serialization.md).</exception>
-    public void Schedule(string name, DateTimeOffset time, ICommand command) =>
-        Schedule(name, _timestamp + ToMilliseconds(time - Timestamp), isWallClock: true, command);
+    public void Schedule(string name, DateTimeOffset time, ICommand command) => Write(CreateTimer(name, time, command));
 
     /// <summary>
     /// Schedules a command at a wall-clock time. A time of an unspecified kind is UTC, because the servers' zones may differ.
@@ -78,6 +95,44 @@ public sealed class CommandContext
     {
         var utc = time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time;
         Schedule(name, new DateTimeOffset(utc, TimeSpan.Zero), command);
+    }
+
+    /// <summary>
+    /// Schedules a command for each time that matches a cron expression, until it is cancelled or replaced by name. Repeating the
+    /// call with the same expression and zone keeps the next run, so an application may make it at every start.
+    /// </summary>
+    /// <param name="name">The timer's name, such as <c>nightly</c>.</param>
+    /// <param name="cron">
+    /// Minute, hour, day, month and weekday, as in <c>30 2 * * *</c>, optionally preceded by the second. The syntax is that of
+    /// Cronos, which Hangfire uses too.
+    /// </param>
+    /// <param name="timeZone">
+    /// The zone's IANA name, such as <c>Europe/Berlin</c> or <c>UTC</c>. A time of day that a change of the clocks skips runs at
+    /// that change, and one that occurs twice runs the first time. An interval, such as <c>*/30</c>, runs in both hours.
+    /// </param>
+    /// <param name="command">The command. Each run commits once and never early; one that fails delays the later ones.</param>
+    /// <param name="missed">What to do about the times that pass while the timer cannot fire.</param>
+    /// <exception cref="InvalidOperationException">The state machine has no handler for the command.</exception>
+    /// <exception cref="ArgumentException">
+    /// The expression is malformed or never matches, the zone is unknown, or the command would not be read back equal.
+    /// </exception>
+    public void ScheduleRecurring(
+        string name, string cron, string timeZone, ICommand command, MissedRuns missed = MissedRuns.RunOnce)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(cron);
+        ArgumentException.ThrowIfNullOrWhiteSpace(timeZone);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan((uint)missed, (uint)MissedRuns.Skip, nameof(missed));
+        var recurrence = new Recurrence(cron, timeZone, missed);
+        var next = recurrence.FindNext(_input.Timestamp)
+            ?? throw new ArgumentException($"no future time matches '{cron}'; check its day and its month", nameof(cron));
+        var timer = CreateTimer(name, DateTimeOffset.FromUnixTimeMilliseconds(next), command);
+        if (_transaction.Seek(EffectRows.TimerKey(name), SeekMode.At) is { } row
+            && EffectRows.ReadTimer(row) is { Recurrence: { } old } pending && old with { Missed = missed } == recurrence)
+        {
+            timer = pending with { Command = timer.Command };
+        }
+
+        Write(timer with { Recurrence = recurrence });
     }
 
     /// <summary>Cancels a timer. Its command is then certainly not applied, even if it is already due.</summary>
@@ -111,11 +166,28 @@ public sealed class CommandContext
     {
         ArgumentNullException.ThrowIfNull(message);
         var payload = Store("message", message, TypedPayloads.Encode);
-        var id = new OutboxId(TransactionNumber, _messages++, _timestamp);
-        _transaction.Write(EffectRows.ToRow(new PendingMessage(id, RequireWellFormed(orderingKey), payload)));
+        var id = new OutboxId(TransactionNumber, _messages++, _input.Timestamp);
+        var pending = new PendingMessage(id, _input.Outbox?.Group ?? string.Empty, RequireWellFormed(orderingKey), payload)
+        {
+            HadHandler = _input.Outbox?.FindRoute(payload) is not null,
+            TraceParent = TraceParent,
+        };
+        _transaction.Write(EffectRows.ToRow(pending));
+        if (_input.FullTypes is { IsEmpty: false } types && types.TryGetValue(TypedPayloads.TypeNameIn(payload), out var full)
+            && full.Bytes >= _input.MaxOutboxBytes)
+        {
+            FullOutbox = full;
+        }
     }
 
-    internal bool HasSent => _messages > 0;
+    /// <summary>Schedules the next run of a recurring timer, which its handler may then cancel or replace.</summary>
+    internal void ScheduleSuccessor(PendingTimer timer)
+    {
+        if (timer.Recurrence?.FindSuccessor(timer.ScheduledAt, _input.ReachedTime ?? timer.ScheduledAt) is { } next)
+        {
+            Write(timer with { Id = TakeTimerId(), Due = next, IsWallClock = true, ScheduledAt = next, Record = AttemptRecord.None });
+        }
+    }
 
     private static long ToMilliseconds(TimeSpan delay) => (long)Math.Ceiling(Math.Max(0, delay.TotalMilliseconds));
 
@@ -139,13 +211,25 @@ public sealed class CommandContext
         }
     }
 
-    private void Schedule(string name, long due, bool isWallClock, ICommand command)
+    private PendingTimer CreateTimer(string name, DateTimeOffset time, ICommand command)
     {
         ArgumentNullException.ThrowIfNull(command);
         var payload = Store("timer's command", command, _handlers.EncodeTimerCommand);
-        var id = new TimerId(TransactionNumber, _timers++);
-        _transaction.Write(EffectRows.ToRow(new PendingTimer(id, RequireWellFormed(name), due, isWallClock, payload)));
+        var scheduledAt = time.ToUnixTimeMilliseconds();
+        var due = time.UtcTicks % TimeSpan.TicksPerMillisecond == 0 ? scheduledAt : scheduledAt + 1;
+
+        // A timer that keeps scheduling itself for the past must not stay ahead of all others.
+        due = Math.Max(due, _input.ReachedTime ?? due);
+        return new PendingTimer(TakeTimerId(), RequireWellFormed(name), due, IsWallClock: true, payload)
+        {
+            ScheduledAt = scheduledAt,
+            TraceParent = TraceParent,
+        };
     }
+
+    private TimerId TakeTimerId() => new(TransactionNumber, _timers++);
+
+    private void Write(PendingTimer timer) => _transaction.Write(EffectRows.ToRow(timer));
 
     private long TakeNumber()
     {

@@ -1,5 +1,8 @@
+using System.Diagnostics;
 using Raft.Actors.Common.Logging;
+using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 
@@ -27,8 +30,26 @@ internal readonly record struct TransactionInput(
     /// <summary>The memory of the group's rows, and its limit; null if there is none.</summary>
     public QuotaLevel? Quota { get; init; }
 
-    /// <summary>The refusal of a command that sends a message; null while the outbox has room.</summary>
-    public OutboxFull? FullOutbox { get; init; }
+    /// <summary>The timestamp of the log, which never goes back, and therefore starts epochs.</summary>
+    public long LogTimestamp { get; init; } = Timestamp;
+
+    /// <summary>The wall time that a majority's clocks have reached; null if that is not known.</summary>
+    public long? ReachedTime { get; init; } = Timestamp;
+
+    /// <summary>The group's name and its handlers; null if no message is ever delivered.</summary>
+    public OutboxTarget? Outbox { get; init; }
+
+    /// <summary>The types of message that have reached the outbox's limit.</summary>
+    public ImmutableDictionary<string, OutboxFull>? FullTypes { get; init; }
+
+    /// <summary>The size up to which this command may send such messages nevertheless.</summary>
+    public long MaxOutboxBytes { get; init; }
+
+    /// <summary>The number of failures after which a timer is parked.</summary>
+    public int MaxTimerAttempts { get; init; } = int.MaxValue;
+
+    /// <summary>The request's W3C <c>traceparent</c>; null if it is not traced.</summary>
+    public string? TraceParent { get; init; }
 }
 
 /// <summary>The outcome of a <see cref="CommandRun"/>.</summary>
@@ -53,11 +74,18 @@ internal sealed record Evaluation(string Name, StoredRow[] Writes, EncodedPayloa
 
     public bool IsBackfill { get; init; }
 
+    /// <inheritdoc cref="TransactionRecord.Timestamp"/>
+    public long Timestamp { get; init; }
+
+    /// <summary>The timer whose command has failed, as it is now; null for any other outcome.</summary>
+    public PendingTimer? FailedTimer { get; init; }
+
     public TransactionRecord ToRecord(TransactionId id, TransactionId predecessor) =>
         new(id, predecessor, Name, Array.ConvertAll(Writes, static row => row.ToWrite()), Result)
         {
             Failure = Failure,
             IsBackfill = IsBackfill,
+            Timestamp = Timestamp,
         };
 }
 
@@ -79,6 +107,9 @@ internal sealed class CommandRun
     private readonly PendingTimer? _timer;
     private bool _isBackfill;
 
+    // Attempts are recorded whatever the quota, or nothing could be delivered, parked or paused once it is used up.
+    private bool _isBookkeeping;
+
     /// <summary>Begins the transaction on this thread. It runs none of the application's code yet.</summary>
     /// <exception cref="StateDamagedException">A row is damaged.</exception>
     public CommandRun(TypedStateMachine machine, TransactionInput input)
@@ -86,8 +117,8 @@ internal sealed class CommandRun
         _machine = machine;
         _input = machine.Observer is { } observer ? input with { Rows = observer.OnEvaluating(input) } : input;
         _transaction = machine.Begin(new Transaction(_input.Rows, input.Level, input.MaxBytes));
-        _context = new CommandContext(_transaction, machine.Handlers, input.Timestamp, input.LogTime);
         _timer = FindDueTimer();
+        _context = new CommandContext(_transaction, machine.Handlers, input, _timer);
         Name = Truncate(FindName(), TransactionFormat.MaxNameLength);
     }
 
@@ -100,6 +131,21 @@ internal sealed class CommandRun
     /// <exception cref="StateDamagedException">A row is damaged, so this replica must not decide anything.</exception>
     public Evaluation Evaluate()
     {
+        var cause = _timer?.TraceParent ?? _input.TraceParent;
+        using var span = Traces.Continue(_timer is null ? "raft.handle" : "raft.timer", cause, isLinked: _timer is not null);
+        span?.SetTag(Traces.CommandTypeTag, Name);
+        _context.TraceParent = span is { Recorded: true } ? span.Id : null;
+        var evaluation = Run();
+        if (evaluation.Exception is { } failure)
+        {
+            span?.SetStatus(ActivityStatusCode.Error).SetTag("error.type", failure.GetType().FullName);
+        }
+
+        return evaluation;
+    }
+
+    private Evaluation Run()
+    {
         Evaluation evaluation;
         try
         {
@@ -107,7 +153,11 @@ internal sealed class CommandRun
             var result = EncodeResult(IsLibraryCommand ? RunLibraryCommand() : RunHandler(DecodeCommand()));
             _machine.Schema.Save(_transaction);
             _transaction.AddBytes(result.Length);
-            evaluation = new Evaluation(Name, _transaction.GetWrites(), result) { IsBackfill = _isBackfill };
+            evaluation = new Evaluation(Name, _transaction.GetWrites(), result)
+            {
+                IsBackfill = _isBackfill,
+                Timestamp = _input.Timestamp,
+            };
         }
         catch (Exception exception)
         {
@@ -123,7 +173,7 @@ internal sealed class CommandRun
             _transaction.End();
         }
 
-        return ApplyLimits(evaluation);
+        return _isBookkeeping ? evaluation : ApplyLimits(evaluation);
     }
 
     /// <summary>
@@ -141,7 +191,7 @@ internal sealed class CommandRun
     {
         if (_timer is not null)
         {
-            return TypedPayloads.TypeNameIn(_timer.Command);
+            return _timer.Type;
         }
 
         return IsLibraryCommand ? EffectFormat.NameOf(_input.Command.Bytes) : TypedPayloads.TypeNameIn(_input.Command);
@@ -154,7 +204,7 @@ internal sealed class CommandRun
         var handlers = _machine.Handlers;
         var handler = handlers.FindCommand(command)
             ?? throw new NotSupportedException(handlers.DescribeMissing("command", command));
-        _machine.RunDueEpoch(_transaction, _input.Timestamp, _input.LogTime);
+        _machine.RunDueEpoch(_transaction, _input);
         return handler(command, _context);
     }
 
@@ -162,14 +212,21 @@ internal sealed class CommandRun
     {
         if (_timer is not null)
         {
-            _transaction.Delete(EffectRows.TimerKey(_timer.Name));
-            RunHandler(_machine.Handlers.DecodeTimerCommand(_timer));
+            Fire(_timer);
             return null;
         }
 
-        if (EffectFormat.ReadRemoval(_input.Command.Bytes) is { } ids)
+        if (EffectChangeFormat.ReadChanges(_input.Command.Bytes) is { } changes)
         {
-            return ids.Count(RemoveMessage);
+            _isBookkeeping = true;
+            return changes.Count(change => EffectChanges.TryApply(_transaction, change, _input.LogTime));
+        }
+
+        if (EffectChangeFormat.ReadPause(_input.Command.Bytes.Span) is var (kinds, isPaused))
+        {
+            _isBookkeeping = true;
+            _transaction.Write(EffectControl.Read(_transaction).WithPause(kinds, isPaused).ToRow());
+            return null;
         }
 
         return EffectFormat.ReadUpkeep(_input.Command.Bytes) is { } table ? RunUpkeep(table) : null;
@@ -180,7 +237,7 @@ internal sealed class CommandRun
     {
         if (_machine.Schema.Tables.Find(table => table.Name == name) is not { } definition)
         {
-            _machine.RunDueEpoch(_transaction, _input.Timestamp, _input.LogTime);
+            _machine.RunDueEpoch(_transaction, _input);
             return null;
         }
 
@@ -193,16 +250,27 @@ internal sealed class CommandRun
         return table.Indexes.OldDuplicate is { } duplicate ? Truncate(duplicate, TransactionFormat.MaxReasonLength) : null;
     }
 
-    private bool RemoveMessage(OutboxId id)
+    private void Fire(PendingTimer timer)
     {
-        var key = EffectRows.MessageKey(id);
-        if (_transaction.Seek(key, SeekMode.At) is null)
+        // The log time of the group that a backup was restored into may be far ahead of the one in which a delay was measured.
+        var isRestoredDelay = !timer.IsWallClock && timer.Id.Number <= EffectControl.Read(_transaction).RestoredUpTo;
+        if (isRestoredDelay && !(timer.ScheduledAt <= _input.ReachedTime))
         {
-            return false;
+            _isBookkeeping = true;
+            var record = timer.Record with { Unfinished = 0 };
+            _transaction.Write(EffectRows.ToRow(timer with { Due = timer.ScheduledAt, IsWallClock = true, Record = record }));
+            return;
         }
 
-        _transaction.Delete(key);
-        return true;
+        _machine.RunDueEpoch(_transaction, _input);
+        _transaction.Delete(EffectRows.TimerKey(timer.Name));
+        _context.ScheduleSuccessor(timer);
+
+        // Only a run that has failed is timed in log time. It was begun in time, so it is not a missed one.
+        if (!timer.IsWallClock || timer.Recurrence?.Skips(timer.ScheduledAt, _input.ReachedTime!.Value) != true)
+        {
+            RunHandler(_machine.Handlers.DecodeTimerCommand(timer));
+        }
     }
 
     /// <summary>Returns the timer that the command fires, unless it was cancelled, replaced or fired meanwhile.</summary>
@@ -215,8 +283,9 @@ internal sealed class CommandRun
         }
 
         var timer = EffectRows.ReadTimer(row);
-        var now = timer.IsWallClock ? _input.Timestamp : _input.LogTime;
-        return timer.Id == id && timer.Due <= now ? timer : null;
+        var now = timer.IsWallClock ? _input.ReachedTime : _input.LogTime;
+        var isHeld = timer.Record.IsParked || EffectControl.Read(_input.Rows).Paused.HasFlag(EffectKinds.Timers);
+        return timer.Id == id && timer.Due <= now && !isHeld ? timer : null;
     }
 
     private EncodedPayload EncodeResult(object? result)
@@ -233,7 +302,7 @@ internal sealed class CommandRun
 
     private Evaluation ApplyLimits(Evaluation evaluation)
     {
-        if (_context.HasSent && _timer is null && _input.FullOutbox is { } full)
+        if (_context.FullOutbox is { } full)
         {
             return Fail(new CommandRefusedException(full), hasHung: false);
         }
@@ -260,7 +329,7 @@ internal sealed class CommandRun
 
     private Evaluation Fail(Exception cause, bool hasHung)
     {
-        var discarded = new Evaluation(Name, [], Evaluation.NoResult);
+        var discarded = new Evaluation(Name, [], Evaluation.NoResult) { Timestamp = _input.Timestamp };
         if (_timer is null && cause is CommandRefusedException refused)
         {
             return discarded with { Refusal = refused.Refusal };
@@ -275,17 +344,21 @@ internal sealed class CommandRun
             return discarded with { Exception = cause, Failure = failure };
         }
 
+        // A full outbox or quota is not the timer's fault, and ends without an operator's retry.
+        var attempts = _timer.Record.Attempts + 1;
+        var isParked = attempts >= _input.MaxTimerAttempts && cause is not CommandRefusedException;
+        var record = new AttemptRecord(_timer.Record.Version + 1, attempts, Unfinished: 0, isParked, LastError: null);
+
         // A timer that was only rolled back would stay first in line, and no other would fire.
         var backoff = hasHung
             ? HungTimerBackoff.TotalMilliseconds
-            : Math.Min(MaxTimerBackoff.TotalMilliseconds, 1000 * Math.Pow(2, _timer.Failures));
+            : Math.Min(MaxTimerBackoff.TotalMilliseconds, 1000 * Math.Pow(2, attempts - 1));
         var postponed = _timer with
         {
             Due = _input.LogTime + (long)backoff,
             IsWallClock = false,
-            Failures = _timer.Failures + 1,
-            LastFailure = failure,
+            Record = record.WithError($"{type.Name}: {failure.Reason}"),
         };
-        return discarded with { Exception = cause, Writes = [EffectRows.ToRow(postponed)] };
+        return discarded with { Exception = cause, FailedTimer = postponed, Writes = [EffectRows.ToRow(postponed)] };
     }
 }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using System.Text.Unicode;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Rows;
 
 namespace Raft.Actors.StateMachine.Typed;
@@ -27,8 +28,17 @@ internal static class EffectRows
         writer.Signed(timer.Due);
         writer.Bool(timer.IsWallClock);
         writer.Payload(timer.Command);
-        writer.Index(timer.Failures);
-        TransactionFormat.Write(ref writer, timer.LastFailure);
+        writer.Signed(timer.ScheduledAt);
+        writer.OptionalText(timer.TraceParent);
+        EffectChangeFormat.Write(ref writer, timer.Record);
+        writer.Bool(timer.Recurrence is not null);
+        if (timer.Recurrence is { } recurrence)
+        {
+            writer.Text(recurrence.Cron);
+            writer.Text(recurrence.TimeZone);
+            writer.Byte((byte)recurrence.Missed);
+        }
+
         return StoredRow.Of(TimerKey(timer.Name), writer.ToArray());
     }
 
@@ -38,8 +48,10 @@ internal static class EffectRows
         var id = new TimerId(reader.Index(), reader.Int());
         return new PendingTimer(id, TimerNameOf(row.KeySpan), reader.Signed(), reader.Bool(), reader.Payload())
         {
-            Failures = reader.Int(),
-            LastFailure = TransactionFormat.ReadFailure(ref reader),
+            ScheduledAt = reader.Signed(),
+            TraceParent = reader.OptionalText(),
+            Record = EffectChangeFormat.ReadRecord(ref reader),
+            Recurrence = reader.Bool() ? ReadRecurrence(ref reader) : null,
         };
     }
 
@@ -64,15 +76,42 @@ internal static class EffectRows
     public static StoredRow ToRow(PendingMessage message)
     {
         var writer = new WireWriter(message.Payload.Length + 48);
+        writer.Text(message.Group);
         writer.Text(message.Key);
         writer.Payload(message.Payload);
+        writer.Bool(message.HadHandler);
+        writer.OptionalText(message.TraceParent);
         return StoredRow.Of(MessageKey(message.Id), writer.ToArray());
     }
 
     public static PendingMessage ReadMessage(StoredRow row)
     {
         var reader = new WireReader(row.Value);
-        var message = new PendingMessage(MessageIdOf(row.KeySpan), reader.Text(), reader.Payload());
-        return message with { Checksum = Crc32C.Of(message.Payload.Bytes.Span) };
+        return new PendingMessage(MessageIdOf(row.KeySpan), reader.Text(), reader.Text(), reader.Payload())
+        {
+            HadHandler = reader.Bool(),
+            TraceParent = reader.OptionalText(),
+        };
     }
+
+    public static byte[] RecordKey(OutboxId id) => [(byte)RowKind.Attempts, .. MessageKey(id).AsSpan(1)];
+
+    public static StoredRow ToRow(OutboxId id, AttemptRecord record)
+    {
+        var writer = new WireWriter(64);
+        EffectChangeFormat.Write(ref writer, record);
+        return StoredRow.Of(RecordKey(id), writer.ToArray());
+    }
+
+    public static AttemptRecord ReadRecord(IRowReader rows, OutboxId id) =>
+        rows.Seek(RecordKey(id), SeekMode.At) is { } row ? ReadRecord(row) : AttemptRecord.None;
+
+    public static AttemptRecord ReadRecord(StoredRow row)
+    {
+        var reader = new WireReader(row.Value);
+        return EffectChangeFormat.ReadRecord(ref reader);
+    }
+
+    private static Recurrence ReadRecurrence(ref WireReader reader) =>
+        new(reader.Text(), reader.Text(), (MissedRuns)reader.Choice((byte)MissedRuns.Skip, "rule for missed runs"));
 }

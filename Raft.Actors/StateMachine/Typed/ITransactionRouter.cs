@@ -35,6 +35,12 @@ internal interface ITransactionRouter
     /// <summary>Sees the transactions in a test; null in production.</summary>
     ITransactionObserver? Observer { get; }
 
+    /// <summary>The states that this group serves, by slot. A slot that has never had a command is omitted.</summary>
+    IEnumerable<TransactionTarget> Targets { get; }
+
+    /// <summary>Returns the extensions that direct a command to a slot.</summary>
+    ReadOnlyMemory<byte> GetExtensions(int slot);
+
     /// <summary>Returns a command's route. It depends only on the arguments, because every replica must agree on it.</summary>
     CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions);
 
@@ -46,6 +52,12 @@ internal interface ITransactionRouter
 
     /// <summary>Returns why this release cannot use the rows as they are stored; null if it can.</summary>
     string? FindConflict();
+
+    ReadOnlyMemory<byte> ListOutbox() => Protocol.Serialization.EffectFormat.WriteList(
+        Targets.Sum(static target => target.Machine.Rows.Outbox.Count),
+        from target in Targets
+        from head in target.Machine.Rows.Outbox.Heads
+        select new Protocol.Serialization.OutboxListEntry(head.Id with { Slot = target.Slot }, head.Key, head.Type));
 
     static ITransactionRouter? Of(IStateMachine? machine) =>
         machine is ITransactionRouter { HasTransactions: true } router ? router : null;

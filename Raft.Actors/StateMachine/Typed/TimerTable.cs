@@ -10,10 +10,19 @@ namespace Raft.Actors.StateMachine.Typed;
 /// <param name="Command">The serialized command.</param>
 internal sealed record PendingTimer(TimerId Id, string Name, long Due, bool IsWallClock, EncodedPayload Command)
 {
-    /// <summary>How often its command has failed. Each failure has postponed it.</summary>
-    public int Failures { get; init; }
+    /// <summary>The wall time for which it was scheduled. Failures postpone only <see cref="Due"/>.</summary>
+    public long ScheduledAt { get; init; }
 
-    public CommandFailed? LastFailure { get; init; }
+    public AttemptRecord Record { get; init; } = AttemptRecord.None;
+
+    /// <summary>The schedule of its later runs; null if it fires once.</summary>
+    public Recurrence? Recurrence { get; init; }
+
+    /// <summary>The W3C <c>traceparent</c> of the command that scheduled it; null if that was not traced.</summary>
+    public string? TraceParent { get; init; }
+
+    /// <summary>The stored name of its command's type.</summary>
+    public string Type => TypedPayloads.TypeNameIn(Command);
 
     public long DueInLogTime(long clockOffset) => IsWallClock ? Due - clockOffset : Due;
 }
@@ -31,14 +40,27 @@ internal sealed class TimerTable : ITimerQueue
     private readonly SortedSet<PendingTimer> _byLogTime = new(ByDueTime);
     private readonly SortedSet<PendingTimer> _byWallClock = new(ByDueTime);
     private readonly SortedSet<PendingTimer> _failing = new(ByDueTime);
+    private readonly SortedSet<PendingTimer> _parked = new(ByDueTime);
+    private readonly SortedSet<PendingTimer> _fatal = new(ByDueTime);
 
-    public string? Failure => _failing.Min is { LastFailure: { } failure } timer
-        ? $"{_failing.Count} timers fail, and are retried; '{timer.Name}' has failed {timer.Failures} times, last with "
-            + $"{failure.ExceptionType}: {failure.Reason}"
-        : null;
+    public bool IsPaused { get; set; }
+
+    public int Count => _byName.Count;
+
+    /// <summary>The number of timers that have failed, and are retried.</summary>
+    public int FailingCount => _failing.Count;
+
+    public int ParkedCount => _parked.Count;
+
+    public PendingTimer? FirstFailed => _parked.Min ?? _failing.Min;
+
+    /// <summary>The timers that were parked because leaders were lost.</summary>
+    public IEnumerable<PendingTimer> Fatal => _fatal.Count == 0 ? [] : _fatal;
 
     /// <summary>Returns all timers, in an order that is the same on every replica.</summary>
-    public PendingTimer[] ToArray() => [.. _byLogTime, .. _byWallClock];
+    public PendingTimer[] ToArray() => [.. _byLogTime, .. _byWallClock, .. _parked];
+
+    public PendingTimer? Find(string name) => _byName.GetValueOrDefault(name);
 
     /// <summary>Adds a timer, in place of any other with its name.</summary>
     public void Set(PendingTimer timer)
@@ -46,7 +68,11 @@ internal sealed class TimerTable : ITimerQueue
         Remove(timer.Name);
         _byName.Add(timer.Name, timer);
         QueueOf(timer).Add(timer);
-        if (timer.LastFailure is not null)
+        if (timer.Record.IsFatal)
+        {
+            _fatal.Add(timer);
+        }
+        else if (timer.Record is { IsParked: false, LastError: not null })
         {
             _failing.Add(timer);
         }
@@ -58,11 +84,12 @@ internal sealed class TimerTable : ITimerQueue
         {
             QueueOf(timer).Remove(timer);
             _failing.Remove(timer);
+            _fatal.Remove(timer);
         }
     }
 
     public long? GetNextDue(long clockOffset) =>
-        Earlier(_byLogTime.Min, _byWallClock.Min, clockOffset)?.DueInLogTime(clockOffset);
+        IsPaused ? null : Earlier(_byLogTime.Min, _byWallClock.Min, clockOffset)?.DueInLogTime(clockOffset);
 
     public IEnumerable<Apply> GetDue(long logTime, long clockOffset)
     {
@@ -70,7 +97,7 @@ internal sealed class TimerTable : ITimerQueue
         using IEnumerator<PendingTimer> times = _byWallClock.GetEnumerator();
         var delay = Next(delays);
         var time = Next(times);
-        while (Earlier(delay, time, clockOffset) is { } timer && timer.DueInLogTime(clockOffset) <= logTime)
+        while (!IsPaused && Earlier(delay, time, clockOffset) is { } timer && timer.DueInLogTime(clockOffset) <= logTime)
         {
             yield return new Apply(EffectFormat.WriteFireTimer(timer.Id, timer.Name));
             if (timer.IsWallClock)
@@ -89,5 +116,10 @@ internal sealed class TimerTable : ITimerQueue
     private static PendingTimer? Earlier(PendingTimer? one, PendingTimer? other, long clockOffset) =>
         one is null || other?.DueInLogTime(clockOffset) < one.DueInLogTime(clockOffset) ? other : one;
 
-    private SortedSet<PendingTimer> QueueOf(PendingTimer timer) => timer.IsWallClock ? _byWallClock : _byLogTime;
+    private SortedSet<PendingTimer> QueueOf(PendingTimer timer) => timer switch
+    {
+        { Record.IsParked: true } => _parked,
+        { IsWallClock: true } => _byWallClock,
+        _ => _byLogTime,
+    };
 }

@@ -17,8 +17,6 @@ public abstract partial class TypedStateMachine
 
     ITimerQueue ITypedSource.Timers => Rows.Timers;
 
-    IOutboxQueue ITypedSource.Outbox => Rows.Outbox;
-
     ICommandFilter ITypedSource.Filter => this;
 
     bool ITransactionRouter.HasTransactions => true;
@@ -26,6 +24,8 @@ public abstract partial class TypedStateMachine
     long ITransactionRouter.RowBytes => Rows.Store.Bytes;
 
     ITransactionObserver? ITransactionRouter.Observer => Observer;
+
+    IEnumerable<TransactionTarget> ITransactionRouter.Targets => [new(this)];
 
     internal AppliedRows Rows { get; } = new();
 
@@ -78,7 +78,7 @@ public abstract partial class TypedStateMachine
     {
         if (EffectFormat.IsListQuery(query))
         {
-            return EffectFormat.WriteList(Rows.Outbox);
+            return ((ITransactionRouter)this).ListOutbox();
         }
 
         if (EffectFormat.IsTablesQuery(query))
@@ -129,6 +129,8 @@ public abstract partial class TypedStateMachine
     }
 
     CommandRoute ITransactionRouter.GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) => CommandRoute.Evaluate;
+
+    ReadOnlyMemory<byte> ITransactionRouter.GetExtensions(int slot) => default;
 
     TransactionTarget? ITransactionRouter.FindTarget(ReadOnlySpan<byte> extensions) => new(this);
 
@@ -203,7 +205,7 @@ public abstract partial class TypedStateMachine
     }
 
     /// <summary>Stores the initial state and calls <see cref="OnEpochStarted"/>, unless an earlier transaction has.</summary>
-    internal void RunDueEpoch(Transaction transaction, long timestamp, long logTime)
+    internal void RunDueEpoch(Transaction transaction, in TransactionInput input)
     {
         var header = StateHeader.Read(transaction);
         if (header is { IsInitialized: true, DueEpoch: null })
@@ -213,7 +215,7 @@ public abstract partial class TypedStateMachine
 
         if (header.DueEpoch is not { } epoch)
         {
-            epoch = new Epoch(EpochCause.Bootstrap, 0, timestamp, logTime);
+            epoch = new Epoch(EpochCause.Bootstrap, 0, input.LogTimestamp, input.LogTime);
             epoch = epoch with { Revision = epoch.ContinueAfter(0) };
         }
 
@@ -221,6 +223,11 @@ public abstract partial class TypedStateMachine
         if (!header.IsInitialized)
         {
             Schema.WriteInitialState(transaction);
+        }
+
+        if (EffectControl.Read(transaction) is { Origin: null } control)
+        {
+            transaction.Write((control with { Origin = $"{input.Outbox?.Group}-{epoch.Revision}" }).ToRow());
         }
 
         OnEpochStarted(epoch);

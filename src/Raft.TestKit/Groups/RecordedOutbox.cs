@@ -1,5 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Typed;
 using Raft.TestKit.Servers;
 
 namespace Raft.TestKit.Groups;
@@ -17,7 +18,7 @@ internal sealed class RecordedOutbox
 
     /// <summary>Returns whether a leader has applied its whole log, and has nothing left to deliver.</summary>
     public static bool IsEmptyOn(SimulatedServer leader) => leader.Observe() is { } node && node.LastApplied == node.Log.LastIndex
-        && !((leader.StateMachine as ITypedSource)?.Outbox?.Level.Count > 0);
+        && ITransactionRouter.Of(leader.StateMachine)?.Targets.Any(static one => one.Machine.Rows.Outbox.Count > 0) != true;
 
     /// <summary>Returns the deliveries of one type in their order, including repeats.</summary>
     public List<OutboxMessage<T>> OfType<T>()

@@ -26,7 +26,7 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
 
     public ITimerQueue? Timers => ITimerQueue.Of(machine);
 
-    public IOutboxQueue? Outbox => (machine as ITypedSource)?.Outbox;
+    public IEnumerable<TransactionTarget> Targets => Router.Targets;
 
     public ICommandFilter? Filter => (machine as ITypedSource)?.Filter;
 
@@ -40,6 +40,8 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
 
     public CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
         Router.GetRoute(command, extensions);
+
+    public ReadOnlyMemory<byte> GetExtensions(int slot) => Router.GetExtensions(slot);
 
     public TransactionTarget? FindTarget(ReadOnlySpan<byte> extensions) => Router.FindTarget(extensions);
 

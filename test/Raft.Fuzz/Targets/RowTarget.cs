@@ -93,7 +93,7 @@ internal sealed class RowTarget : IFuzzTarget
         restore.Complete();
 
         // A message or timer that no transaction can find by its key would be delivered or proposed forever.
-        var keys = rows.Outbox.Sequences.SelectMany(static messages => messages)
+        var keys = rows.Outbox.Heads.SelectMany(head => rows.Outbox.WithKey(head.Key))
             .Select(static one => EffectRows.MessageKey(one.Id))
             .Concat(rows.Timers.ToArray().Select(static timer => EffectRows.TimerKey(timer.Name)));
         return keys.All(key => rows.Store.Seek(key, SeekMode.At) is not null)

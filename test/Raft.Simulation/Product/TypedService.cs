@@ -86,7 +86,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
 
     public override string? FindUnfinished()
     {
-        if (DataGroups.Exists(static group => OutboxOf(group.Leader!)?.Level.Count != 0))
+        if (DataGroups.Exists(static group => TargetsOf(group.Leader!).Any(static one => one.Machine.Rows.Outbox.Count > 0)))
         {
             return $"an outbox is not delivered; {Name}";
         }
@@ -185,7 +185,8 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
 
     protected override long[] Decode(object result) => (long[])result;
 
-    private static IOutboxQueue? OutboxOf(Replica replica) => (replica.Server.StateMachine as ITypedSource)?.Outbox;
+    private static IEnumerable<TransactionTarget> TargetsOf(Replica replica) =>
+        ITransactionRouter.Of(replica.Server.StateMachine)?.Targets ?? [];
 
     private static int DrawFirstRelease(SimulatedCluster cluster) =>
         SeededRandom.Stream(cluster.World.Seed, "first release").Pick(0, 0, 1, 2);
@@ -247,7 +248,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         var parsed = OutboxId.Parse(id)!.Value;
         var isServed = replica.Server.StateMachine is not PartitionMachine partition || partition.Serves(parsed.Slot);
         if (isServed && replica.Node is { Role: RaftRole.Leader } node && node.Term == term
-            && OutboxOf(replica)?.Contains(parsed) == false)
+            && TargetsOf(replica).Any(one => one.Slot == parsed.Slot && one.Machine.Rows.Outbox.Find(parsed) is null))
         {
             _confirmed[id] = (replica.Group, term);
         }

@@ -16,6 +16,22 @@ internal sealed partial class PartitionMachine : ITransactionRouter
 
     public ITransactionObserver? Observer => ITransactionRouter.Of(_blank)?.Observer;
 
+    public IEnumerable<TransactionTarget> Targets
+    {
+        get
+        {
+            for (var number = 0; number < _slots.Length; number++)
+            {
+                if (_slots[number] is { Machine: { } machine } slot && Serves(number))
+                {
+                    yield return new TransactionTarget(FindTyped(machine)!, number, slot.TimeOffset);
+                }
+            }
+        }
+    }
+
+    public ReadOnlyMemory<byte> GetExtensions(int slot) => SlotEnvelope.Wrap(slot, []);
+
     public CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions)
     {
         if (SlotEnvelope.SlotOf(extensions) is not null)

@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Typed;
 using Raft.Partitions.Messages;
 
 namespace Raft.Partitions.StateMachine;
@@ -40,7 +41,6 @@ internal sealed partial class PartitionMachine
 
         var rotation = new SlotRotation(() => _slots, Serves);
         Timers = ITimerQueue.Of(_blank) is null ? null : new SlotTimers(rotation);
-        Outbox = (_blank as ITypedSource)?.Outbox is null ? null : new SlotOutboxes(rotation);
     }
 
     /// <summary>
@@ -53,8 +53,6 @@ internal sealed partial class PartitionMachine
     public int SupportedVersion => (_blank as IVersionedStateMachine)?.SupportedVersion ?? 0;
 
     public ITimerQueue? Timers { get; }
-
-    public IOutboxQueue? Outbox { get; }
 
     public ICommandFilter? Filter => _blank is ICommandFilter ? this : null;
 
@@ -106,9 +104,9 @@ internal sealed partial class PartitionMachine
                 : SlotEnvelope.Refusal;
         }
 
-        if (Outbox is not null && EffectFormat.IsListQuery(query))
+        if (HasTransactions && EffectFormat.IsListQuery(query))
         {
-            return EffectFormat.WriteList(Outbox);
+            return ((ITransactionRouter)this).ListOutbox();
         }
 
         return PartitionJson.Read<PartitionQuery>(query) switch

@@ -1,7 +1,7 @@
 namespace Raft.Partitions.StateMachine;
 
 /// <summary>
-/// Visits a partition's slots from a different one each time. The leader takes only so many timers and messages at once, and
+/// Visits a partition's slots from a different one each time. The leader takes only so many timers at once, and
 /// would otherwise never reach the last slots while the first are busy.
 /// </summary>
 /// <param name="current">Returns the partition's slots by number.</param>
@@ -14,8 +14,6 @@ internal sealed class SlotRotation(Func<Slot?[]> current, Func<int, bool> serves
     private int _first;
 
     public bool Serves(int number) => serves(number);
-
-    public IStateMachine? FindServed(int number) => serves(number) ? current()[number]!.Machine : null;
 
     /// <summary>Returns the slots that have a state machine, including frozen ones.</summary>
     public IEnumerable<(int Number, Slot Slot)> Filled()

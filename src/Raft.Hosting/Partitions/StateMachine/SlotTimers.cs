@@ -5,11 +5,6 @@ namespace Raft.Partitions.StateMachine;
 /// <summary>The timers of all slots that a partition serves, in the partition's log time.</summary>
 internal sealed class SlotTimers(SlotRotation slots) : ITimerQueue
 {
-    public string? Failure => slots.Filled()
-        .Select(static filled =>
-            ITimerQueue.Of(filled.Slot.Machine)?.Failure is { } failure ? $"in slot {filled.Number}, {failure}" : null)
-        .FirstOrDefault(static failure => failure is not null);
-
     public long? GetNextDue(long clockOffset)
     {
         long? first = null;

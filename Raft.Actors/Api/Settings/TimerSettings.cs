@@ -1,0 +1,32 @@
+using Akka.Configuration;
+using static Raft.Settings.RaftSettingsReader;
+
+namespace Raft.Settings;
+
+/// <summary>Settings for the timers of a <c>StateMachine&lt;TState&gt;</c> (<c>raft.timers</c>).</summary>
+/// <remarks>Instances are immutable.</remarks>
+public sealed record TimerSettings
+{
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public TimerSettings()
+        : this(Defaults)
+    {
+    }
+
+    internal TimerSettings(Config raft)
+    {
+        MaxAttempts = ReadInt(raft, "timers.max-attempts");
+        Paused = ReadBoolean(raft, "timers.paused");
+    }
+
+    /// <summary>
+    /// How often a timer's command may fail before it is parked for an operator (<c>max-attempts</c>). Must be positive. The
+    /// default is 20, which takes about an hour.
+    /// </summary>
+    public int MaxAttempts { get; init; }
+
+    /// <summary>Whether this server fires no timers while it leads (<c>paused</c>). The default is false.</summary>
+    public bool Paused { get; init; }
+
+    internal void Validate() => RaftSettings.CheckPositive(MaxAttempts, "raft.timers.max-attempts");
+}

@@ -1,0 +1,114 @@
+using Akka.Event;
+using Raft.Actors.Common.Logging;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Replication;
+using Raft.Actors.StateMachine.Workers;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// Compares the wall clocks that the followers report in their heartbeat responses with the leader's. A follower has read its
+/// clock between the heartbeat's departure and the response's arrival, which bounds it (Cristian, "Probabilistic clock
+/// synchronization", 1989).
+/// </summary>
+internal sealed class ClockComparison(NodeState state, NodeEffects effects, Followers followers, GroupClock group)
+{
+    private readonly Dictionary<ServerId, Sample> _samples = [];
+    private readonly LogRateLimiter _logLimiter = new();
+
+    /// <summary>Describes a clock that disagrees with the others; null if there is none.</summary>
+    public string? Problem { get; private set; }
+
+    private TimeSpan MaxAge => state.Settings.HeartbeatTimeout;
+
+    public void OnHeartbeatAcknowledged(HeartbeatAcknowledged acknowledged)
+    {
+        if (acknowledged.WallClock is not { } wallClock)
+        {
+            return;
+        }
+
+        var server = acknowledged.Header.From;
+        var isKnown = _samples.TryGetValue(server, out var previous) && state.Now - previous.At <= MaxAge;
+        _samples[server] = new Sample(
+            server, wallClock - state.Now.TotalMilliseconds, wallClock - acknowledged.SentAt.TotalMilliseconds, state.Now);
+
+        // Reads cause thousands of heartbeats a second, so the next tick is soon enough for all but the first.
+        if (!isKnown)
+        {
+            Compare();
+        }
+    }
+
+    /// <summary>Publishes what the recent samples prove. Called on each tick.</summary>
+    public void Compare()
+    {
+        foreach (var sample in _samples.Values)
+        {
+            if (state.Now - sample.At > MaxAge || followers.Find(sample.Server) is null)
+            {
+                _samples.Remove(sample.Server);
+            }
+        }
+
+        group.Set(ComputeBounds());
+        Problem = FindProblem();
+        if (Problem is not null && _logLimiter.ShouldLog(state.Now, out _))
+        {
+            effects.Logger.Warning("{Server} found that {Problem}", state.Name, Problem);
+        }
+    }
+
+    private ClockBounds ComputeBounds()
+    {
+        var voters = _samples.Values.Where(sample => state.Configuration.IsVoter(sample.Server)).ToList();
+        var quorum = state.Configuration.QuorumSize;
+        if (voters.Count + 1 < quorum)
+        {
+            return ClockBounds.Unknown;
+        }
+
+        // The element at index n is the bound that n followers support.
+        double[] reached =
+            [double.PositiveInfinity, .. voters.Select(static one => one.Lowest).OrderDescending(), double.NegativeInfinity];
+        double[] notPassed =
+            [double.NegativeInfinity, .. voters.Select(static one => one.Highest).Order(), double.PositiveInfinity];
+        var validUntil = quorum == 1 ? TimeSpan.MaxValue : state.Now + MaxAge;
+        return new ClockBounds(reached[quorum], reached[quorum - 1], notPassed[quorum], validUntil);
+    }
+
+    private string? FindProblem()
+    {
+        var before = state.Now;
+        var wallClock = state.WallClock().ToUnixTimeMilliseconds();
+        var own = new Sample(state.Self, wallClock - state.Now.TotalMilliseconds, wallClock - before.TotalMilliseconds, before);
+        if (_samples.Values.All(sample => Agree(sample, own)))
+        {
+            return null;
+        }
+
+        Sample[] all = [own, .. _samples.Values];
+        var reference = all.MaxBy(CountAgreeingVoters);
+        var wrong = all.Where(sample => !Agree(sample, reference)).ToList();
+        if (wrong.Count == 0)
+        {
+            return null;
+        }
+
+        var others = CountAgreeingVoters(reference) >= state.Configuration.QuorumSize
+            ? "the majority"
+            : $"that of {reference.Server}, and timers wait for the slower one";
+        var seconds = (wrong[0].Lowest - reference.Lowest) / 1000;
+        return $"the clock of {wrong[0].Server} is {Math.Abs(seconds):0} s {(seconds > 0 ? "ahead of" : "behind")} {others} "
+            + "(raft.health.max-clock-skew). Synchronize the clocks with NTP";
+
+        int CountAgreeingVoters(Sample one) => all.Count(other => state.Configuration.IsVoter(other.Server) && Agree(one, other));
+    }
+
+    private bool Agree(Sample one, Sample other) =>
+        Math.Max(one.Lowest - other.Highest, other.Lowest - one.Highest) <= state.Settings.MaxClockSkew.TotalMilliseconds;
+
+    /// <summary>The bounds of a server's wall clock, as offsets from the leader's monotonic clock, in milliseconds.</summary>
+    private readonly record struct Sample(ServerId Server, double Lowest, double Highest, TimeSpan At);
+}

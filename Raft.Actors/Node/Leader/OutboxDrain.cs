@@ -1,0 +1,106 @@
+using Akka.Event;
+using Raft.Actors.Node.Applying;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.StateMachine.Messages;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// Delays a planned end of the leadership until the running deliveries have finished, so that the next leader repeats none. The
+/// leader keeps serving meanwhile, because a handler may need it to record its result.
+/// </summary>
+internal sealed class OutboxDrain(
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LeadershipTransferTracker leadershipTransfer)
+{
+    private const int MaxHeldRequests = 16;
+
+    private readonly List<(IRaftRequest Request, IActorRef Client)> _held = [];
+    private DrainOutbox? _current;
+    private TimeSpan? _finishedAt;
+
+    public bool IsActive => _current is not null;
+
+    /// <summary>Returns whether the leadership may end now. If not, the drain has begun.</summary>
+    public bool TryFinish()
+    {
+        if (!machine.HasTransactions || _finishedAt is not null)
+        {
+            return true;
+        }
+
+        if (_current is null)
+        {
+            _current = new DrainOutbox(state.Term, state.Now);
+            machine.Tell(_current);
+        }
+
+        return false;
+    }
+
+    /// <summary>Holds a request that would end the leadership, and returns whether it has.</summary>
+    public bool TryHold(IRaftRequest request)
+    {
+        if (!EndsLeadership(request) || _held.Count >= MaxHeldRequests || TryFinish())
+        {
+            return false;
+        }
+
+        _held.Add((request, effects.Sender));
+        return true;
+    }
+
+    public void OnDrained(DrainOutbox drained)
+    {
+        if (drained == _current)
+        {
+            Finish();
+        }
+    }
+
+    public void OnTick()
+    {
+        if (_current is null)
+        {
+            return;
+        }
+
+        var timeout = state.Settings.Outbox.DrainTimeout;
+        if (_finishedAt is null && (state.Now - _current.StartedAt >= timeout || machine.IsBlockedAlone(state.Settings.MaxLag)))
+        {
+            effects.Logger.Warning(
+                "{Server} stopped waiting for its outbox handlers (raft.outbox.drain-timeout); their messages may be repeated",
+                state.Name);
+            Finish();
+        }
+        else if (state.Now - _finishedAt > state.Settings.ElectionTimeout && !leadershipTransfer.IsInProgress && state.IsVoter)
+        {
+            // The request was refused, or the transfer has failed.
+            _current = null;
+            _finishedAt = null;
+            machine.Tell(new ResumeOutbox());
+        }
+    }
+
+    /// <summary>Passes the held requests to the node again, in whichever role it has by then.</summary>
+    public void Finish()
+    {
+        _finishedAt ??= state.Now;
+        _held.ForEach(held => effects.Self.Tell(held.Request, held.Client));
+        _held.Clear();
+    }
+
+    /// <inheritdoc cref="LeaderQuiescence.RefuseHeld"/>
+    public void RefuseHeld(RaftFailure reason)
+    {
+        _held.FindAll(static held => held.Request is not Shutdown).ForEach(held => effects.Tell(held.Client, reason));
+        _held.RemoveAll(static held => held.Request is not Shutdown);
+    }
+
+    private bool EndsLeadership(IRaftRequest request) => request switch
+    {
+        TransferLeadership transfer => transfer.To != state.Self,
+        RemoveServer or DemoteVoter => ((MembershipRequest)request).Server == state.Self,
+        _ => request is Shutdown,
+    };
+}

@@ -1,0 +1,183 @@
+using Raft.Settings;
+
+namespace Raft.Actors.StateMachine.Delivery;
+
+internal enum QueueKind
+{
+    /// <summary>Attempts that follow one during which a leader was lost.</summary>
+    Suspect,
+
+    /// <summary>First attempts of the keys whose last message was delivered recently.</summary>
+    Healthy,
+
+    /// <summary>First attempts of all other keys.</summary>
+    Unknown,
+
+    /// <summary>Attempts that follow a failure.</summary>
+    Retry,
+}
+
+/// <summary>
+/// Shares one handler's concurrency among its messages. Handlers share nothing, so a slow service delays no other. Within one,
+/// the queue with the fewest running attempts is served next, so no backlog of stuck keys displaces the keys that work.
+/// </summary>
+internal sealed class Bulkhead(OutboxSettings policy)
+{
+    private const int MaxHealthyKeys = 4096;
+
+    private static readonly QueueKind[] Kinds = Enum.GetValues<QueueKind>();
+
+    private static readonly Comparer<Candidate> ByArrival =
+        Comparer<Candidate>.Create(static (one, other) => one.Arrival.CompareTo(other.Arrival));
+
+    // A message that has just had its first failure is the most likely to succeed.
+    private static readonly Comparer<Candidate> ByFewestAttempts = Comparer<Candidate>.Create(
+        static (one, other) => (one.Attempt, -one.Arrival).CompareTo((other.Attempt, -other.Arrival)));
+
+    private readonly WaitQueue[] _queues = [new(ByArrival), new(ByArrival), new(ByArrival), new(ByFewestAttempts)];
+    private HashSet<OrderingKey> _healthyKeys = [];
+    private HashSet<OrderingKey> _olderHealthyKeys = [];
+    private long _arrivals;
+    private long _turns;
+    private int _failedRetries;
+
+    public OutboxSettings Policy => policy;
+
+    /// <summary>Includes attempts that ignore their cancellation, so that a hanging handler cannot accumulate tasks.</summary>
+    public int Running { get; private set; }
+
+    /// <summary>The number of its messages with an outcome that is not applied yet.</summary>
+    public int Unconfirmed { get; set; }
+
+    /// <summary>The number of its messages that were parked because leaders were lost.</summary>
+    public int Fatal { get; set; }
+
+    private WaitQueue this[QueueKind kind] => _queues[(int)kind];
+
+    public void Add(Candidate candidate)
+    {
+        candidate.Queue = Classify(candidate);
+        candidate.Arrival = ++_arrivals;
+        this[candidate.Queue].Waiting.Add(candidate);
+    }
+
+    public void Remove(Candidate candidate) => this[candidate.Queue].Waiting.Remove(candidate);
+
+    /// <summary>Returns the candidate to start now, which counts as running until it is released; null if there is none.</summary>
+    public Candidate? TakeNext(bool mayTakeSuspect)
+    {
+        if (Running >= policy.MaxConcurrency || Fatal >= AttemptRecord.MaxFatalPerHandler)
+        {
+            return null;
+        }
+
+        WaitQueue? chosen = null;
+        foreach (var kind in Kinds)
+        {
+            var queue = this[kind];
+            if (queue.Waiting.Count > 0 && HasRoomFor(kind, mayTakeSuspect) && (chosen is null || queue.Precedes(chosen)))
+            {
+                chosen = queue;
+            }
+        }
+
+        if (chosen is null)
+        {
+            return null;
+        }
+
+        // While the old keys fail, a new one must not wait until each of them has had its timeout.
+        var isNewestFirst = chosen == this[QueueKind.Unknown] && chosen.IsFailing;
+        var candidate = isNewestFirst ? chosen.Waiting.Max! : chosen.Waiting.Min!;
+        chosen.Waiting.Remove(candidate);
+        chosen.LastTurn = ++_turns;
+        chosen.Running++;
+        Running++;
+        return candidate;
+    }
+
+    public void Release(Candidate candidate)
+    {
+        this[candidate.Queue].Running--;
+        Running--;
+    }
+
+    public void OnDelivered(Candidate candidate)
+    {
+        this[candidate.Queue].IsFailing = false;
+        _healthyKeys.Add(candidate.Key);
+        if (_healthyKeys.Count >= MaxHealthyKeys)
+        {
+            _olderHealthyKeys = _healthyKeys;
+            _healthyKeys = [];
+        }
+    }
+
+    /// <summary>
+    /// Records a failure. A failed retry counts against the retries' share until <see cref="EndCoolDown"/>, or thousands that
+    /// fail at once would take the CPU and the log from the others.
+    /// </summary>
+    public void OnFailed(Candidate candidate)
+    {
+        this[candidate.Queue].IsFailing = true;
+        this[QueueKind.Retry].IsFailing = true;
+        if (candidate.Queue == QueueKind.Retry)
+        {
+            _failedRetries++;
+        }
+    }
+
+    public void EndCoolDown() => _failedRetries = 0;
+
+    private QueueKind Classify(Candidate candidate)
+    {
+        if (candidate.IsSuspect)
+        {
+            return QueueKind.Suspect;
+        }
+
+        if (candidate.Message.Record.LastError is not null)
+        {
+            return QueueKind.Retry;
+        }
+
+        var isHealthy = _healthyKeys.Contains(candidate.Key) || _olderHealthyKeys.Contains(candidate.Key);
+        return isHealthy ? QueueKind.Healthy : QueueKind.Unknown;
+    }
+
+    /// <summary>An attempt cannot be preempted, so those that are likely to hang must leave room for the others.</summary>
+    private bool HasRoomFor(QueueKind kind, bool mayTakeSuspect)
+    {
+        if (kind == QueueKind.Suspect)
+        {
+            return mayTakeSuspect;
+        }
+
+        if (kind == QueueKind.Healthy || !this[kind].IsFailing)
+        {
+            return true;
+        }
+
+        var retries = this[QueueKind.Retry].Running;
+        if (kind == QueueKind.Retry && retries + _failedRetries >= Math.Max(1, policy.MaxConcurrency / 2))
+        {
+            return false;
+        }
+
+        return retries + this[QueueKind.Unknown].Running < Math.Max(1, policy.MaxConcurrency * 3L / 4);
+    }
+
+    private sealed class WaitQueue(Comparer<Candidate> order)
+    {
+        public SortedSet<Candidate> Waiting { get; } = new(order);
+
+        public int Running { get; set; }
+
+        public long LastTurn { get; set; }
+
+        /// <summary>Whether its next attempt is likely to fail, because the last one has. Retries begin that way.</summary>
+        public bool IsFailing { get; set; } = order == ByFewestAttempts;
+
+        public bool Precedes(WaitQueue other) => (Running, LastTurn).CompareTo((other.Running, other.LastTurn)) < 0;
+    }
+}

@@ -1,0 +1,111 @@
+using Akka.Event;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Typed;
+
+namespace Raft.Actors.StateMachine.Delivery;
+
+/// <summary>A message that the state machine actor passes to its <see cref="OutboxRelay"/>.</summary>
+internal abstract record RelayMessage : INoSerializationVerificationNeeded, IDeadLetterSuppression;
+
+/// <summary>The node's response to a batch of outcomes, or the end of the wait for one.</summary>
+internal sealed record OutcomesProposed(long Batch, bool IsApplied) : RelayMessage;
+
+/// <summary>
+/// Writes the outcomes of attempts to the log, and keeps each until the applied rows show it. They outlast the leadership, so a
+/// late success counts if this server leads again.
+/// </summary>
+internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes)
+{
+    private const int MaxRemovalsPerCommand = 256;
+    private const int MaxRecordsPerCommand = 16;
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly OutcomesProposed TimedOut = new(0, IsApplied: false);
+
+    private readonly Dictionary<OutboxId, (Candidate Candidate, EffectChange Change)> _pending = [];
+    private long _batches;
+
+    public bool IsEmpty => _pending.Count == 0;
+
+    public bool IsPending(OutboxId id) => _pending.ContainsKey(id);
+
+    public bool IsDelivered(OutboxId id) => _pending.GetValueOrDefault(id).Change?.Action == EffectAction.Remove;
+
+    public void AddDelivery(Candidate candidate) => Add(candidate, EffectAction.Remove);
+
+    public void AddRecord(Candidate candidate, AttemptRecord record)
+    {
+        var version = Math.Max(candidate.Record.Version, outboxes.Find(candidate.Id)?.Record.Version ?? 0);
+        candidate.Record = record with { Version = version + 1 };
+        Add(candidate, EffectAction.Record);
+    }
+
+    /// <summary>Forgets the outcomes that are applied or obsolete, and returns the candidates of the records among them.</summary>
+    public List<Candidate> TakeSettled()
+    {
+        var settled = new List<Candidate>();
+        foreach (var (id, (candidate, change)) in _pending)
+        {
+            var isRecord = change.Action == EffectAction.Record;
+            if (outboxes.Find(id) is { } message && !(isRecord && message.Record.Version >= change.Record.Version))
+            {
+                continue;
+            }
+
+            _pending.Remove(id);
+            candidate.Bulkhead.Unconfirmed--;
+            if (isRecord)
+            {
+                settled.Add(candidate);
+            }
+        }
+
+        return settled;
+    }
+
+    /// <summary>Proposes the outcomes. One batch is in flight at a time; after a refusal, its timeout allows the next.</summary>
+    public void Propose(ITransactionRouter router)
+    {
+        if (IsEmpty || replica.Timers.IsTimerActive(TimedOut))
+        {
+            return;
+        }
+
+        var commands =
+            from pending in _pending
+            group pending.Value.Change by (pending.Key.Slot, pending.Value.Change.Action) into alike
+            from changes in alike.Chunk(alike.Key.Action == EffectAction.Remove ? MaxRemovalsPerCommand : MaxRecordsPerCommand)
+            select new Apply(EffectChangeFormat.WriteChanges(changes)) { Extensions = router.GetExtensions(alike.Key.Slot) };
+        var batch = ++_batches;
+        var replyTo = new WrappingRef(replica.Self, "outbox", response => new OutcomesProposed(batch, response is Applied));
+        CommandDue.SendAll(replica.Node, [.. commands], replyTo);
+        replica.Timers.StartSingleTimer(TimedOut, TimedOut, RetryInterval);
+    }
+
+    public void OnProposed(OutcomesProposed proposed)
+    {
+        if (proposed.IsApplied && proposed.Batch == _batches)
+        {
+            replica.Timers.Cancel(TimedOut);
+        }
+    }
+
+    private void Add(Candidate candidate, EffectAction action)
+    {
+        if (IsDelivered(candidate.Id))
+        {
+            return;
+        }
+
+        if (_pending.TryGetValue(candidate.Id, out var earlier))
+        {
+            earlier.Candidate.Bulkhead.Unconfirmed--;
+        }
+
+        var change = new EffectChange(EffectRows.MessageKey(candidate.Id), action) { Record = candidate.Record };
+        _pending[candidate.Id] = (candidate, change);
+        candidate.Bulkhead.Unconfirmed++;
+    }
+}

@@ -1,0 +1,81 @@
+using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Typed;
+
+namespace Raft.Actors.StateMachine.Delivery;
+
+/// <summary>
+/// The outboxes of the slots that a leader serves, and the ordering keys in which something has changed. A frozen slot's messages
+/// are not delivered here, because their removal could not be applied; they move with the slot.
+/// </summary>
+internal sealed class ServedOutboxes
+{
+    private readonly Dictionary<int, Served> _bySlot = [];
+    private readonly Queue<OrderingKey> _changed = new();
+    private long _refreshes;
+
+    /// <summary>Follows the slots as they are now. Returns whether one has left, or was restored, paused or resumed.</summary>
+    public bool Refresh(IEnumerable<TransactionTarget> targets)
+    {
+        var hasLostSlot = false;
+        _refreshes++;
+        foreach (var target in targets)
+        {
+            var rows = target.Machine.Rows;
+            var isPaused = rows.Control.Paused.HasFlag(EffectKinds.Outbox);
+            if (!_bySlot.TryGetValue(target.Slot, out var served) || served.Table != rows.Outbox || served.IsPaused != isPaused)
+            {
+                hasLostSlot |= served is not null;
+                served = Watch(target.Slot, rows, isPaused);
+            }
+
+            served.SeenAt = _refreshes;
+        }
+
+        foreach (var (slot, served) in _bySlot)
+        {
+            if (served.SeenAt != _refreshes)
+            {
+                hasLostSlot = true;
+                served.Table.OnChanged = null;
+                _bySlot.Remove(slot);
+            }
+        }
+
+        return hasLostSlot;
+    }
+
+    public bool TryTakeChanged(out OrderingKey key) => _changed.TryDequeue(out key);
+
+    public bool Serves(int slot) => _bySlot.ContainsKey(slot);
+
+    public QueuedMessage? Find(OutboxId id) => _bySlot.GetValueOrDefault(id.Slot)?.Table.Find(id);
+
+    /// <summary>Returns a key's messages in the order sent, or none if they must not be delivered here now.</summary>
+    public IEnumerable<QueuedMessage> GetDeliverable(OrderingKey key) =>
+        _bySlot.GetValueOrDefault(key.Slot) is { IsPaused: false } served ? served.Table.WithKey(key.Name) : [];
+
+    /// <summary>Returns whether another leader may have begun to deliver a message.</summary>
+    public bool IsInherited(OutboxId id) => id.Number <= _bySlot[id.Slot].InheritedUpTo;
+
+    /// <exception cref="StateDamagedException">The row is damaged.</exception>
+    public PendingMessage Read(OutboxId id) => _bySlot[id.Slot].Rows.Seek(EffectRows.MessageKey(id), SeekMode.At) is { } row
+        ? EffectRows.ReadMessage(row)
+        : throw new StateDamagedException("the row of an outbox message is missing");
+
+    private Served Watch(int slot, AppliedRows rows, bool isPaused)
+    {
+        rows.Outbox.OnChanged = key => _changed.Enqueue(new OrderingKey(slot, key));
+        foreach (var head in rows.Outbox.Heads)
+        {
+            rows.Outbox.OnChanged(head.Key);
+        }
+
+        return _bySlot[slot] = new Served(rows.Store, rows.Outbox, isPaused, rows.Header.LastNumber);
+    }
+
+    private sealed record Served(IRowReader Rows, OutboxTable Table, bool IsPaused, long InheritedUpTo)
+    {
+        public long SeenAt { get; set; }
+    }
+}

@@ -1,0 +1,14 @@
+using Akka.Event;
+
+namespace Raft.Actors.StateMachine.Messages;
+
+/// <summary>From the node: start no more deliveries, and send this back once the outcomes of the others are applied.</summary>
+/// <param name="Term">The leader's term.</param>
+/// <param name="StartedAt">Distinguishes the drains of that term.</param>
+internal sealed record DrainOutbox(long Term, TimeSpan StartedAt) : IDeadLetterSuppression;
+
+/// <summary>From the node: this server keeps leading after all.</summary>
+internal sealed record ResumeOutbox : IDeadLetterSuppression;
+
+/// <summary>From the node: the state has caught up, so check that this release can read its timers and messages.</summary>
+internal sealed record CheckEffects : IDeadLetterSuppression;

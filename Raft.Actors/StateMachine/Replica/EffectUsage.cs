@@ -1,0 +1,111 @@
+using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Typed;
+
+namespace Raft.Actors.StateMachine.Replica;
+
+/// <summary>Adds up the timers and messages of all slots, for the outbox's limit, health checks and metrics.</summary>
+internal sealed class EffectUsage(ReplicaContext replica)
+{
+    private readonly Dictionary<string, (int Count, long Bytes)> _byType = new(StringComparer.Ordinal);
+    private (OutboxId? Id, TimeSpan Since) _oldest;
+
+    /// <summary>The messages of each type that has reached <c>raft.outbox.max-bytes</c>.</summary>
+    public ImmutableDictionary<string, OutboxFull> FullTypes { get; private set; } = ImmutableDictionary<string, OutboxFull>.Empty;
+
+    public EffectStatus Measure(IEnumerable<TransactionTarget> targets)
+    {
+        var status = new EffectStatus();
+        var timers = 0;
+        (QueuedMessage Message, int Slot)? oldest = null;
+        _byType.Clear();
+        foreach (var (machine, slot, _) in targets)
+        {
+            timers += machine.Rows.Timers.Count;
+            status = AddProblems(status, machine.Rows, slot);
+            if (machine.Rows.Outbox.Oldest is not { } first)
+            {
+                continue;
+            }
+
+            AddUsage(machine.Rows.Outbox);
+            if (oldest is not var (other, otherSlot) || (first.Id.Timestamp, slot).CompareTo((other.Id.Timestamp, otherSlot)) < 0)
+            {
+                oldest = (first, slot);
+            }
+        }
+
+        FullTypes = FindFullTypes();
+        status = status with { Timers = timers };
+        return oldest is var (message, messageSlot) ? AddMessages(status, message, messageSlot) : status;
+    }
+
+    private static EffectStatus AddProblems(EffectStatus status, AppliedRows rows, int slot)
+    {
+        if (rows.Control.Paused != EffectKinds.None)
+        {
+            status = status with { Paused = status.Paused | rows.Control.Paused, IsCopy = status.IsCopy || rows.Control.IsCopy };
+        }
+
+        if (rows.Outbox.OldestParked is { } message)
+        {
+            status = status with
+            {
+                ParkedMessages = status.ParkedMessages + rows.Outbox.ParkedCount,
+                ParkedMessage = status.ParkedMessage ?? new EffectSample(message.FormatId(slot), message.Record.LastError),
+            };
+        }
+
+        if (rows.Timers.FirstFailed is { } timer)
+        {
+            status = status with
+            {
+                FailingTimers = status.FailingTimers + rows.Timers.FailingCount,
+                ParkedTimers = status.ParkedTimers + rows.Timers.ParkedCount,
+                FailedTimer = status.FailedTimer ?? new EffectSample(timer.Name, timer.Record.LastError),
+            };
+        }
+
+        return status;
+    }
+
+    private void AddUsage(OutboxTable outbox)
+    {
+        foreach (var (type, usage) in outbox.UsageByType)
+        {
+            var sum = _byType.GetValueOrDefault(type);
+            _byType[type] = (sum.Count + usage.Count, sum.Bytes + usage.Bytes);
+        }
+    }
+
+    private ImmutableDictionary<string, OutboxFull> FindFullTypes()
+    {
+        var full = ImmutableDictionary<string, OutboxFull>.Empty;
+        foreach (var (type, usage) in _byType)
+        {
+            if (usage.Bytes >= replica.Settings.Outbox.MaxBytes)
+            {
+                full = full.Add(type, new OutboxFull(usage.Count, usage.Bytes));
+            }
+        }
+
+        return full;
+    }
+
+    private EffectStatus AddMessages(EffectStatus status, QueuedMessage oldest, int slot)
+    {
+        if (_oldest.Id != oldest.Id)
+        {
+            // The timestamp covers the time before a restart. It may be ahead of this clock, so the age is at least zero.
+            var age = Math.Max(0, replica.Clock.Now.ToUnixTimeMilliseconds() - oldest.Id.Timestamp);
+            _oldest = (oldest.Id, replica.Clock.HighResMonotonicClock - TimeSpan.FromMilliseconds(age));
+        }
+
+        return status with
+        {
+            Messages = _byType.Values.Sum(static usage => usage.Count),
+            FullestBytes = _byType.Values.Max(static usage => usage.Bytes),
+            OldestMessage = new EffectSample(oldest.FormatId(slot), oldest.Record.LastError),
+            OldestSince = _oldest.Since,
+        };
+    }
+}

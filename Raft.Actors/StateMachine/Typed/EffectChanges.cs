@@ -1,0 +1,86 @@
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Tables;
+
+namespace Raft.Actors.StateMachine.Typed;
+
+/// <summary>Carries out the leader's and the operator's changes to pending messages and timers, in a transaction.</summary>
+internal static class EffectChanges
+{
+    /// <summary>Returns whether the change had an effect.</summary>
+    public static bool TryApply(Transaction transaction, EffectChange change, long logTime)
+    {
+        if (transaction.Seek(change.Key.Span, SeekMode.At) is not { } row)
+        {
+            return false;
+        }
+
+        return RowKeys.KindOf(row.KeySpan) switch
+        {
+            RowKind.Outbox => TryChangeMessage(transaction, change),
+            RowKind.Timer => TryChangeTimer(transaction, change, EffectRows.ReadTimer(row), logTime),
+            _ => false,
+        };
+    }
+
+    private static bool TryChangeMessage(Transaction transaction, EffectChange change)
+    {
+        var id = EffectRows.MessageIdOf(change.Key.Span);
+        var current = EffectRows.ReadRecord(transaction, id);
+        if (change.Action == EffectAction.Remove)
+        {
+            transaction.Delete(change.Key.Span);
+            if (current != AttemptRecord.None)
+            {
+                transaction.Delete(EffectRows.RecordKey(id));
+            }
+
+            return true;
+        }
+
+        if (FindNewRecord(change, current) is not { } record)
+        {
+            return false;
+        }
+
+        transaction.Write(EffectRows.ToRow(id, record));
+        return true;
+    }
+
+    private static bool TryChangeTimer(Transaction transaction, EffectChange change, PendingTimer timer, long logTime)
+    {
+        if (timer.Id.Number != change.TimerNumber)
+        {
+            return false;
+        }
+
+        if (change.Action == EffectAction.Remove)
+        {
+            transaction.Delete(change.Key.Span);
+            return true;
+        }
+
+        if (FindNewRecord(change, timer.Record) is not { } record)
+        {
+            return false;
+        }
+
+        // A failure has postponed the timer in log time. One that never ran keeps its time, so it cannot fire early.
+        if (change.Action == EffectAction.Retry && timer is { Record.Attempts: > 0, IsWallClock: false })
+        {
+            timer = timer with { Due = logTime };
+        }
+
+        transaction.Write(EffectRows.ToRow(timer with { Record = record }));
+        return true;
+    }
+
+    private static AttemptRecord? FindNewRecord(EffectChange change, AttemptRecord current)
+    {
+        if (change.Action == EffectAction.Retry)
+        {
+            return current.LastError is null ? null : AttemptRecord.None with { Version = current.Version + 1 };
+        }
+
+        return change.Record.Version > current.Version ? change.Record : null;
+    }
+}
