@@ -209,7 +209,7 @@ public sealed class RaftExtension : IExtension
     internal static Task ShutDownAsync(IActorRef supervisor, RaftSettings settings) =>
         supervisor.Ask<object>(
             new Shutdown { IsSystemShutdown = true },
-            settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout);
+            settings.Outbox.DrainTimeout + settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout);
 
     /// <summary>
     /// Returns the initial configuration. If this server's address in it has port 0, that address is replaced with the one

@@ -357,7 +357,7 @@ internal sealed class CommandRun
         {
             Due = _input.LogTime + (long)backoff,
             IsWallClock = false,
-            Record = record.WithError($"{type.Name}: {failure.Reason}"),
+            Record = record.WithError($"{failure.ExceptionType}: {failure.Reason}"),
         };
         return discarded with { Exception = cause, FailedTimer = postponed, Writes = [EffectRows.ToRow(postponed)] };
     }

@@ -121,9 +121,9 @@ internal sealed class TransactionRules(TypedService service)
             }
         }
         else if (RowKeys.KindOf(key) == RowKind.Timer
-            && EffectRows.ReadTimer(StoredRow.Of(key, value.Span)).LastFailure is { } last)
+            && EffectRows.ReadTimer(StoredRow.Of(key, value.Span)).Record.LastError?.Split(": ", 2) is [var type, var reason])
         {
-            Inspect(last, "timer failed");
+            Inspect(new CommandFailed(type, reason), "timer failed");
         }
     }
 

@@ -103,7 +103,7 @@ public sealed class MetricNamesTests
         server.RecordRefused(new Overloaded(1, TimeSpan.Zero));
         server.RecordLost(1);
         server.RecordRestart();
-        server.Outbox = OutboxStatus.Empty;
+        server.Effects = new EffectStatus();
         return server;
     }
 

@@ -75,7 +75,7 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
     public async Task Handler_that_hangs_or_blocks_is_cancelled_and_retried()
     {
         await using var app = await StartAsync("timeout = 200ms", isPartitioned: false, raft => raft.AddOutboxHandler<Letter>(
-            (message, token) => message.Attempt == 1 && token.WaitHandle.WaitOne() ? Task.CompletedTask : Accept(message)));
+            (message, token) => message.Attempt == 1 && token.WaitHandle.WaitOne() ? Task.FromCanceled(token) : Accept(message)));
 
         await ClientOf(app, isPartitioned: false).ApplyAsync(new Post("a"), Timeout);
 

@@ -1,4 +1,6 @@
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Typed;
 using Raft.TestKit;
 using Raft.TestKit.Groups;
 using Raft.TestKit.World;
@@ -101,9 +103,9 @@ public sealed class OutboxTests
         static void DropAll(SimulatedGroup group, List<WeakReference> dropped)
         {
             var outbox = ((TypedStateMachine)group.Leader!.StateMachine!).Rows.Outbox;
-            dropped.AddRange(outbox.ToArray().Select(static message => new WeakReference(message.Key)));
-            var removal = outbox.CreateRemovals(outbox.ToArray().Select(static message => message.Id)).Single();
-            group.Ask(group.Leader, removal, static _ => { });
+            dropped.AddRange(outbox.Heads.Select(static message => new WeakReference(message.Key)));
+            var removals = outbox.Heads.Select(static one => new EffectChange(EffectRows.MessageKey(one.Id), EffectAction.Remove));
+            group.Ask(group.Leader, new Apply(EffectChangeFormat.WriteChanges([.. removals])), static _ => { });
         }
     }
 

@@ -105,13 +105,13 @@ public sealed class TypedTimerTests
         group.Advance(seconds: 10);
 
         Assert.Equal(1, group.Get(static (Depot depot) => depot.Data.Total));
-        Assert.Contains("'failing' has failed 4 times, last with System.Collections", group.Metrics.FailingTimers);
-
+        Assert.Equal("failing", group.Metrics.Effects!.FailedTimer?.Name);
+        Assert.Contains("KeyNotFoundException", group.Metrics.Effects.FailedTimer!.LastError);
         group.Do(static (Depot depot) => depot.Data.Notes["needed"] = "there");
         group.Advance(seconds: 30);
 
         Assert.Equal(11, group.Get(static (Depot depot) => depot.Data.Total));
-        Assert.Null(group.Metrics.FailingTimers);
+        Assert.Null(group.Metrics.Effects.FailedTimer);
     }
 
     [Fact]
