@@ -10,6 +10,8 @@
     href: guide/state-machines.md
   - name: Tables
     href: guide/tables.md
+  - name: Timers and the outbox
+    href: guide/timers-and-outbox.md
   - name: Releases
     href: guide/releases.md
   - name: Low-level state machines

@@ -177,7 +177,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 // Stop the old changes actor. When it terminates, a new one is started for the new change feed.
                 _changes?.Tell(PoisonPill.Instance);
                 break;
-            case ForwardedRequest when _isStopping || _node is null || !_health.HasRecovered:
+            case ForwardedRequest when IsRefusing || _node is null || !_health.HasRecovered:
                 Sender.Tell(NotDoneFailure(), Self);
                 break;
             case Heartbeat heartbeat when _repair is not null && !_isStopping:
@@ -206,7 +206,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             case ReadChanges when _changes is null && !_isShutDown:
                 Sender.Tell(new InvalidRequest("this server's state machine does not publish changes (ChangeFeed)"), Self);
                 break;
-            case IRaftRequest when _isStopping:
+            case IRaftRequest when IsRefusing || message is ReloadSettings:
                 Sender.Tell(NotDoneFailure(), Self);
                 break;
             case IRaftRequest request when _node is not null && _health.HasRecovered:
@@ -312,6 +312,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         Context.Watch(observe.Observer);
         observe.Observer.Tell(_observers.State, Self);
     }
+
+    // A leader with an outbox finishes its deliveries before it stops, and serves until then. It refuses later requests itself.
+    private bool IsRefusing => _isStopping && (_node is null || _environment.Metrics is not { IsLeader: true, Effects: not null });
 
     private RaftFailure NotDoneFailure() => _isStopping
         ? new ShuttingDown(Outcome.NotDone)

@@ -61,6 +61,9 @@ tests:
       - { series: 'raft_outbox_age_seconds{group="seats", server="n1"}', values: '0+60x60' }
       - { series: 'raft_outbox_age_seconds{group="seats", server="n2"}', values: '0+60x60' }
       - { series: 'raft_outbox_age_seconds{group="stock", server="n1"}', values: '20x60' }
+      - { series: 'raft_timers_parked{group="stock", server="n1"}', values: '1x60' }
+      - { series: 'raft_outbox_parked{group="stock", server="n1"}', values: '0x60' }
+      - { series: 'raft_effects_paused{group="stock", server="n1"}', values: '0x60' }
       - { series: 'raft_integrity_repairs_total{group="kv", server="n2"}', values: '0 1x59' }
       - { series: 'remoting_certificate_remaining_days{instance="n1:8080"}', values: '13x60' }
       - { series: 'remoting_certificate_remaining_days{instance="n2:8080"}', values: '80x60' }
@@ -80,6 +83,7 @@ tests:
           - { labels: '{alertname="RaftDiskLow"}', value: 1 }
           - { labels: '{alertname="RaftDiskFull"}', value: 1 }
           - { labels: '{alertname="RaftQuotaNearlyUsed"}', value: 1 }
+          - { labels: '{alertname="RaftEffectsWaitForOperator"}', value: 1 }
           - { labels: '{alertname="RaftOutboxStuck"}', value: 1 }
           - { labels: '{alertname="RaftIntegrityProblem"}', value: 1 }
           - { labels: '{alertname="RaftReplicaRepaired"}', value: 1 }

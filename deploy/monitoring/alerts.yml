@@ -136,6 +136,13 @@ groups:
           summary: An outbox message of group {{ $labels.group }} has waited for more than five minutes.
           description: Fix its handler, or drop it (docs/operations/troubleshooting.md, Stuck outbox).
 
+      - alert: RaftEffectsWaitForOperator
+        expr: max by (cluster, namespace, job, group) (raft_timers_parked + raft_outbox_parked + raft_effects_paused) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Timers or outbox messages of group {{ $labels.group }} are parked or paused.
+          description: Retry, drop or resume them (docs/operations/troubleshooting.md, Stuck outbox).
+
       - alert: RaftIntegrityProblem
         expr: raft_integrity_problem > 0
         for: 5m

@@ -149,13 +149,17 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
 
     public Task StoppingAsync(CancellationToken cancellationToken)
     {
-        if (_runtime.IsValueCreated)
+        _applicationService?.DeferShutdown();
+        if (!_runtime.IsValueCreated)
         {
-            AdditionalHealthChecks.Of(Runtime.ActorSystem).IsStopping = true;
+            return Task.CompletedTask;
         }
 
-        _applicationService?.DeferShutdown();
-        return Task.CompletedTask;
+        AdditionalHealthChecks.Of(Runtime.ActorSystem).IsStopping = true;
+
+        // The running outbox handlers finish while the services and actors that they use are still there.
+        var timeout = _settings.Value.Config.WithFallback(RaftSettings.DefaultConfig()).GetTimeSpan("raft.outbox.drain-timeout");
+        return Task.WhenAny(_settings.Value.Outbox.Gate.CloseAsync(), Task.Delay(timeout, cancellationToken));
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;

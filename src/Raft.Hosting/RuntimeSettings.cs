@@ -43,7 +43,6 @@ internal sealed class RuntimeSettings
         Outbox = builder.OutboxHandlers.Aggregate(new OutboxHandlers(), (all, add) => add(all, services));
         if (services.GetService(typeof(IHostApplicationLifetime)) is IHostApplicationLifetime lifetime)
         {
-            // A handler may need any of the application's hosted services, which start after the servers and stop before them.
             var started = lifetime.ApplicationStarted;
             var stopping = lifetime.ApplicationStopping;
             Outbox = Outbox.While(() => started.IsCancellationRequested && !stopping.IsCancellationRequested);

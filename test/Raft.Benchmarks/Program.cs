@@ -1,6 +1,7 @@
 using Raft.Benchmarks.Availability;
 using Raft.Benchmarks.ColdStart;
 using Raft.Benchmarks.Compare;
+using Raft.Benchmarks.Effects;
 using Raft.Benchmarks.Endurance;
 using Raft.Benchmarks.Entities;
 using Raft.Benchmarks.Failover;
@@ -30,6 +31,8 @@ try
         ["steady", .. var options] => await SteadyCommand.RunAsync(options),
         ["soak", .. var options] => await SoakCommand.RunAsync(options),
         ["reads", .. var options] => await ReadsCommand.RunAsync(options),
+        ["outbox", .. var options] => await EffectsCommand.RunOutboxAsync(options),
+        ["advance", .. var options] => EffectsCommand.RunAdvance(options),
         ["flood", .. var options] => await FloodCommand.RunAsync(options),
         ["longrun", .. var options] => await LongRunCommand.RunAsync(options),
         ["snapshot", .. var options] => await SnapshotCommand.RunAsync(options),
@@ -79,6 +82,8 @@ static int Usage()
           steady    leader changes under load while another process saturates all cores [--minutes M] [--hogs N]
           soak      a long run at half of peak load: throughput, latency, memory and disk usage [--minutes M]
           reads     64 readers at each consistency level alongside 64 writers, on one server and on several [--seconds S]
+          outbox    a healthy ordering key's rate beside stuck keys, on one server [--keys N] [--turns N]
+          advance   the real time that a RaftTestGroup with a pending timer needs to advance [--hours N]
           flood     fire-and-forget commands to a leader with a slow disk: responses, memory, heartbeats and health afterwards
                     [--commands N] [--bytes 1KiB] [--write-time MILLISECONDS] [--mailbox bounded|unbounded]
           longrun   millions of entries into a small state: memory and disk usage over time, and the final restart time

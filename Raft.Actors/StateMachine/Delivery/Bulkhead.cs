@@ -25,6 +25,9 @@ internal sealed class Bulkhead(OutboxSettings policy)
 {
     private const int MaxHealthyKeys = 4096;
 
+    // Bounds the number of messages that a crash repeats.
+    private const int MaxUnconfirmed = 256;
+
     private static readonly QueueKind[] Kinds = Enum.GetValues<QueueKind>();
 
     private static readonly Comparer<Candidate> ByArrival =
@@ -64,9 +67,9 @@ internal sealed class Bulkhead(OutboxSettings policy)
     public void Remove(Candidate candidate) => this[candidate.Queue].Waiting.Remove(candidate);
 
     /// <summary>Returns the candidate to start now, which counts as running until it is released; null if there is none.</summary>
-    public Candidate? TakeNext(bool mayTakeSuspect)
+    public Candidate? TakeNext(bool isSuspect)
     {
-        if (Running >= policy.MaxConcurrency || Fatal >= AttemptRecord.MaxFatalPerHandler)
+        if (Running >= policy.MaxConcurrency || Unconfirmed >= MaxUnconfirmed || Fatal >= AttemptRecord.MaxFatalPerHandler)
         {
             return null;
         }
@@ -75,7 +78,8 @@ internal sealed class Bulkhead(OutboxSettings policy)
         foreach (var kind in Kinds)
         {
             var queue = this[kind];
-            if (queue.Waiting.Count > 0 && HasRoomFor(kind, mayTakeSuspect) && (chosen is null || queue.Precedes(chosen)))
+            var isEligible = queue.Waiting.Count > 0 && (kind == QueueKind.Suspect) == isSuspect && HasRoomFor(kind);
+            if (isEligible && (chosen is null || queue.Precedes(chosen)))
             {
                 chosen = queue;
             }
@@ -146,14 +150,9 @@ internal sealed class Bulkhead(OutboxSettings policy)
     }
 
     /// <summary>An attempt cannot be preempted, so those that are likely to hang must leave room for the others.</summary>
-    private bool HasRoomFor(QueueKind kind, bool mayTakeSuspect)
+    private bool HasRoomFor(QueueKind kind)
     {
-        if (kind == QueueKind.Suspect)
-        {
-            return mayTakeSuspect;
-        }
-
-        if (kind == QueueKind.Healthy || !this[kind].IsFailing)
+        if (kind is QueueKind.Suspect or QueueKind.Healthy || !this[kind].IsFailing)
         {
             return true;
         }

@@ -13,14 +13,13 @@ namespace Raft.Actors.StateMachine.Delivery;
 /// </summary>
 internal sealed class OutboxRelay
 {
-    // Bounds the number of one handler's messages that a crash repeats.
-    private const int MaxUnconfirmed = 256;
-
     // A new leader may find a hundred thousand keys, and commands must not wait for all of them.
     private const int MaxVisitsPerRun = 2048;
 
     private static readonly TimeSpan StartPollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan SuspectHeadStart = TimeSpan.FromSeconds(1);
     private static readonly Resume Continue = new();
+    private static readonly HeadStartEnded HeadStart = new();
 
     private readonly ReplicaContext _replica;
     private readonly ServedOutboxes _outboxes = new();
@@ -33,7 +32,7 @@ internal sealed class OutboxRelay
     private long? _seenIndex;
     private bool _isContinuing;
 
-    // Suspects run one at a time, so that the next crash identifies the one that causes it.
+    // Suspects run one at a time, and with a head start on all others, so that the next crash identifies its cause.
     private Candidate? _suspect;
     private bool _isDraining;
     private DrainOutbox? _awaitedDrain;
@@ -295,8 +294,20 @@ internal sealed class OutboxRelay
         var first = _replica.Random.Next(count);
         for (var offset = 0; offset < count; offset++)
         {
-            var bulkhead = _bulkheads.GetAt((first + offset) % count).Value;
-            while (bulkhead.Unconfirmed < MaxUnconfirmed && bulkhead.TakeNext(mayTakeSuspect: _suspect is null) is { } next)
+            while (_suspect is null && _bulkheads.GetAt((first + offset) % count).Value.TakeNext(isSuspect: true) is { } suspect)
+            {
+                Begin(suspect);
+            }
+        }
+
+        if (_suspect is not null && _replica.Timers.IsTimerActive(HeadStart))
+        {
+            return;
+        }
+
+        for (var position = 0; position < _bulkheads.Count; position++)
+        {
+            while (_bulkheads.GetAt(position).Value.TakeNext(isSuspect: false) is { } next)
             {
                 Begin(next);
             }
@@ -315,6 +326,7 @@ internal sealed class OutboxRelay
         else if (candidate.IsSuspect)
         {
             _suspect = candidate;
+            _replica.Timers.StartSingleTimer(HeadStart, HeadStart, SuspectHeadStart);
             _runner.Claim(candidate);
         }
         else if (_outboxes.IsInherited(candidate.Id))
@@ -362,6 +374,8 @@ internal sealed class OutboxRelay
     }
 
     private sealed record BackoffEnded(Candidate Candidate) : RelayMessage;
+
+    private sealed record HeadStartEnded : RelayMessage;
 
     private sealed record Resume : RelayMessage;
 }

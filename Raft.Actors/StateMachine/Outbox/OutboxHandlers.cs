@@ -53,7 +53,7 @@ public sealed class OutboxHandlers
 
     private OutboxHandlers(ImmutableArray<Handler> handlers) => _handlers = handlers;
 
-    private Func<bool> IsRunning { get; init; } = static () => true;
+    internal HandlerGate Gate { get; private init; } = new(static () => true);
 
     private PayloadCodec Codec => field ??= TypedPayloads.CodecOf(_handlers.Select(static handler => handler.Type));
 
@@ -91,10 +91,10 @@ public sealed class OutboxHandlers
         AddHandler<T>(new ActorHandler(resolveAsync).AskAsync, options);
 
     /// <summary>Returns these handlers, which are called only while a condition holds.</summary>
-    internal OutboxHandlers While(Func<bool> isRunning) => new(_handlers) { IsRunning = isRunning };
+    internal OutboxHandlers While(Func<bool> isRunning) => new(_handlers) { Gate = new HandlerGate(isRunning) };
 
     internal OutboxTarget ForGroup(string group) =>
-        new(group, DeliverOnThreadPoolAsync) { FindRoute = FindRoute, FindProblem = FindProblem, IsRunning = IsRunning };
+        new(group, DeliverOnThreadPoolAsync) { FindRoute = FindRoute, FindProblem = FindProblem, IsRunning = () => Gate.IsOpen };
 
     /// <summary>Calls a message's handler, beginning on this thread.</summary>
     internal async Task DeliverAsync(OutboxDelivery delivery, CancellationToken cancellationToken)
@@ -210,9 +210,17 @@ public sealed class OutboxHandlers
 
     private async Task DeliverOnThreadPoolAsync(OutboxDelivery delivery, CancellationToken cancellationToken)
     {
-        // The caller is the state machine's thread, which a handler must not block.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        await DeliverAsync(delivery, cancellationToken).ConfigureAwait(false);
+        Gate.Enter();
+        try
+        {
+            // The caller is the state machine's thread, which a handler must not block.
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            await DeliverAsync(delivery, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            Gate.Exit();
+        }
     }
 
     /// <exception cref="InvalidOperationException">The message cannot be read, or has no handler.</exception>

@@ -103,6 +103,9 @@ public sealed class MetricNamesTests
         server.RecordRefused(new Overloaded(1, TimeSpan.Zero));
         server.RecordLost(1);
         server.RecordRestart();
+        server.RecordCommand("Order", TimeSpan.Zero);
+        server.RecordCommandFailure("Order");
+        server.RecordOutboxFailure("Mail");
         server.Effects = new EffectStatus();
         return server;
     }

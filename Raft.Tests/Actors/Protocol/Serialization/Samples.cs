@@ -320,7 +320,7 @@ internal static class Samples
         {
             CapabilitiesDigest = 0x1122_3344_5566_7788,
             Capabilities = new Capabilities("1.2.3", 10, [5]),
-            State = new StateReport(300, 301) { Lagging = "it is slow", LeaderPriority = 2, UnreachablePeers = 1 },
+            State = new StateReport(300, 301) { Lagging = "it is slow", LeaderPriority = 2, UnreachablePeers = 1, WallClock = 9 },
         }),
         ("RaftStatus/failure", new RaftStatus(
             "bank", new ServerId("n1"), RaftRole.Follower, 300, default, new ServerId("n2"), null, 131, 127, 1, 132, 300, 131,

@@ -1,9 +1,11 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using Akka.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting;
 using Raft.Settings;
@@ -159,6 +161,88 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(0, (await HostCommands.RunAsync(["outbox", "drop", id, .. url])).Code);
         await app.StopAsync();
         await system.Terminate();
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Full_outbox_drains_through_a_handler_whose_command_sends_the_same_type()
+    {
+        var isFull = new TaskCompletionSource<IRaftGroup>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var app = await StartAsync("max-bytes = 250b", isPartitioned: false, raft => raft.AddOutboxHandler<Letter>(
+            async (message, token) => await (message.Body.Text == "receipt"
+                ? Accept(message)
+                : (await isFull.Task).ApplyAsync(new Post("receipt"), Timeout, token))));
+        var group = ClientOf(app, isPartitioned: false);
+        await group.ApplyAsync(new Post("payment"), Timeout);
+        await Assert.ThrowsAsync<RaftRequestException>(() => group.ApplyAsync(new Post("refused"), Timeout));
+
+        isFull.SetResult(group);
+
+        await NextAsync();
+        await app.StopAsync();
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Exception_that_is_not_worth_a_retry_parks_its_message()
+    {
+        var options = new OutboxHandlerOptions { ShouldRetry = static failure => failure is not FormatException };
+        await using var app = await StartAsync(string.Empty, isPartitioned: false, raft => raft.AddOutboxHandler<Letter>(
+            static (message, _) => throw (message.Attempt < 3 ? new IOException() : new FormatException($"{message.Attempt}")),
+            options));
+
+        await ClientOf(app, isPartitioned: false).ApplyAsync(new Post("a"), Timeout);
+
+        await AwaitHealthAsync(app, "(FormatException: 3)");
+        await app.StopAsync();
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Handler_is_not_called_once_the_application_is_stopping()
+    {
+        await using var app = await StartAsync(
+            string.Empty, isPartitioned: false, raft => raft.AddOutboxHandler<Letter>((message, _) => Accept(message)));
+        app.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+
+        await ClientOf(app, isPartitioned: false).ApplyAsync(new Post("a"), Timeout);
+        await app.StopAsync();
+
+        Assert.False(_delivered.Reader.TryRead(out _));
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Trace_leads_from_a_command_to_its_delivery_and_its_timer()
+    {
+        var spans = new System.Collections.Concurrent.ConcurrentQueue<Activity>();
+        await using var app = await StartAsync(
+            string.Empty, isPartitioned: false, raft => raft.AddOutboxHandler<Letter>((message, _) => Accept(message)));
+        using var request = new Activity("order") { ActivityTraceFlags = ActivityTraceFlags.Recorded }.Start();
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = static source => source.Name == RaftTelemetry.ActivitySourceName,
+            Sample = (ref options) => (options.Links?.Single().Context ?? options.Parent).TraceId == request.TraceId
+                ? ActivitySamplingResult.AllDataAndRecorded
+                : ActivitySamplingResult.None,
+            ActivityStopped = spans.Enqueue,
+        };
+        ActivitySource.AddActivityListener(listener);
+
+        await ClientOf(app, isPartitioned: false).ApplyAsync(new Post("a"), Timeout);
+        await ClientOf(app, isPartitioned: false).ApplyAsync(new Remind("now", TimeSpan.Zero), Timeout);
+
+        await AwaitAssertAsync(
+            () =>
+            {
+                Assert.Equal(Find("raft.handle", "Post").SpanId, Find("raft.deliver", "Letter").ParentSpanId);
+                Assert.Equal(Find("raft.handle", "Remind").SpanId, Find("raft.timer", "Ring").Links.Single().Context.SpanId);
+            },
+            Timeout);
+        await app.StopAsync();
+
+        Activity Find(string name, string type) => Assert.Single(
+            spans, span => span.DisplayName == name && span.Tags.First().Value!.EndsWith(type, StringComparison.Ordinal));
     }
 
     private static RaftClient ClientOf(WebApplication app, bool isPartitioned) => isPartitioned
