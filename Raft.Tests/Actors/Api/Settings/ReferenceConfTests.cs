@@ -81,7 +81,7 @@ public sealed class ReferenceConfTests
                 var key = prefix + Key(property.Name);
                 if (value is MembershipSettings or DiscoverySettings or ReplicationSettings or AdmissionSettings
                     or JournalSettings or ReadSettings or SessionSettings or SnapshotSettings or WatchSettings
-                    or IntegritySettings or OutboxSettings or TransactionSettings)
+                    or IntegritySettings or OutboxSettings or TimerSettings or TransactionSettings)
                 {
                     Add(value, key + ".");
                 }
@@ -110,6 +110,7 @@ public sealed class ReferenceConfTests
         nameof(RaftSettings.StateMachineName) => "state-machine.name",
         nameof(RaftSettings.StateMachineMaxVersion) => "state-machine.max-version",
         nameof(RaftSettings.MaxLag) => "health.max-lag",
+        nameof(RaftSettings.MaxClockSkew) => "health.max-clock-skew",
         nameof(RaftSettings.MaxBlocked) => "health.max-blocked",
         _ => string.Concat(property.Select(static (letter, position) =>
             char.IsUpper(letter) ? $"{(position > 0 ? "-" : "")}{char.ToLowerInvariant(letter)}" : letter.ToString())),
