@@ -48,6 +48,8 @@
     href: operations/maintenance.md
   - name: Backup and restore
     href: operations/backup.md
+  - name: Tables, timers and messages
+    href: operations/data.md
   - name: Troubleshooting
     href: operations/troubleshooting.md
 - name: Reference

@@ -69,7 +69,9 @@ public sealed partial class RaftClient : IRaftGroup
         var message = ParseOutboxId(id);
 
         // A low-level state machine would take the removal for one of its application's commands.
-        _ = await ListOutboxAsync(cancellationToken).ConfigureAwait(false);
+        var tables = await ReadAsync(EffectFormat.TablesQuery, cancellationToken: cancellationToken).ConfigureAwait(false);
+        _ = EffectFormat.ReadTables(tables.Result) ?? throw new RaftRequestException(
+            new InvalidRequest($"group '{Settings.Group}' has no outbox, because it has no StateMachine<TState>"));
         var removal = EffectChangeFormat.WriteChanges([new(EffectRows.MessageKey(message), EffectAction.Remove)]);
         var applied = await ApplyAsync(removal, timeout: null, cancellationToken).ConfigureAwait(false);
         return applied.Result is > 0;
@@ -78,15 +80,4 @@ public sealed partial class RaftClient : IRaftGroup
     /// <exception cref="RaftRequestException">The ID is malformed.</exception>
     internal static OutboxId ParseOutboxId(string id) => OutboxId.Parse(id) ?? throw new RaftRequestException(
         new InvalidRequest($"'{id}' is not the ID of an outbox message; copy one from 'raftctl outbox list'"));
-
-    /// <summary>
-    /// Returns the number of undelivered messages, and the oldest of those that are next for their ordering key.
-    /// </summary>
-    /// <exception cref="RaftRequestException">The group has no outbox, or the request failed.</exception>
-    internal async Task<(int Count, List<OutboxListEntry> First)> ListOutboxAsync(CancellationToken cancellationToken)
-    {
-        var read = await ReadAsync(EffectFormat.ListQuery, cancellationToken: cancellationToken).ConfigureAwait(false);
-        return EffectFormat.ReadList(read.Result) ?? throw new RaftRequestException(
-            new InvalidRequest($"group '{Settings.Group}' has no outbox, because it has no StateMachine<TState>"));
-    }
 }

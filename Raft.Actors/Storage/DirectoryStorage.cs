@@ -183,6 +183,10 @@ internal sealed class DirectoryStorage : GroupStorage
     public override IEnumerable<JournalRow> ReadJournal() => _journal.Read();
 
     /// <inheritdoc />
+    public override ReadOnlyMemory<byte> ReadChunk(long sequenceNr) =>
+        _snapshots is ChunkFiles files ? files.Read(sequenceNr).Bytes : base.ReadChunk(sequenceNr);
+
+    /// <inheritdoc />
     public override string? FindDamage() => _journal.FindDamage();
 
     /// <inheritdoc />

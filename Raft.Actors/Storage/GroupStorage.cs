@@ -54,6 +54,11 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     /// <summary>Lazily reads the journal's rows in order, without modifying the journal.</summary>
     public abstract IEnumerable<JournalRow> ReadJournal();
 
+    /// <summary>Reads the bytes of a snapshot's chunk, without an actor system.</summary>
+    /// <exception cref="NotSupportedException">The snapshots are in a database.</exception>
+    public virtual ReadOnlyMemory<byte> ReadChunk(long sequenceNr) =>
+        throw new NotSupportedException("a snapshot in a database cannot be read offline");
+
     /// <summary>A warning for the operator about how the storage was opened, or null if there is none.</summary>
     public string? Note { get; protected init; }
 

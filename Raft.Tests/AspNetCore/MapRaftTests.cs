@@ -40,8 +40,8 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
 
         Assert.Equal(
             [
-                "", "dashboard.css", "dashboard.js", "groups/locks/health/live", "groups/locks/health/ready", "health/live",
-                "health/ready",
+                "", "common.js", "dashboard.css", "dashboard.js", "data.html", "data.js", "groups/locks/health/live",
+                "groups/locks/health/ready", "health/live", "health/ready",
             ],
             open.Order());
     }
@@ -54,6 +54,12 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     [InlineData("POST", "locks/a?x", 401, 403, 403, 400, 400)]
     [InlineData("POST", "leader?x", 401, 403, 403, 403, 400)]
     [InlineData("POST", "backup?x", 401, 403, 403, 403, 400)]
+    [InlineData("GET", "tables?x", 401, 403, 403, 403, 400)]
+    [InlineData("GET", "tables/a/rows?x", 401, 403, 403, 403, 400)]
+    [InlineData("GET", "tables/a/history?x", 401, 403, 403, 403, 400)]
+    [InlineData("GET", "timers?x", 401, 403, 403, 403, 400)]
+    [InlineData("GET", "outbox?x", 401, 403, 403, 403, 400)]
+    [InlineData("POST", "outbox/resume?x", 401, 403, 403, 403, 400)]
     [InlineData("GET", "settings", 401, 403, 403, 403, 200)]
     public async Task Each_policy_grants_its_own_role_and_all_lower_roles(string method, string path, params int[] expected)
     {

@@ -21,7 +21,7 @@ public sealed class ClientRoleTests
     {
         using var directory = new TemporaryDirectory();
         await HostCommands.RunAsync(
-            "certificates", "--out", directory.Path, "--group", "plain,sharded", "--servers", "n1=127.0.0.1",
+            "certificates", "--out", directory.Path, "--group", "plain,sharded,typed", "--servers", "n1=127.0.0.1",
             "--clients", "viewer=127.0.0.1,app=127.0.0.1,anna=127.0.0.1");
         var ports = HostGroup.FreePorts(4);
         await using var server = Start("n1", 0);
@@ -32,6 +32,7 @@ public sealed class ClientRoleTests
         [
             static client => client.GetDictionary<string, int>("plain").SetQuotaAsync(1 << 20),
             static client => client.GetDictionary<string, int>("sharded").SetQuotaAsync(1 << 20),
+            static client => client.GetClient("typed").ReadAsync(DataFormat.WriteQuery(new(DataSubject.Outbox))),
             static client => client.Backups.WriteAsync(Stream.Null),
             static client => client.GetPartitionClient("sharded").SplitAsync(1),
         ];
@@ -43,6 +44,9 @@ public sealed class ClientRoleTests
             Assert.Equal(1, (await viewer.GetDictionary<string, int>(name).GetAsync("a"))!.Value);
         }
 
+        var typed = viewer.GetClient("typed");
+        Assert.NotEmpty(EffectFormat.ReadTables((await typed.ReadAsync(EffectFormat.TablesQuery)).Result)!);
+        await RefusedAsync("operate", typed.ReadAsync(DataFormat.WriteQuery(new(DataSubject.Outbox))));
         foreach (var administer in administration)
         {
             await RefusedAsync("operate", administer(app));
@@ -66,6 +70,7 @@ public sealed class ClientRoleTests
                 static raft => raft.AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }")
                     .ConfigureClients(static client => client with { Timeout = TimeSpan.FromMinutes(1) })
                     .AddDictionary<string, int>("plain", "plain")
+                    .AddGroup<Commands.DataCommandTests.Shop>("typed")
                     .AddDictionary<string, int>("sharded", "sharded", partitions: 1),
                 new ConfigurationBuilder().AddInMemoryCollection(settings).Build());
         }

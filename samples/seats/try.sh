@@ -89,6 +89,9 @@ rm -r "$work/data"
 for server in 1 2 3; do start bin/renamed/out "$server"; done
 call 1 raft/health/ready > /dev/null
 bin/tools/raftctl backup restore "$work/seats.raftbackup" --yes > /dev/null
+# Another cluster's backup is paused, in case that cluster still runs.
+bin/tools/raftctl timer resume > /dev/null
+bin/tools/raftctl outbox resume > /dev/null
 await_mail
 
 twice=$(cut -d ' ' -f 1 "$work/sold" | sort | uniq -d)

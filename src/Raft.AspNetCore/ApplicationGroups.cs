@@ -129,7 +129,7 @@ internal sealed class ApplicationGroups
             $"group '{other.Gateway.Group}' is not partitioned; select another group with groups/NAME"),
     };
 
-    public OutboxEndpoints OutboxOf(HttpContext context)
+    public DataRequest DataOf(HttpContext context)
     {
         var named = context.Request.RouteValues.ContainsKey(Parameter) ? GroupOf(context).Gateway.Group : null;
         var runtime = RuntimeOf(_services);
@@ -142,12 +142,12 @@ internal sealed class ApplicationGroups
         var built = from definition in runtime?.Builder.Groups ?? []
                     where definition.NewTypedMachine is not null
                     select definition.IsPartitioned
-                        ? OutboxGroup.Of(definition.Name, runtime!.GetPartitionClient(definition.Name))
-                        : OutboxGroup.Of(definition.Name, runtime!.GetClient(definition.Name));
+                        ? new DataGroup(definition.Name, client: null, runtime!.GetPartitionClient(definition.Name))
+                        : new DataGroup(definition.Name, runtime!.GetClient(definition.Name), partitions: null);
         var started = from other in others
-                      where other.Server.StateMachineType()!.IsAssignableTo(typeof(TypedStateMachine))
-                      select OutboxGroup.Of(other.Server.Settings.Group, other.Client.Value);
-        return new([.. built.Concat(started).Where(group => named is null || group.Name == named)], _settings);
+                      where other.IsTyped()
+                      select new DataGroup(other.Server.Settings.Group, other.Client.Value, partitions: null);
+        return new(context, [.. built.Concat(started).Where(group => named is null || group.Name == named)], _settings);
     }
 
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;
@@ -226,7 +226,10 @@ internal sealed class ApplicationGroups
     private BackupClient CreateBackupClient(RaftRuntime? runtime)
     {
         var others = StartedWithout(runtime).Select(static group =>
-            new UnpartitionedBackup(group.Server.System, group.Server.Settings.Group, () => group.Client.Value));
+            new UnpartitionedBackup(group.Server.System, group.Server.Settings.Group, () => group.Client.Value)
+            {
+                IsTyped = group.IsTyped,
+            });
         return new BackupClient([.. runtime?.Backups.Groups ?? [], .. others]);
     }
 
@@ -297,5 +300,7 @@ internal sealed class ApplicationGroups
         public bool HasPartitionedLocks { get; init; }
 
         public bool HasLocks => HasPartitionedLocks || Server.StateMachineType() == typeof(Coordinator);
+
+        public bool IsTyped() => typeof(TypedStateMachine).IsAssignableFrom(Server.StateMachineType());
     }
 }

@@ -65,7 +65,8 @@ public static class RaftEndpointExtensions
             LockEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Write), groups.LocksOf);
             PartitionEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Operate), groups.PartitionsOf);
             QuotaEndpoints.Map(groupRoutes, groups.QuotaOf);
-            OutboxEndpoints.Map(groupRoutes, groups.OutboxOf);
+            TableEndpoints.Map(groupRoutes, groups.DataOf);
+            EffectEndpoints.Map(groupRoutes, groups.DataOf);
             SettingsEndpoint.Map(groupRoutes, groups.SystemOf, groups.ShownSections);
         }
 

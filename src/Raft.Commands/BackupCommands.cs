@@ -125,6 +125,13 @@ internal static class BackupCommands
             _ => $"{group.Parts.Sum(static part => part.Events)} events of entities, last offset "
                 + string.Join(", ", group.Parts.Select(static part => part.LastOffset)),
         } + string.Concat(WarningsOf(group).Select(static warning => $"; {warning}"))),
+        .. manifest.Groups.Where(static group => group.IsPausedAsCopy).SelectMany(static group => (string[])
+        [
+            $"The restore pauses the timers and the outbox of {group.Name}, because the original may still be running. If this "
+                + "replaces the original, resume them afterwards:",
+            $"  raftctl timer resume --group {group.Name}",
+            $"  raftctl outbox resume --group {group.Name}",
+        ]),
     ]);
 
     private static bool IsStale(BackupGroup group) => group.Parts.Any(static part => part.IsStale);
@@ -148,7 +155,7 @@ internal static class BackupCommands
     }
 
     // Each read that misses the buffer goes through the thread pool, and an archive has two reads per block.
-    private static FileStream OpenArchive(string file) =>
+    public static FileStream OpenArchive(string file) =>
         new(file, FileMode.Open, FileAccess.Read, FileShare.Read, ReadBufferBytes, FileOptions.SequentialScan);
 
     private static Task<BackupManifest> VerifyAsync(string file, ParseResult parsed) =>

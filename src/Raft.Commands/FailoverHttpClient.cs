@@ -3,6 +3,7 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Commands;
 
@@ -59,7 +60,7 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
         using var response = await SendAsync(method, path, cancellationToken: cancellationToken);
         var text = await response.Content.ReadAsStringAsync(cancellationToken);
         var body = response.Content.Headers.ContentType?.MediaType == "application/json"
-            ? JsonNode.Parse(text) as JsonObject
+            ? JsonNode.Parse(text, documentOptions: new() { MaxDepth = DataFormat.Options.MaxDepth }) as JsonObject
             : null;
         return body is not null && (response.IsSuccessStatusCode || body["error"] is not null)
             ? body

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
 using Akka.Configuration;
+using Raft.Actors.Protocol;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Maintenance;
 
 namespace Raft.Commands;
@@ -34,6 +36,18 @@ internal static class InspectCommand
 
         var report = server.Read();
         var entries = SelectEntries(report, selection);
+        if (entries.Count > 0)
+        {
+            // The journal is read again, so that only the selected commands need memory.
+            var commands = new CommandText(entries[0].Index, entries[^1].Index);
+            if (entries.Exists(static entry => entry.Kind == EntryKind.Transaction) && !report.Snapshots.IsEmpty)
+            {
+                ReadCatalog(server, report, commands, error);
+            }
+
+            entries = SelectEntries(server.Read(commands), selection);
+        }
+
         if (asJson)
         {
             await output.WriteLineAsync(InspectionFormatter.Json(server, report, entries));
@@ -59,6 +73,19 @@ internal static class InspectCommand
         }
 
         return ExitCode.Success;
+    }
+
+    private static void ReadCatalog(StoppedServer server, JournalReport report, CommandText commands, TextWriter error)
+    {
+        try
+        {
+            commands.ReadCatalog(report.Snapshots[0], server.ReadChunk);
+        }
+        catch (Exception failure)
+            when (failure is IOException or InvalidDataException or MalformedMessageException or NotSupportedException)
+        {
+            error.WriteLine($"keys whose type is only in the snapshot are shown in hex: {OneLine.Of(failure.Message)}");
+        }
     }
 
     private static List<StoredEntry> SelectEntries(JournalReport report, Selection selection)

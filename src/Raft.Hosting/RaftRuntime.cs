@@ -242,9 +242,14 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         $"The Raft builder has no group '{group}', "
         + $"only {string.Join(", ", Builder.Groups.Select(static definition => definition.Name))}.");
 
-    private GroupBackup BackupOf(GroupDefinition group) => group.Backup?.Invoke(this) ?? (group.IsPartitioned
-        ? new PartitionedBackup(ActorSystem, group.Name, () => GetPartitionClient(group.Name))
-        : new UnpartitionedBackup(ActorSystem, group.Name, () => GetClient(group.Name)));
+    private GroupBackup BackupOf(GroupDefinition group)
+    {
+        return group.Backup?.Invoke(this) ?? (group.IsPartitioned
+            ? new PartitionedBackup(ActorSystem, group.Name, () => GetPartitionClient(group.Name)) { IsTyped = IsTyped }
+            : new UnpartitionedBackup(ActorSystem, group.Name, () => GetClient(group.Name)) { IsTyped = IsTyped });
+
+        bool IsTyped() => group.NewTypedMachine is not null;
+    }
 
     private object ClientOf(GroupDefinition group) => _clients.GetOrAdd(group.Name, name => new Lazy<object>(() =>
         group.IsPartitioned

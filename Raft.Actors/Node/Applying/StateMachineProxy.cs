@@ -521,5 +521,6 @@ internal sealed class StateMachineProxy(
         }
     }
 
-    private void Run(ImmutableArray<ClientQuery> queries) => Tell(new RunQueries(queries, state.Identity.Group));
+    private void Run(ImmutableArray<ClientQuery> queries) =>
+        Tell(new RunQueries(queries, state.Identity.Group) { Log = state.Log.View });
 }

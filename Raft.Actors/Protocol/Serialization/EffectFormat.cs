@@ -6,9 +6,6 @@ namespace Raft.Actors.Protocol.Serialization;
 /// <param name="Position">The number of timers that the command had scheduled before.</param>
 internal readonly record struct TimerId(long Number, int Position);
 
-/// <summary>What an operator sees of an outbox message. The content is omitted, because it may be confidential.</summary>
-internal sealed record OutboxListEntry(OutboxId Id, string Key, string Type);
-
 /// <summary>What a watcher must know of a table: its name, the layout of its keys, and its last migration.</summary>
 internal sealed record TableListEntry(string Name, string KeyLayout, int Version);
 
@@ -18,26 +15,15 @@ internal sealed record TableListEntry(string Name, string KeyLayout, int Version
 /// </summary>
 internal static class EffectFormat
 {
-    /// <summary>The maximum number of entries in a list of messages.</summary>
-    public const int MaxListed = 100;
-
-    private const int MaxListedKeyLength = 100;
-
     // Neither JSON nor a slot's envelope starts with these.
     private const byte FireTimerTag = 0xE1;
-    private const byte ListMessagesTag = 0xE3;
     private const byte UpkeepTag = 0xE4;
     private const byte ListTablesTag = 0xE5;
-
-    /// <summary>The query for the first message of each ordering key.</summary>
-    public static ReadOnlyMemory<byte> ListQuery { get; } = new[] { ListMessagesTag };
 
     /// <summary>The query for the tables that a server declares.</summary>
     public static ReadOnlyMemory<byte> TablesQuery { get; } = new[] { ListTablesTag };
 
     public static bool IsTablesQuery(object query) => query is ReadOnlyMemory<byte> { Span: [ListTablesTag] };
-
-    public static bool IsListQuery(object query) => query is ReadOnlyMemory<byte> { Span: [ListMessagesTag] };
 
     public static bool IsCommand(ReadOnlySpan<byte> bytes) => bytes switch
     {
@@ -84,25 +70,6 @@ internal static class EffectFormat
         ? TryRead(ListTablesTag, bytes, static reader => ReadAll(reader, ReadTable))
         : null;
 
-    /// <summary>Lists the oldest of the messages that are next in their sequences. The later ones wait for these.</summary>
-    public static ReadOnlyMemory<byte> WriteList(int count, IEnumerable<OutboxListEntry> heads) => Write(ListMessagesTag, writer =>
-    {
-        var first = heads.OrderBy(static message => message.Id.Timestamp);
-        writer.Write7BitEncodedInt(count);
-        WriteAll(writer, [.. first.Take(MaxListed)], static (writer, message) =>
-        {
-            Write(writer, message.Id);
-            WriteString(writer, message.Key[..Math.Min(message.Key.Length, MaxListedKeyLength)]);
-            WriteString(writer, message.Type);
-        });
-    });
-
-    /// <summary>Reads the result of <see cref="ListQuery"/>; null if it came from a state machine without an outbox.</summary>
-    public static (int Count, List<OutboxListEntry> First)? ReadList(object? result) => result is ReadOnlyMemory<byte> bytes
-        ? TryRead<(int, List<OutboxListEntry>)?>(
-            ListMessagesTag, bytes, static reader => (reader.Read7BitEncodedInt(), ReadAll(reader, ReadListEntry)))
-        : null;
-
     private static void Write(BinaryWriter writer, TimerId id)
     {
         writer.Write7BitEncodedInt64(id.Number);
@@ -110,17 +77,6 @@ internal static class EffectFormat
     }
 
     private static TimerId ReadTimerId(BinaryReader reader) => new(reader.Read7BitEncodedInt64(), reader.Read7BitEncodedInt());
-
-    private static void Write(BinaryWriter writer, OutboxId id)
-    {
-        writer.Write7BitEncodedInt64(id.Number);
-        writer.Write7BitEncodedInt(id.Position);
-        writer.Write7BitEncodedInt64(id.Timestamp);
-        writer.Write7BitEncodedInt(id.Slot);
-    }
-
-    private static OutboxId ReadOutboxId(BinaryReader reader) => new(
-        reader.Read7BitEncodedInt64(), reader.Read7BitEncodedInt(), reader.Read7BitEncodedInt64(), reader.Read7BitEncodedInt());
 
     /// <summary>Writes UTF-16 code units. UTF-8 would change a name that was cut in the middle of a surrogate pair.</summary>
     private static void WriteString(BinaryWriter writer, string text) =>
@@ -152,9 +108,6 @@ internal static class EffectFormat
 
     private static TableListEntry ReadTable(BinaryReader reader) =>
         new(ReadString(reader), ReadString(reader), reader.Read7BitEncodedInt());
-
-    private static OutboxListEntry ReadListEntry(BinaryReader reader) =>
-        new(ReadOutboxId(reader), ReadString(reader), ReadString(reader));
 
     private static byte[] Write(byte tag, Action<BinaryWriter> write)
     {

@@ -1,5 +1,4 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Typed;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Servers.Maintenance;
@@ -8,12 +7,10 @@ namespace Raft.Actors.Servers.Maintenance;
 /// Replays a journal like a recovering node, but records each problem and continues instead of failing. It keeps only the
 /// metadata of entries, so the journal may be larger than memory.
 /// </summary>
-internal sealed class JournalAudit
+/// <param name="commands">Describes the commands to keep as well; null for none.</param>
+internal sealed class JournalAudit(CommandText? commands = null)
 {
     private static readonly PayloadCodec Codec = new([]);
-
-    // Commands are abbreviated, because the report includes every entry and a log may have a million.
-    private const int CommandCharacters = 100;
 
     private readonly List<StoredEntry> _entries = [];
     private readonly List<StoredConfiguration> _configurations = [];
@@ -236,12 +233,7 @@ internal sealed class JournalAudit
         _entries.Add(new StoredEntry(
             entry.Index, entry.Term, entry.Kind, entry.Data.Bytes.Length, entry.Extensions.Length, entry.Timestamp, sequenceNr)
         {
-            Command = entry.Kind switch
-            {
-                EntryKind.Command => PayloadText.Of(entry.Data, CommandCharacters),
-                EntryKind.Transaction => TransactionText.Of(entry.Data),
-                _ => null,
-            },
+            Command = commands?.Describe(entry),
         });
         if (entry.Kind != EntryKind.Configuration)
         {

@@ -14,8 +14,8 @@ internal readonly record struct StoredEntry(
     long Index, long Term, EntryKind Kind, int DataBytes, int ExtensionBytes, long Timestamp, long SequenceNr)
 {
     /// <summary>
-    /// An abbreviated rendering of the command if it is a string, a number or a JSON object; <see langword="null"/> for raw
-    /// bytes and for other kinds of entry.
+    /// The command or transaction, if a <see cref="CommandText"/> has selected it; <see langword="null"/> for raw bytes and for
+    /// other kinds of entry.
     /// </summary>
     public string? Command { get; init; }
 }

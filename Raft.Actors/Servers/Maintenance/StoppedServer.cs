@@ -66,13 +66,16 @@ internal sealed class StoppedServer : IDisposable
     /// <summary>A note for the operator about how the journal was opened; <see langword="null"/> if there is none.</summary>
     public string? Note => _journal.Note;
 
+    /// <inheritdoc cref="GroupStorage.ReadChunk"/>
+    public ReadOnlyMemory<byte> ReadChunk(long sequenceNr) => _journal.ReadChunk(sequenceNr);
+
     /// <summary>Reads and verifies the whole journal.</summary>
     /// <returns>
     /// The journal's content. If it lists any problem or refusal, a server would refuse to start from this journal.
     /// </returns>
-    public JournalReport Read()
+    public JournalReport Read(CommandText? commands = null)
     {
-        var audit = new JournalAudit();
+        var audit = new JournalAudit(commands);
         if (_journal.FindDamage() is { } damage)
         {
             audit.RecordDamage(damage);

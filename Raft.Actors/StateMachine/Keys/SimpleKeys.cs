@@ -39,6 +39,9 @@ internal static class SimpleKeys
             Number<DateTimeOffset>("time", static key => key.UtcTicks, static ticks => new((long)ticks, TimeSpan.Zero)),
     };
 
+    /// <summary>The codec that reads the keys of all integer types and enums.</summary>
+    public static KeyCodec AnyInteger { get; } = Integer<BigInteger>();
+
     public static KeyCodec? Find(Type type)
     {
         if (!type.IsEnum)

@@ -40,7 +40,11 @@ internal readonly record struct PendingReply(long Index, IActorRef Client)
 }
 
 /// <summary>From the node: run these queries after all previously sent entries have been applied.</summary>
-internal sealed record RunQueries(ImmutableArray<ClientQuery> Queries, GroupIdentity Group);
+internal sealed record RunQueries(ImmutableArray<ClientQuery> Queries, GroupIdentity Group)
+{
+    /// <summary>The log, from which a row's history is read; null if the queries are known to be the application's.</summary>
+    public LogView? Log { get; init; }
+}
 
 /// <summary>From the node: a client's <see cref="OpenExport"/> or <see cref="ReadExport"/>.</summary>
 internal sealed record ExportRequested(IRaftRequest Request, IActorRef Client);

@@ -1,10 +1,13 @@
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Inspection;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Actors.StateMachine.Typed;
 using Raft.Actors.StateMachine.Workers;
+using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.StateMachine.Queries;
 
@@ -15,6 +18,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
 {
     private const int MaxWaiting = 1024;
 
+    private readonly DataInspector _inspector = new(replica, state);
     private readonly List<DiskWork> _startedQueries = [];
     private readonly List<(IActorRef Client, IRaftReply Response)> _queryResponses = [];
 
@@ -72,7 +76,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         replica.Busy.QuerySince = startedAt;
         foreach (var query in request.Queries)
         {
-            if (RunOrStartQuery(query, request.Group) is { } response)
+            if (RunOrStartQuery(query, request.Group, request.Log) is { } response)
             {
                 _queryResponses.Add((query.Client, response));
             }
@@ -128,7 +132,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         Source = new ChangeSource(group),
     };
 
-    private IRaftReply? RunOrStartQuery(ClientQuery request, GroupIdentity group)
+    private IRaftReply? RunOrStartQuery(ClientQuery request, GroupIdentity group, LogView? log)
     {
         if (condition.IsUnavailable)
         {
@@ -147,6 +151,11 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
 
         try
         {
+            if (state.Router is not null && DataFormat.ReadQuery(request.Query) is { } data)
+            {
+                return _inspector.Run(data, log!, ResponseTo(request, group, null), request.Client);
+            }
+
             var query = replica.Decoder.DecodeQuery(request.Query);
             if (state.Disk?.BeginQuery(query) is not { } work)
             {

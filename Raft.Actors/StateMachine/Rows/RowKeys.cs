@@ -42,6 +42,9 @@ internal enum RowKind : byte
 /// <summary>Creates the keys of rows.</summary>
 internal static class RowKeys
 {
+    /// <summary>The name under which operators see the root row among the tables.</summary>
+    public const string RootTable = ".state";
+
     public static ReadOnlySpan<byte> Header => [(byte)RowKind.Header];
 
     public static ReadOnlySpan<byte> Root => [(byte)RowKind.Root];
@@ -52,4 +55,15 @@ internal static class RowKeys
 
     /// <summary>Returns the start of all keys of a table.</summary>
     public static byte[] TablePrefix(string table) => [.. Named(RowKind.Table, table), 0];
+
+    /// <summary>Returns the part of a key that names its table, or the root row; empty for the library's own rows.</summary>
+    public static ReadOnlySpan<byte> TablePrefixOf(ReadOnlySpan<byte> key) => KindOf(key) switch
+    {
+        RowKind.Root => Root,
+        RowKind.Table => key[..(key.IndexOf((byte)0) + 1)],
+        _ => [],
+    };
+
+    public static string TableOf(ReadOnlySpan<byte> key) =>
+        TablePrefixOf(key) is [_, .. var name, 0] ? Encoding.UTF8.GetString(name) : RootTable;
 }

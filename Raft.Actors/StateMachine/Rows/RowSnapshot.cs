@@ -15,6 +15,8 @@ internal sealed class RowSnapshot(IEnumerable<StoredRow> rows) : ICanonicalSnaps
 
     private static ReadOnlySpan<byte> Signature => "rows/2\n"u8;
 
+    public static bool IsFirstBlock(ReadOnlySpan<byte> block) => block.StartsWith(Signature);
+
     public IEnumerable<ReadOnlyMemory<byte>> Blocks()
     {
         var block = new ArrayBufferWriter<byte>();
@@ -46,12 +48,13 @@ internal sealed class RowSnapshot(IEnumerable<StoredRow> rows) : ICanonicalSnaps
 
     /// <summary>Reads a snapshot into a new store, row by row. It runs none of the application's code.</summary>
     /// <param name="onRow">Sees each row, and may throw to reject the snapshot.</param>
-    /// <param name="install">Receives the complete store.</param>
-    internal sealed class Reader(Action<StoredRow> onRow, Action<IRowStore> install) : IStateMachineRestore
+    /// <param name="install">Receives the complete store; null to keep no rows.</param>
+    internal sealed class Reader(Action<StoredRow> onRow, Action<IRowStore>? install) : IStateMachineRestore
     {
-        private readonly MemoryRowStore _store = new();
+        private readonly MemoryRowStore? _store = install is null ? null : new();
         private bool _hasBegun;
-        private bool _hasEnded;
+
+        public bool HasEnded { get; private set; }
 
         public void Add(ReadOnlyMemory<byte> block)
         {
@@ -59,17 +62,17 @@ internal sealed class RowSnapshot(IEnumerable<StoredRow> rows) : ICanonicalSnaps
             _hasBegun = true;
             while (!rest.IsEmpty)
             {
-                if (_hasEnded || !BinaryPrimitives.TryReadInt32LittleEndian(rest, out var length)
+                if (HasEnded || !BinaryPrimitives.TryReadInt32LittleEndian(rest, out var length)
                     || (uint)length > rest.Length - sizeof(int))
                 {
                     throw new InvalidDataException("a block of the snapshot does not consist of whole rows");
                 }
 
-                _hasEnded = length == 0;
-                if (!_hasEnded)
+                HasEnded = length == 0;
+                if (!HasEnded)
                 {
                     var row = StoredRow.Parse(rest.Slice(sizeof(int), length));
-                    _store.Append(row);
+                    _store?.Append(row);
                     onRow(row);
                 }
 
@@ -79,7 +82,7 @@ internal sealed class RowSnapshot(IEnumerable<StoredRow> rows) : ICanonicalSnaps
 
         public void Check()
         {
-            if (!_hasEnded)
+            if (!HasEnded)
             {
                 throw new InvalidDataException("the snapshot is truncated: its last rows are missing");
             }
@@ -88,14 +91,14 @@ internal sealed class RowSnapshot(IEnumerable<StoredRow> rows) : ICanonicalSnaps
         public void Complete()
         {
             Check();
-            install(_store);
+            install?.Invoke(_store!);
         }
 
         public void Dispose()
         {
         }
 
-        private static ReadOnlySpan<byte> SkipSignature(ReadOnlySpan<byte> block) => block.StartsWith(Signature)
+        private static ReadOnlySpan<byte> SkipSignature(ReadOnlySpan<byte> block) => IsFirstBlock(block)
             ? block[Signature.Length..]
             : throw new InvalidDataException(
                 "the snapshot does not hold the rows of a StateMachine<TState>: it is from another kind of state machine, or "

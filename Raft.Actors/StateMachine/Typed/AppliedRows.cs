@@ -20,6 +20,8 @@ internal sealed class AppliedRows
 
     public OutboxTable Outbox { get; private set; } = new();
 
+    public TableSizes Sizes { get; private set; } = new();
+
     public StateHeader Header { get; private set; }
 
     public EffectControl Control { get; private set; }
@@ -39,7 +41,11 @@ internal sealed class AppliedRows
         }
 
         var row = StoredRow.Of(write.Key.Span, value.Span);
-        Store.Put(row);
+        if (Store.Put(row) is { } replaced)
+        {
+            Sizes.Remove(replaced);
+        }
+
         OnStored(row);
         return row;
     }
@@ -75,6 +81,7 @@ internal sealed class AppliedRows
             Store = store;
             Timers = loaded.Timers;
             Outbox = loaded.Outbox;
+            Sizes = loaded.Sizes;
             Header = loaded.Header;
             Control = loaded.Control;
             BackfilledFor = null;
@@ -84,11 +91,12 @@ internal sealed class AppliedRows
 
     private StoredRow? Delete(ReadOnlySpan<byte> key)
     {
-        if (Store.Delete(key) is null)
+        if (Store.Delete(key) is not { } deleted)
         {
             return null;
         }
 
+        Sizes.Remove(deleted);
         switch (RowKeys.KindOf(key))
         {
             case RowKind.Timer:
@@ -104,6 +112,7 @@ internal sealed class AppliedRows
 
     private void OnStored(StoredRow row)
     {
+        Sizes.Add(row);
         switch (RowKeys.KindOf(row.KeySpan))
         {
             case RowKind.Header:

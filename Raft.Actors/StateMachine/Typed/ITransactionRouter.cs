@@ -53,12 +53,6 @@ internal interface ITransactionRouter
     /// <summary>Returns why this release cannot use the rows as they are stored; null if it can.</summary>
     string? FindConflict();
 
-    ReadOnlyMemory<byte> ListOutbox() => Protocol.Serialization.EffectFormat.WriteList(
-        Targets.Sum(static target => target.Machine.Rows.Outbox.Count),
-        from target in Targets
-        from head in target.Machine.Rows.Outbox.Heads
-        select new Protocol.Serialization.OutboxListEntry(head.Id with { Slot = target.Slot }, head.Key, head.Type));
-
     static ITransactionRouter? Of(IStateMachine? machine) =>
         machine is ITransactionRouter { HasTransactions: true } router ? router : null;
 }

@@ -76,11 +76,6 @@ public abstract partial class TypedStateMachine
 
     object? IStateMachine.Query(object query)
     {
-        if (EffectFormat.IsListQuery(query))
-        {
-            return ((ITransactionRouter)this).ListOutbox();
-        }
-
         if (EffectFormat.IsTablesQuery(query))
         {
             return EffectFormat.WriteTables(

@@ -1,3 +1,4 @@
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;
@@ -14,6 +15,13 @@ internal sealed class ChunkFiles(IFileSystem fileSystem, string directory, strin
     /// <summary>Returns whether a server's directory has the subdirectory for chunk files.</summary>
     public static bool ExistIn(IFileSystem fileSystem, string directory) =>
         fileSystem.DirectoryExists(Path.Combine(directory, Folder));
+
+    /// <exception cref="MalformedMessageException">The chunk is damaged.</exception>
+    public SnapshotChunk Read(long sequenceNr)
+    {
+        var reader = new WireReader(new ChunkFolder(fileSystem, _folder).Read(sequenceNr).Bytes);
+        return (SnapshotChunk)MessageTable.ByType[typeof(SnapshotChunk)].Read(ref reader, new PayloadCodec([]));
+    }
 
     /// <inheritdoc />
     public string SetUp(string pluginId, bool sharesThreads) => $$"""

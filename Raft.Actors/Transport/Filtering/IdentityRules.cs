@@ -97,6 +97,11 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
         }
 
         var request = MessageTable.ByManifest.GetValueOrDefault(MessageTable.DecodeManifest(manifest))?.Type;
+        if (request == typeof(Read) && DataFormat.MayHoldQuery(message))
+        {
+            request = typeof(DataQuery);
+        }
+
         var needed = SenderRules.RoleFor(request);
         if (role < needed)
         {

@@ -88,6 +88,7 @@ public sealed class Accounting : StateMachine<Books>
             Customer = order.Customer,
             RequestId = order.RequestId,
             Lines = order.Lines,
+            TaxRate = TaxRate,
             Issued = DateTimeOffset.UtcNow,
 #if SINCE_3
             Due = DateTimeOffset.UtcNow.AddDays(14),

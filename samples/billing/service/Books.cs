@@ -19,6 +19,8 @@ public sealed class Invoice
 
     public required IReadOnlyList<Line> Lines { get; init; }
 
+    public required decimal TaxRate { get; init; }
+
     public required DateTimeOffset Issued { get; init; }
 
     public InvoiceStatus Status { get; set; }
@@ -47,16 +49,17 @@ public sealed record Money(long Cents, string Currency)
 /// <summary>An invoice as the earlier releases, and their backups, store it.</summary>
 public sealed record InvoiceV0(
     CustomerId Customer, string RequestId, IReadOnlyList<Line> Lines, DateTimeOffset Issued, InvoiceStatus Status, int Attempts,
-    DateTimeOffset? Due, decimal Total)
+    DateTimeOffset? Due, decimal TaxRate, decimal Total)
 {
-    public static InvoiceV0 Of(Invoice row) =>
-        new(row.Customer, row.RequestId, row.Lines, row.Issued, row.Status, row.Attempts, row.Due, row.Total.Amount);
+    public static InvoiceV0 Of(Invoice row) => new(
+        row.Customer, row.RequestId, row.Lines, row.Issued, row.Status, row.Attempts, row.Due, row.TaxRate, row.Total.Amount);
 
     public Invoice Upgrade() => new()
     {
         Customer = Customer,
         RequestId = RequestId,
         Lines = Lines,
+        TaxRate = TaxRate,
         Issued = Issued,
         Status = Status,
         Attempts = Attempts,

@@ -3,8 +3,8 @@ using System.Reflection;
 namespace Raft.AspNetCore.Dashboard;
 
 /// <summary>
-/// Serves the dashboard page at <c>/</c>. The page is an embedded resource, contains no data, and sends requests only to this
-/// server.
+/// Serves the dashboard at <c>/</c> and <c>/data.html</c>. The pages are embedded resources, contain no data, and send requests
+/// only to this server.
 /// </summary>
 internal static class DashboardPage
 {
@@ -19,7 +19,7 @@ internal static class DashboardPage
     /// </param>
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, Task<bool>>? tryChallenge = null)
     {
-        var page = FileOf("index.html", "text/html; charset=utf-8");
+        var page = PageOf("index.html");
         routes.MapGet("/", async context =>
         {
             // The page uses relative links, so its URL must end with a slash. The redirect is relative too, because a proxy
@@ -28,13 +28,29 @@ internal static class DashboardPage
             {
                 context.Response.Redirect($"./{last}/{context.Request.QueryString}");
             }
-            else if (tryChallenge is null || !await tryChallenge(context))
+            else
             {
                 await page(context);
             }
         });
+        routes.MapGet("/data.html", PageOf("data.html"));
         routes.MapGet("/dashboard.css", FileOf("dashboard.css", "text/css; charset=utf-8"));
-        routes.MapGet("/dashboard.js", FileOf("dashboard.js", "text/javascript; charset=utf-8"));
+        foreach (var script in (string[])["common.js", "dashboard.js", "data.js"])
+        {
+            routes.MapGet($"/{script}", FileOf(script, "text/javascript; charset=utf-8"));
+        }
+
+        RequestDelegate PageOf(string name)
+        {
+            var file = FileOf(name, "text/html; charset=utf-8");
+            return async context =>
+            {
+                if (tryChallenge is null || !await tryChallenge(context))
+                {
+                    await file(context);
+                }
+            };
+        }
     }
 
     private static RequestDelegate FileOf(string name, string type)

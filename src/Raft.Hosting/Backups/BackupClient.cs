@@ -276,7 +276,8 @@ public sealed class BackupClient
 
                 var plan = await target.PlanRestoreAsync(group, run).ConfigureAwait(false);
                 var identity = await target.GetIdentityAsync(run.CancellationToken).ConfigureAwait(false);
-                plans.Add((group with { IsForeign = identity != group.Identity }, plan));
+                var isForeign = identity != group.Identity;
+                plans.Add((group with { IsForeign = isForeign, IsPausedAsCopy = isForeign && target.IsTyped() }, plan));
             }).ConfigureAwait(false);
         }
 

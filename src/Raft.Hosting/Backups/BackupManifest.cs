@@ -28,6 +28,13 @@ public sealed record BackupGroup(string Name, BackupGroupKind Kind, ImmutableArr
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsForeign { get; init; }
 
+    /// <summary>
+    /// In the result of a restore or a dry run, whether the restore pauses the group's timers and outbox until an operator
+    /// resumes them, because the state <see cref="IsForeign"/> and its original may still be running.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsPausedAsCopy { get; init; }
+
     /// <summary>The state machine's name: <c>raft.state-machine.name</c>, or else the name of its class.</summary>
     public string StateMachine { get; init; } = string.Empty;
 

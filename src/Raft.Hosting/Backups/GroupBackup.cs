@@ -23,6 +23,9 @@ internal abstract class GroupBackup(string name, BackupGroupKind kind)
 
     public BackupGroupKind Kind => kind;
 
+    /// <summary>Returns whether the group has a typed state machine, and thus timers and an outbox.</summary>
+    public Func<bool> IsTyped { get; init; } = static () => false;
+
     /// <summary>The client of the group, or of its partition map.</summary>
     public abstract RaftClient Client { get; }
 

@@ -176,21 +176,6 @@ public sealed partial class PartitionClient
         new WrappingRef(
             MapGroup.Actor, $"slot-{slot}-replica-{position}", request => new ReplicaRequest(slot, position, request));
 
-    /// <summary>Lists the outboxes of all partitions; see <see cref="RaftClient.ListOutboxAsync"/>.</summary>
-    internal async Task<(int Count, List<OutboxListEntry> First)> ListOutboxAsync(CancellationToken cancellationToken)
-    {
-        var map = await GetMapAsync(cancellationToken).ConfigureAwait(false);
-        var lists = await Task.WhenAll(map.Owners.Distinct().Select(ListAsync)).ConfigureAwait(false);
-        var first = lists.SelectMany(static list => list.First).OrderBy(static entry => entry.Id.Timestamp);
-        return (lists.Sum(static list => list.Count), [.. first.Take(EffectFormat.MaxListed)]);
-
-        async Task<(int Count, List<OutboxListEntry> First)> ListAsync(int partition)
-        {
-            using var group = Connect(map, partition);
-            return await group.Client.ListOutboxAsync(cancellationToken).ConfigureAwait(false);
-        }
-    }
-
     /// <summary>Starts a client of one partition's own group, for requests that are not about a slot.</summary>
     /// <exception cref="RaftRequestException">The map has no such partition, or has not placed it yet.</exception>
     internal Connection Connect(PartitionMap map, int partition)

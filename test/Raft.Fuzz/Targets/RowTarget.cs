@@ -1,5 +1,6 @@
 using Raft.Actors.Protocol;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Inspection;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Actors.StateMachine.Typed;
@@ -81,7 +82,7 @@ internal sealed class RowTarget : IFuzzTarget
     private static byte[]? RewriteTransaction(byte[] bytes)
     {
         var data = new EncodedPayload(PayloadFormat.Bytes, bytes);
-        _ = TransactionText.Of(data);
+        _ = TransactionText.Of(data, new RowText());
         return TransactionFormat.Decode(data) is { } transaction ? TransactionFormat.Encode(transaction).Bytes.ToArray() : null;
     }
 

@@ -18,7 +18,7 @@ public sealed class JournalAuditTests
 
     private static JournalReport Audit(IEnumerable<JournalRow> rows)
     {
-        var audit = new JournalAudit();
+        var audit = new JournalAudit(new CommandText(1, long.MaxValue));
         foreach (var row in rows)
         {
             audit.Add(row);
@@ -69,7 +69,7 @@ public sealed class JournalAuditTests
     }
 
     [Fact]
-    public void Report_shows_human_readable_commands_and_truncates_long_ones()
+    public void Report_shows_human_readable_commands_in_full()
     {
         var codec = new PayloadCodec([typeof(Deposit)]);
         var report = Audit(Term(1), Appended(
@@ -78,7 +78,7 @@ public sealed class JournalAuditTests
             Entry(3, 1)));
 
         Assert.Equal(
-            [$$"""{{typeof(Deposit)}} {"Account":"ann","Amount":5}""", new string('x', 100) + "…", null],
+            [$$"""{{typeof(Deposit)}} {"Account":"ann","Amount":5}""", new string('x', 200), null],
             report.Entries.Select(static entry => entry.Command));
     }
 

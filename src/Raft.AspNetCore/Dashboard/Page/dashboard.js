@@ -1,19 +1,8 @@
 'use strict';
 
 // Polls /dashboard once per second and renders it. All strings come from the network, so they are set as text, never as HTML.
-const groupName = new URLSearchParams(location.search).get('group');
-// URLs are relative to the page, because an application may serve it under any path.
-const base = groupName ? `groups/${encodeURIComponent(groupName)}` : '.';
 const colors = ['#4c8dff', '#f0a04b', '#3fb37f', '#c678dd', '#e06c75', '#56b6c2', '#b8a13a'];
-const find = id => document.getElementById(id);
 const svg = 'http://www.w3.org/2000/svg';
-
-function element(name, text, attributes = {}) {
-  const node = document.createElement(name);
-  node.textContent = text;
-  Object.entries(attributes).forEach(([key, value]) => node.setAttribute(key, value));
-  return node;
-}
 
 function svgElement(name, attributes) {
   const node = document.createElementNS(svg, name);
@@ -21,38 +10,13 @@ function svgElement(name, attributes) {
   return node;
 }
 
-function bytes(count) {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
-  let unit = 0;
-  for (; count >= 1024 && unit < units.length - 1; unit++) count /= 1024;
-  return `${count.toFixed(count < 10 && unit > 0 ? 1 : 0)} ${units[unit]}`;
-}
-
 const rounded = value => value.toFixed(value < 10 ? 1 : 0);
 const age = value => value < 2000 ? `${value} ms` : value < 120000 ? `${Math.round(value / 1000)} s` : `${Math.round(value / 60000)} min`;
 const clock = time => new Date(time).toLocaleTimeString();
 
-function showError(text) {
-  find('trouble').hidden = !text;
-  find('trouble').textContent = text ?? '';
-}
-
-async function send(method, path, timeoutMs = method === 'GET' ? 4000 : 95000) {
-  const token = sessionStorage.getItem('token');
-  return await fetch(path.startsWith('/') ? base + path : path, {
-    method,
-    headers: token ? { Authorization: `Bearer ${token}` } : {},
-    signal: AbortSignal.timeout(timeoutMs),
-  });
-}
-
 // Asks for confirmation, sends an admin request, and shows the error if it fails.
 async function operate(confirmation, method, path) {
-  find('confirmation-text').textContent = confirmation;
-  find('confirmation').returnValue = 'no';
-  find('confirmation').showModal();
-  await new Promise(done => find('confirmation').addEventListener('close', done, { once: true }));
-  if (find('confirmation').returnValue !== 'yes') return;
+  if (!await confirmAction(confirmation)) return;
   try {
     const response = await send(method, path);
     const body = await response.json();
@@ -344,11 +308,6 @@ async function poll() {
   setTimeout(poll, 1000);
 }
 
-find('login').addEventListener('submit', event => {
-  event.preventDefault();
-  sessionStorage.setItem('token', find('token').value);
-  find('token').value = '';
-});
 find('add').addEventListener('submit', event => {
   event.preventDefault();
   const [id, address] = [find('new-id').value, find('new-address').value];

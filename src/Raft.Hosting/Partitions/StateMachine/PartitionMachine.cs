@@ -1,5 +1,4 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Typed;
 using Raft.Partitions.Messages;
 
 namespace Raft.Partitions.StateMachine;
@@ -102,11 +101,6 @@ internal sealed partial class PartitionMachine
             return Serves(slot)
                 ? SlotEnvelope.WrapResult((_slots[slot]!.Machine ?? _blank).Query(SlotEnvelope.QueryOf(bytes, _codec)))
                 : SlotEnvelope.Refusal;
-        }
-
-        if (HasTransactions && EffectFormat.IsListQuery(query))
-        {
-            return ((ITransactionRouter)this).ListOutbox();
         }
 
         return PartitionJson.Read<PartitionQuery>(query) switch

@@ -1,0 +1,61 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Inspection;
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Actors.Servers.Maintenance;
+
+/// <summary>Describes the commands in a range of a stopped server's log in full. It must see all entries, in order.</summary>
+internal sealed class CommandText(long firstIndex, long lastIndex)
+{
+    private readonly RowText _rows = new();
+
+    /// <summary>Learns the tables' key types from a snapshot, because the entries that declared them may be compacted.</summary>
+    public void ReadCatalog(StoredSnapshot snapshot, Func<long, ReadOnlyMemory<byte>> readChunk)
+    {
+        RowSnapshot.Reader? reader = null;
+        foreach (var block in ReadBlocks(snapshot, readChunk))
+        {
+            // A partition has the rows of many slots, and a marker that is shorter than a row's length before each block.
+            if (reader is not { HasEnded: false })
+            {
+                reader = RowSnapshot.IsFirstBlock(block.Span) ? new(row => _rows.Observe(row.ToWrite()), install: null) : null;
+            }
+
+            if (block.Length >= sizeof(int))
+            {
+                reader?.Add(block);
+            }
+        }
+    }
+
+    public string? Describe(LogEntry entry)
+    {
+        // An earlier transaction may declare a table's key type.
+        var text = entry.Kind switch
+        {
+            _ when entry.Index > lastIndex => null,
+            EntryKind.Command => PayloadText.Of(entry.Data),
+            EntryKind.Transaction => TransactionText.Of(entry.Data, _rows),
+            _ => null,
+        };
+        return entry.Index >= firstIndex ? text : null;
+    }
+
+    private static IEnumerable<ReadOnlyMemory<byte>> ReadBlocks(
+        StoredSnapshot snapshot, Func<long, ReadOnlyMemory<byte>> readChunk)
+    {
+        var frames = new FrameReader();
+        for (var chunk = 1; chunk <= snapshot.Chunks; chunk++)
+        {
+            var bytes = readChunk(SnapshotKeys.SequenceNr(snapshot.Number, chunk));
+            while (frames.TryRead(ref bytes, out var block))
+            {
+                if (frames.Section == SnapshotSection.StateMachine)
+                {
+                    yield return block;
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,39 @@
+using System.Runtime.InteropServices;
+
+namespace Raft.Actors.StateMachine.Rows;
+
+/// <summary>Counts each table's rows and their memory as they are applied, so that an operator's query scans nothing.</summary>
+internal sealed class TableSizes
+{
+    // A state has few tables, and comparing their prefixes allocates nothing.
+    private readonly List<(byte[] Prefix, long Rows, long Bytes)> _tables = [];
+
+    public IEnumerable<(string Name, long Rows, long Bytes)> All => _tables
+        .Where(static table => table.Rows > 0)
+        .Select(static table => (RowKeys.TableOf(table.Prefix), table.Rows, table.Bytes));
+
+    public void Add(StoredRow row) => Count(row, sign: 1);
+
+    public void Remove(StoredRow row) => Count(row, sign: -1);
+
+    private void Count(StoredRow row, int sign)
+    {
+        var prefix = RowKeys.TablePrefixOf(row.KeySpan);
+        if (prefix.IsEmpty)
+        {
+            return;
+        }
+
+        foreach (ref var table in CollectionsMarshal.AsSpan(_tables))
+        {
+            if (prefix.SequenceEqual(table.Prefix))
+            {
+                table.Rows += sign;
+                table.Bytes += sign * row.MemoryBytes;
+                return;
+            }
+        }
+
+        _tables.Add((prefix.ToArray(), sign, sign * row.MemoryBytes));
+    }
+}

@@ -1,0 +1,294 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Raft.Hosting;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Commands;
+
+/// <summary>Tests <c>raftctl table</c>, <c>timer</c> and <c>outbox</c> against an application.</summary>
+[Trait("Category", LongTest.Category)]
+public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
+{
+    private const StringComparison Ordinal = StringComparison.Ordinal;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
+
+    private readonly ConcurrentQueue<string> _delivered = new();
+    private readonly Dictionary<string, string> _environment = [];
+    private Func<int, RaftClient> _slot = null!;
+    private volatile bool _isFixed;
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Rows_are_counted_paged_traced_and_exported_alike_from_a_server_and_a_backup(bool isPartitioned)
+    {
+        using var directory = new TemporaryDirectory();
+        await using var app = await StartAsync(directory, isPartitioned, "shop");
+        var large = new string('x', 700_000);
+        await ApplyAsync(3, new Put(1, "first"), new Put(2, large), new Put(3, large), new Put(4, large), new Put(1, "second"));
+        await ApplyAsync(900, new Put(5, "other"), new Put(6, large), new Put(6, null));
+        await Assert.ThrowsAsync<RaftRequestException>(() => ApplyAsync(3, new Put(1, "throw")));
+
+        var table = JsonNode.Parse(await RunAsync("table list --json"))!["groups"]![0]!["tables"]![1]!;
+        Assert.Equal(5, (int)table["rows"]!);
+        Assert.InRange((int)table["bytes"]!, 2_100_000, 2_101_000);
+        Assert.Equal(["ann,1", "ann,2", "ann,3", "ann,4", "ann,5"], await PageAsync("table rows Notes", "key"));
+        Assert.Equal(["other"], await PageAsync("table rows Notes ann,5", "value"));
+        Assert.Equal(["second", "first"], await PageAsync("table history Notes ann,1", "value"));
+        Assert.Equal(["true", "false"], await PageAsync("table history Notes ann,6", "removed"));
+        Assert.Equal(8, (await PageAsync("table history .state", "command")).Count(static name => name.EndsWith("Put", Ordinal)));
+        Assert.Contains("reaches back to entry", (await TryAsync("table history Notes ann,1")).Error, Ordinal);
+        await RefuseAsync("table rows Notes ann,6", "no rows");
+        await RefuseAsync("table rows Notes ann", "(string, integer)");
+        await RefuseAsync("table rows notes", "only .state, Notes");
+        await RefuseAsync("table rows Notes --cursor 0.AAAA", "not a cursor");
+
+        var file = Path.Combine(directory.Path, "backup");
+        var live = Lines(await RunAsync("table export"));
+        await RunAsync("backup create", file);
+        await app.StopAsync();
+        Assert.Equal(isPartitioned ? 7 : 6, live.Length);
+        Assert.Equal(live.Order(), Lines(await RunAsync("table export --backup", file)).Order());
+        await RefuseAsync("table export notes --backup", "only of .state, Notes", file);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Parked_messages_and_timers_are_listed_retried_and_dropped_by_filter(bool isPartitioned)
+    {
+        using var directory = new TemporaryDirectory();
+        await using var app = await StartAsync(directory, isPartitioned, "shop");
+        await ApplyAsync(3, new Mail("ann", 2), new Plan("due", Days: 0), new Plan("later", Days: 9));
+        await ApplyAsync(900, new Mail("bob", 2500), new Mail("bob", 2500), new Mail("cy", 1), new Plan("later", Days: 9));
+        await AwaitCountAsync("outbox", "parked", 3);
+        await AwaitCountAsync("timer", "parked", 1);
+
+        var messages = (await ListAsync("outbox list --ordering-key ann --type Receipt"))["next"]!.AsArray();
+        Assert.Equal(["parked", "waiting"], messages.Select(static message => $"{message!["state"]}"));
+        Assert.Contains("refused", $"{messages[0]!["lastError"]}", Ordinal);
+        Assert.Equal("ann 0", $"{messages[0]!["body"]!["Text"]}");
+        Assert.Equal(3, (await ListAsync("outbox list --parked"))["next"]!.AsArray().Count);
+        Assert.Empty((await ListAsync("outbox list --type Other"))["next"]!.AsArray());
+        await RefuseAsync("outbox drop --yes", "nothing is selected");
+        await RefuseAsync("outbox drop --ordering-key bob", "would drop 5000 ");
+        Assert.StartsWith("dropped 5000 ", await RunAsync("outbox drop --ordering-key bob --yes"), Ordinal);
+
+        _isFixed = true;
+        await RunAsync("outbox pause");
+        await ApplyAsync(1023, new Mail("dan", 1), new Put(0, "fixed"));
+        Assert.StartsWith("retried 2 ", await RunAsync("outbox retry --parked"), Ordinal);
+        Assert.True((bool)(await ListAsync("outbox list"))["isPaused"]!);
+        Assert.Empty(_delivered);
+        await RunAsync("outbox resume");
+        await AwaitCountAsync("outbox", "undelivered", 0);
+        Assert.Equal(["ann 0", "ann 1", "cy 0", "dan 0"], _delivered.Order());
+
+        var due = (DateTimeOffset)(await ListAsync("timer list --prefix lat"))["next"]![0]!["dueAt"]!;
+        Assert.InRange((due - TimeProvider.System.GetUtcNow()).TotalDays, 8.9, 9.1);
+        await ApplyAsync(3, new Put(0, "fixed"));
+        Assert.StartsWith("retried 1 ", await RunAsync("timer retry --all"), Ordinal);
+        if (isPartitioned)
+        {
+            await RefuseAsync("timer drop later", "--slot 3 or --slot 900");
+            await RunAsync("timer drop later --slot 3");
+        }
+
+        await RunAsync("timer drop later");
+        await AwaitCountAsync("timer", "pending", 0);
+        await app.StopAsync();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Restored_copy_is_announced_as_paused_and_never_mistaken_for_its_original(bool isPartitioned)
+    {
+        using var directory = new TemporaryDirectory();
+        await using var app = await StartAsync(directory, isPartitioned, "shop", "copy");
+        var file = Path.Combine(directory.Path, "backup");
+        await ApplyAsync(3, new Mail("ann", 1), new Put(1, "kept"));
+        await RunAsync("outbox list");
+        await RunAsync("backup create --group shop", file);
+
+        Assert.DoesNotContain("resume", await RunAsync("backup restore --group shop --yes", file), Ordinal);
+        await RefuseAsync("backup restore --from shop --group copy", "raftctl outbox resume --group copy", file);
+        var restored = await RunAsync("backup restore --from shop --group copy --yes", file);
+        Assert.Contains("timer resume --group copy", restored, Ordinal);
+
+        var copy = await ListAsync("outbox list --group copy");
+        var id = $"{copy["next"]![0]!["id"]}";
+        Assert.True((bool)copy["isCopy"]!);
+        Assert.False((bool)(await ListAsync("outbox list --group shop"))["isPaused"]!);
+        Assert.Matches("Notes +1 ", await RunAsync("table list --group copy"));
+        await RefuseAsync("outbox resume", "--group");
+        await RefuseAsync("outbox drop", "--group shop or --group copy", id);
+        await RunAsync("outbox drop --group shop", id);
+        await RefuseAsync("outbox drop", "add --group copy", id);
+        await RunAsync("outbox drop --group copy", id);
+        await app.StopAsync();
+    }
+
+    [Fact]
+    public async Task Compacted_log_limits_the_history_and_is_inspected_with_readable_keys_timers_and_messages()
+    {
+        using var directory = new TemporaryDirectory();
+        var text = new string('y', 500);
+        await using (var app = await StartAsync(directory, isPartitioned: false, "shop"))
+        {
+            for (var round = 0; round < 4; round++)
+            {
+                await ApplyAsync(0, [.. Enumerable.Range(0, 20).Select(static n => new Put(1, $"{n}"))]);
+                await RunAsync("replica snapshot");
+            }
+
+            await ApplyAsync(0, new Put(2, text), new Mail("ann", 1), new Plan("later", Days: 9));
+            Assert.Contains("compacted", (await TryAsync("table history Notes ann,1")).Error, Ordinal);
+            await app.StopAsync();
+        }
+
+        var log = await RunAsync("offline inspect");
+
+        Assert.DoesNotContain("\"Writes\":1}", log, Ordinal);
+        Assert.Contains($"Notes[ann,2]=\"{text}\"", log, Ordinal);
+        Assert.Matches(@"timer\[later\]=\S+Check \{\} due 2", log);
+        Assert.Contains("Receipt {\"Text\":\"ann 0\"} for key 'ann'", log, Ordinal);
+    }
+
+    private static string[] Lines(string text) => text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+
+    private async Task<WebApplication> StartAsync(TemporaryDirectory directory, bool isPartitioned, params string[] groups)
+    {
+        _environment["Raft__Group"] = groups[0];
+        _environment["Raft__ServerId"] = "n1";
+        _environment["Raft__Servers"] = $"n1@127.0.0.1:{HostGroup.FreePorts(1)[0]}";
+        _environment["Raft__Storage__Directory"] = Path.Combine(directory.Path, "data");
+        var builder = WebApplication.CreateBuilder(["--environment=Development", "--urls=http://127.0.0.1:0"]);
+        builder.Configuration.AddCommandLine(
+            [.. _environment.Select(one => $"{one.Key.Replace("__", ":", Ordinal)}={one.Value}")]);
+        builder.Logging.ClearProviders();
+        builder.Services.AddRaft(raft =>
+        {
+            raft.AddHocon("raft { timers.max-attempts = 1, snapshots.trailing-entries = 5 }");
+            raft.AddOutboxHandler<Receipt>(DeliverAsync, new() { MaxAttempts = 1 });
+            foreach (var group in groups)
+            {
+                _ = isPartitioned ? raft.AddPartitionedGroup<Shop>(group, 2) : raft.AddGroup<Shop>(group);
+            }
+        });
+        var app = builder.Build();
+        app.MapRaft();
+        await app.StartAsync();
+        var runtime = app.Services.GetRequiredService<RaftRuntime>();
+        foreach (var group in groups.Where(_ => isPartitioned))
+        {
+            await runtime.GetPartitionClient(group).ForSlot(3).ApplyAsync(new Mail("nobody", 0), Timeout);
+            await runtime.GetPartitionClient(group).ForSlot(900).ApplyAsync(new Mail("nobody", 0), Timeout);
+        }
+
+        _slot = slot => isPartitioned ? runtime.GetPartitionClient(groups[0]).ForSlot(slot) : runtime.GetClient(groups[0]);
+        _environment["RAFT_URL"] = $"{app.Urls.First()}/raft";
+        return app;
+    }
+
+    private Task DeliverAsync(OutboxMessage<Receipt> message, CancellationToken cancellationToken)
+    {
+        _delivered.Enqueue(_isFixed ? message.Body.Text : throw new IOException("refused"));
+        return Task.CompletedTask;
+    }
+
+    private async Task ApplyAsync(int slot, params ICommand[] commands)
+    {
+        foreach (var command in commands)
+        {
+            await _slot(slot).ApplyAsync(command, Timeout);
+        }
+    }
+
+    private Task<(int Code, string Output, string Error)> TryAsync(string command, params string[] arguments) =>
+        HostCommands.RunAsync(_environment, [.. command.Split(' '), .. arguments]);
+
+    private async Task<string> RunAsync(string command, params string[] arguments)
+    {
+        var (code, output, error) = await TryAsync(command, arguments);
+        Assert.True(code == 0, $"{command}: {error}");
+        return output;
+    }
+
+    private async Task RefuseAsync(string command, string reason, params string[] arguments)
+    {
+        var (code, output, error) = await TryAsync(command, arguments);
+        Assert.True(code == 1 && (output + error).Contains(reason, Ordinal), $"{command}: {code} {output}{error}");
+    }
+
+    private async Task<JsonNode> ListAsync(string command) => JsonNode.Parse(await RunAsync(command))!["groups"]![0]!;
+
+    private Task AwaitCountAsync(string kind, string counter, int expected) =>
+        AwaitAssertAsync(async () => Assert.Equal(expected, (int)(await ListAsync($"{kind} list"))[counter]!), Timeout);
+
+    /// <summary>Follows the printed cursors with pages of one line, and returns one property of each.</summary>
+    private async Task<List<string>> PageAsync(string command, string property)
+    {
+        var values = new List<string>();
+        string[] cursor = [];
+        do
+        {
+            var (code, output, error) = await TryAsync($"{command} --limit 1", cursor);
+            Assert.True(code == 0 && Lines(output).Length <= 1, $"{command}: {error}");
+            values.AddRange(Lines(output).Select(line => $"{JsonNode.Parse(line)![property]}"));
+            cursor = error.Split("--cursor ") is [_, var next] ? ["--cursor", next.Trim()] : [];
+        }
+        while (cursor.Length > 0);
+        return values;
+    }
+
+    internal sealed record Put(int Number, string? Text) : ICommand;
+
+    internal sealed record Mail(string Key, int Count) : ICommand;
+
+    internal sealed record Plan(string Name, int Days) : ICommand;
+
+    internal sealed record Check : ICommand;
+
+    internal sealed record Receipt(string Text);
+
+    internal sealed class Stock
+    {
+        public int Writes { get; set; }
+
+        public Table<(string, int), string> Notes { get; } = new();
+    }
+
+    internal sealed class Shop : StateMachine<Stock>
+    {
+        public Shop()
+        {
+            Command<Put>(put =>
+            {
+                State.Writes++;
+                State.Notes.Remove(("ann", put.Number));
+                if (put.Text is not null)
+                {
+                    State.Notes.Add(("ann", put.Number), put.Text);
+                }
+
+                ArgumentOutOfRangeException.ThrowIfEqual(put.Text, "throw");
+            });
+            Command<Mail>((mail, context) =>
+            {
+                for (var i = 0; i < mail.Count; i++)
+                {
+                    context.Send(new Receipt($"{mail.Key} {i}"), mail.Key);
+                }
+            });
+            Command<Plan>((plan, context) => context.Schedule(plan.Name, TimeSpan.FromDays(plan.Days), new Check()));
+            Command<Check>(_ => ArgumentOutOfRangeException.ThrowIfZero(State.Writes));
+        }
+    }
+}

@@ -1,0 +1,100 @@
+using System.Buffers.Text;
+using System.Globalization;
+using Raft.Actors.Protocol;
+using Raft.Actors.StateMachine.Inspection;
+using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Requests;
+using Raft.Partitions;
+
+namespace Raft.AspNetCore.Endpoints;
+
+/// <summary>A request for tables, timers or messages.</summary>
+/// <param name="context">The request.</param>
+/// <param name="groups">The groups with a typed state machine, or the one of them that the request's path names.</param>
+/// <param name="settings">The HTTP settings.</param>
+internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> groups, EndpointSettings settings)
+{
+    public HttpContext Context => context;
+
+    public CancellationToken Aborted => context.RequestAborted;
+
+    public IReadOnlyList<DataGroup> Groups => groups;
+
+    /// <summary>The group of a request that concerns one. It is never guessed, because another may be its copy.</summary>
+    public DataGroup OnlyGroup => groups switch
+    {
+        [var only] => only,
+        [] => throw new RequestRefusedException(
+            StatusCodes.Status404NotFound, "no group with a StateMachine<TState> was found; 'raftctl table list' shows them"),
+        _ => throw Invalid(
+            $"name one of the groups {string.Join(", ", groups.Select(static one => one.Name))} with --group, or groups/NAME"),
+    };
+
+    public static RequestRefusedException Invalid(string reason) => new(StatusCodes.Status400BadRequest, reason);
+
+    // The length shows that the cursor was copied whole.
+    public static string? Format(DataCursor? cursor) =>
+        cursor is null ? null : $"{cursor.Slot}.{Base64Url.EncodeToString(cursor.After)}.{cursor.After?.Length ?? 0}";
+
+    public async Task RespondAsync(Func<DataRequest, Task<object>> run, params string[] parameters)
+    {
+        context.Features.GetRequired<RequestTargetFeature>().Target.AllowOnly(parameters);
+        try
+        {
+            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, await run(this));
+        }
+        catch (RaftRequestException failed)
+        {
+            await FailureResponse.WriteAsync(context, failed.Failure, settings);
+        }
+        catch (IncompleteChangeException incomplete)
+        {
+            await JsonResponse.ErrorAsync(context, StatusCodes.Status500InternalServerError, incomplete.Message, Outcome.Unknown);
+        }
+    }
+
+    public string? GetText(string name) => (string?)context.Request.RouteValues[name] ?? (string?)context.Request.Query[name];
+
+    public bool HasFlag(string name) => GetText(name) switch
+    {
+        null or "false" => false,
+        "true" => true,
+        _ => throw Invalid($"the parameter '{name}' must be true or false"),
+    };
+
+    public DataQuery ToQuery(DataSubject subject)
+    {
+        var slot = GetNumber("slot", 0, Slots.Count - 1);
+        var cursor = GetText("cursor") is { } text ? ParseCursor(text, slot) : null;
+        var query = new DataQuery(subject)
+        {
+            FirstSlot = cursor?.Slot ?? slot ?? 0,
+            LastSlot = slot ?? Slots.Count - 1,
+            After = cursor?.After,
+            Table = GetText("table"),
+            Id = GetText("id") ?? GetText("key"),
+            IsParked = HasFlag("parked"),
+            Type = GetText("type"),
+            OrderingKey = GetText("ordering-key"),
+            Prefix = GetText("prefix"),
+        };
+        return query with { Limit = GetNumber("limit", 1, DataQuery.MaxLimit) ?? query.Limit };
+    }
+
+    private static int? ParseNumber(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    private DataCursor ParseCursor(string text, int? onlySlot) =>
+        text.Split('.') is [var slotText, var after, var lengthText]
+        && ParseNumber(slotText) is { } slot && slot < OnlyGroup.SlotCount && slot == (onlySlot ?? slot)
+        && Base64Url.IsValid(after, out var length) && length == ParseNumber(lengthText)
+            ? new DataCursor(slot, length == 0 ? null : Base64Url.DecodeFromChars(after))
+            : throw Invalid($"'{RequestTarget.Truncate(text)}' is not a cursor of this list; copy it from the previous page");
+
+    private int? GetNumber(string name, int min, int max) => GetText(name) switch
+    {
+        null => null,
+        var text when ParseNumber(text) is { } number && number >= min && number <= max => number,
+        _ => throw Invalid($"the parameter '{name}' must be a number from {min} to {max}"),
+    };
+}

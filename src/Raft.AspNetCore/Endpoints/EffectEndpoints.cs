@@ -1,0 +1,157 @@
+using Raft.Actors.Protocol;
+using Raft.Actors.StateMachine.Inspection;
+using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Requests;
+using Raft.Messages;
+
+namespace Raft.AspNetCore.Endpoints;
+
+/// <summary>
+/// The endpoints under <c>/timers</c> or <c>/outbox</c>, which list, retry, drop, pause and resume (docs/operations/data.md).
+/// </summary>
+internal sealed partial class EffectEndpoints(DataSubject subject)
+{
+    private static readonly string Done = JsonResponse.Text(Outcome.Done);
+
+    private bool IsOutbox => subject == DataSubject.Outbox;
+
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, DataRequest> resolve)
+    {
+        // The lists show the application's data, so they are for operators too.
+        var operated = routes.WithRequiredRole(Role.Operate, Role.Operate);
+        var outbox = new EffectEndpoints(DataSubject.Outbox);
+        outbox.MapAt(operated, "/outbox", "ordering-key", resolve);
+        new EffectEndpoints(DataSubject.Timers).MapAt(operated, "/timers", "prefix", resolve);
+        operated.MapDelete("/outbox/{id}", context => resolve(context).RespondAsync(outbox.DropAsync));
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "An operator asked to drop from the {Subject} of group {Group}: {Ids}")]
+    private static partial void LogDrop(ILogger logger, DataSubject subject, string group, IEnumerable<string> ids);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "An operator asked to {Action} the {Subject} of group {Group}")]
+    private static partial void LogPause(ILogger logger, string action, DataSubject subject, string group);
+
+    private static ILogger LoggerOf(DataRequest request) =>
+        request.Context.RequestServices.GetRequiredService<ILogger<EffectEndpoints>>();
+
+    private void MapAt(IEndpointRouteBuilder routes, string path, string filter, Func<HttpContext, DataRequest> resolve)
+    {
+        string[] listing = ["id", "parked", "type", filter, "slot", "limit", "cursor"];
+        string[] changing = [.. listing, "all", "dry-run"];
+        routes.MapGet(path, context => resolve(context).RespondAsync(ListAsync, listing));
+        routes.MapPost($"{path}/retry", context => resolve(context).RespondAsync(RetryAsync, changing));
+        routes.MapPost($"{path}/drop", context => resolve(context).RespondAsync(DropAsync, changing));
+        routes.MapPost($"{path}/pause", context => resolve(context).RespondAsync(request => SetPausedAsync(request, true)));
+        routes.MapPost($"{path}/resume", context => resolve(context).RespondAsync(request => SetPausedAsync(request, false)));
+    }
+
+    private async Task<object> ListAsync(DataRequest request)
+    {
+        var query = request.ToQuery(subject);
+        var listed = new List<object>();
+        foreach (var group in request.Groups)
+        {
+            var summary = await SummarizeAsync(group, request);
+            var page = await group.ReadAsync<EffectView>(query, request.Aborted);
+            listed.Add(new
+            {
+                group.Name,
+                Undelivered = IsOutbox ? summary.Count : default(int?),
+                Pending = IsOutbox ? default(int?) : summary.Count,
+                summary.Parked,
+                summary.IsPaused,
+                summary.IsCopy,
+                summary.IsPausedBySetting,
+                Next = page.Items,
+                Cursor = DataRequest.Format(page.Next),
+            });
+        }
+
+        return new { Groups = listed };
+    }
+
+    private async Task<EffectSummary> SummarizeAsync(DataGroup group, DataRequest request)
+    {
+        var summary = await group.SummarizeAsync(request.Aborted);
+        return IsOutbox ? summary.Outbox : summary.Timers;
+    }
+
+    private async Task<object> SetPausedAsync(DataRequest request, bool isPaused)
+    {
+        var group = request.OnlyGroup;
+
+        // Before the change, whose outcome a failure of this read would hide. A pause must not wait for all partitions.
+        var before = isPaused ? null : await SummarizeAsync(group, request);
+        var logger = LoggerOf(request);
+        LogPause(logger, isPaused ? "pause" : "resume", subject, group.Name);
+        await group.SetPausedAsync(IsOutbox ? EffectKinds.Outbox : EffectKinds.Timers, isPaused, request.Aborted);
+        var warning = $"raft.{(IsOutbox ? "outbox" : "timers")}.paused is on, and applies until the servers restart without it";
+        return new
+        {
+            Outcome = Done,
+            Group = group.Name,
+            IsPaused = isPaused,
+            Warning = before is { IsPausedBySetting: true } ? warning : null,
+        };
+    }
+
+    private Task<object> RetryAsync(DataRequest request) => ChangeAsync(request, EffectAction.Retry);
+
+    private Task<object> DropAsync(DataRequest request) => ChangeAsync(request, EffectAction.Remove);
+
+    /// <summary>Changes one page of the selection. The client repeats its request with the cursor until there is none.</summary>
+    private async Task<object> ChangeAsync(DataRequest request, EffectAction action)
+    {
+        var query = request.ToQuery(subject) with { OmitsBodies = true };
+        if (query is { Id: null, IsParked: false, Type: null, OrderingKey: null, Prefix: null or "" } && !request.HasFlag("all"))
+        {
+            throw DataRequest.Invalid("nothing is selected; give an ID or name, a filter such as --parked, or --all");
+        }
+
+        var (group, page) = query.Id is null
+            ? (request.OnlyGroup, await request.OnlyGroup.ReadAsync<EffectView>(query, request.Aborted))
+            : await FindOneAsync(request, query);
+        var targets = request.HasFlag("dry-run")
+            ? []
+            : page.Items.FindAll(effect => action == EffectAction.Remove || effect.LastError is not null);
+        if (action == EffectAction.Remove && targets.Count > 0)
+        {
+            var logger = LoggerOf(request);
+            var ids = targets.ConvertAll(static effect => effect.Id);
+            LogDrop(logger, subject, group.Name, ids);
+        }
+
+        var changed = await group.ChangeAsync(targets, action, request.Aborted);
+        var cursor = DataRequest.Format(page.Next);
+        return new { Outcome = Done, Group = group.Name, Matched = page.Items.Count, Changed = changed, Cursor = cursor };
+    }
+
+    /// <summary>Finds a timer or message by its ID, unless the operator could mean another one.</summary>
+    private async Task<(DataGroup, DataPage<EffectView>)> FindOneAsync(DataRequest request, DataQuery query)
+    {
+        OutboxId? id = IsOutbox ? RaftClient.ParseOutboxId(query.Id!) : null;
+        query = id is { Slot: var slot } ? query with { FirstSlot = slot, LastSlot = slot } : query;
+        var found = new List<(DataGroup Group, EffectView Effect)>();
+        foreach (var candidate in IsOutbox ? request.Groups : [request.OnlyGroup])
+        {
+            var effects = await candidate.FindAsync(query, request.Aborted);
+            found.AddRange(effects.Select(effect => (candidate, effect)));
+        }
+
+        // A copy keeps the IDs of its original, which may have delivered the message meanwhile.
+        if (found is [var (group, only)] && (request.Groups.Count == 1 || id?.Format(group.Name) == query.Id))
+        {
+            return (group, new DataPage<EffectView>([only], Next: null));
+        }
+
+        var name = RequestTarget.Truncate(query.Id!);
+        var choices = found.Take(10).Select(one => IsOutbox ? $"--group {one.Group.Name}" : $"--slot {one.Effect.Slot}");
+        throw found.Count == 0
+            ? new RequestRefusedException(
+                StatusCodes.Status404NotFound,
+                $"'{name}' is not pending; it may have {(IsOutbox ? "been delivered" : "fired")} or been dropped meanwhile")
+            : new RequestRefusedException(
+                StatusCodes.Status409Conflict,
+                $"'{name}' is in {(IsOutbox ? "a copy of its group" : "several slots")}; add {string.Join(" or ", choices)}");
+    }
+}

@@ -1,0 +1,67 @@
+using Raft.Actors.Protocol;
+using Raft.Actors.StateMachine.Inspection;
+using Raft.Actors.StateMachine.Rows;
+using Raft.AspNetCore.Requests;
+using Raft.Messages;
+
+namespace Raft.AspNetCore.Endpoints;
+
+/// <summary>The endpoints under <c>/tables</c>, which show sizes, rows and their history (docs/operations/data.md).</summary>
+internal static class TableEndpoints
+{
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, DataRequest> resolve)
+    {
+        string[] parameters = ["key", "slot", "limit", "cursor"];
+        var operated = routes.WithRequiredRole(Role.Operate, Role.Operate);
+        operated.MapGet("/tables", context => resolve(context).RespondAsync(ListAsync));
+        operated.MapGet("/tables/{table}/rows", context => resolve(context).RespondAsync(ReadRowsAsync, parameters));
+        operated.MapGet("/tables/{table}/history", context => resolve(context).RespondAsync(ReadHistoryAsync, parameters));
+    }
+
+    private static async Task<object> ListAsync(DataRequest request)
+    {
+        var listed = new List<object>();
+        foreach (var group in request.Groups)
+        {
+            var summary = await group.SummarizeAsync(request.Aborted);
+            listed.Add(new { group.Name, summary.Bytes, summary.Tables, summary.Timers, summary.Outbox });
+        }
+
+        return new { Groups = listed };
+    }
+
+    private static async Task<object> ReadRowsAsync(DataRequest request)
+    {
+        var page = await ReadAsync<RowView>(request, request.ToQuery(DataSubject.Rows));
+        return new { Rows = page.Items, Cursor = DataRequest.Format(page.Next) };
+    }
+
+    private static async Task<object> ReadHistoryAsync(DataRequest request)
+    {
+        var query = request.ToQuery(DataSubject.History);
+        if (query is { Id: null, Table: not RowKeys.RootTable })
+        {
+            throw DataRequest.Invalid("a history needs the row's key, as 'raftctl table rows' shows it");
+        }
+
+        var page = await ReadAsync<ChangeView>(request, query);
+        return new { Changes = page.Items, Reach = page.Reach.Distinct(), Cursor = DataRequest.Format(page.Next) };
+    }
+
+    private static async Task<DataPage<T>> ReadAsync<T>(DataRequest request, DataQuery query)
+    {
+        var group = request.OnlyGroup;
+        var page = await group.ReadAsync<T>(query, request.Aborted);
+        if (page.Items.Count > 0)
+        {
+            return page;
+        }
+
+        // A mistyped name must not look like an empty table.
+        var summary = await group.SummarizeAsync(request.Aborted);
+        var names = summary.Tables.ConvertAll(static table => table.Name);
+        return names.Contains(query.Table!) ? page : throw new RequestRefusedException(
+            StatusCodes.Status404NotFound,
+            $"group '{group.Name}' has no table '{RequestTarget.Truncate(query.Table!)}', only {string.Join(", ", names)}");
+    }
+}

@@ -1,0 +1,145 @@
+using Raft.Actors.Protocol;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Inspection;
+using Raft.Actors.StateMachine.Typed;
+using Raft.Messages;
+using Raft.Partitions;
+
+namespace Raft.AspNetCore.Gateway;
+
+/// <summary>One command of an operator's change has failed, and others may have been applied.</summary>
+internal sealed class IncompleteChangeException(string group, RaftRequestException cause)
+    : Exception($"the change of group '{group}' may be incomplete, so repeat it: {cause.Message}", cause);
+
+/// <summary>
+/// Reads and repairs the data of a group with a typed state machine. Reads throw <see cref="RaftRequestException"/>, and changes
+/// <see cref="IncompleteChangeException"/>.
+/// </summary>
+/// <param name="name">The group's name.</param>
+/// <param name="client">Its client; null if it is partitioned.</param>
+/// <param name="partitions">Its client if it is partitioned.</param>
+internal sealed class DataGroup(string name, RaftClient? client, PartitionClient? partitions)
+{
+    private const int MaxQueriesPerPage = 64;
+    private const int MaxPageBytes = 1024 * 1024;
+    private const int MaxCommandsInFlight = 64;
+
+    // This many removals fit into the lowest raft.transactions.max-bytes.
+    private const int MaxMessagesPerCommand = 128;
+
+    public string Name => name;
+
+    public int SlotCount => partitions is null ? 1 : Slots.Count;
+
+    public async Task<DataSummary> SummarizeAsync(CancellationToken cancellationToken)
+    {
+        var map = await GetMapAsync(cancellationToken);
+        var parts = new List<DataSummary>();
+        for (var first = 0; first < SlotCount; first = FindRunEnd(map, first) + 1)
+        {
+            var query = new DataQuery(DataSubject.Summary) { FirstSlot = first, LastSlot = FindRunEnd(map, first) };
+            parts.Add(DataFormat.Read<DataSummary>(await QueryAsync(map, query, cancellationToken)));
+        }
+
+        return DataSummary.Sum(parts);
+    }
+
+    /// <summary>Reads a page in the order of the slots, so that its cursor stays valid when they move.</summary>
+    public async Task<DataPage<T>> ReadAsync<T>(DataQuery query, CancellationToken cancellationToken)
+    {
+        var map = await GetMapAsync(cancellationToken);
+        var lastSlot = Math.Min(query.LastSlot, SlotCount - 1);
+        var page = new DataPage<T>([], Next: null);
+        var next = new DataCursor(query.FirstSlot, query.After);
+        var bytes = 0;
+        for (var queries = 0; next.Slot <= lastSlot; queries++)
+        {
+            if (queries == MaxQueriesPerPage || bytes >= MaxPageBytes || page.Items.Count >= query.Limit)
+            {
+                return page with { Next = next };
+            }
+
+            var end = Math.Min(lastSlot, FindRunEnd(map, next.Slot));
+            var rest = query with { FirstSlot = next.Slot, LastSlot = end, After = next.After };
+            var result = await QueryAsync(map, rest with { Limit = query.Limit - page.Items.Count }, cancellationToken);
+            var part = DataFormat.Read<DataPage<T>>(result);
+            bytes += DataFormat.BytesOf(result).Length;
+            page.Items.AddRange(part.Items);
+            page.Reach.AddRange(part.Reach);
+            next = part.Next ?? new DataCursor(end + 1, After: null);
+        }
+
+        return page;
+    }
+
+    /// <summary>Returns the timers or messages with the query's ID, of which each slot has at most one.</summary>
+    public async Task<List<EffectView>> FindAsync(DataQuery query, CancellationToken cancellationToken)
+    {
+        var page = await ReadAsync<EffectView>(query, cancellationToken);
+        var found = page.Items;
+        while (page.Next is { } next)
+        {
+            page = await ReadAsync<EffectView>(query with { FirstSlot = next.Slot, After = next.After }, cancellationToken);
+            found.AddRange(page.Items);
+        }
+
+        return found;
+    }
+
+    /// <summary>Retries or drops timers or messages, and returns the number on which that had an effect.</summary>
+    public Task<int> ChangeAsync(IEnumerable<EffectView> effects, EffectAction action, CancellationToken cancellationToken)
+    {
+        // A retry rewrites a timer's row, which alone may be as large as a transaction.
+        var commands = from effect in effects
+                       group effect by effect.Slot ?? 0 into slot
+                       from batch in slot.Chunk(slot.First().TimerNumber is null ? MaxMessagesPerCommand : 1)
+                       select (slot.Key, EffectChangeFormat.WriteChanges(Array.ConvertAll(batch, ToChange)));
+        return ApplyAllAsync(commands, cancellationToken);
+
+        EffectChange ToChange(EffectView effect) => effect.TimerNumber is { } number
+            ? new(EffectRows.TimerKey(effect.Id), action) { TimerNumber = number }
+            : new(EffectRows.MessageKey(RaftClient.ParseOutboxId(effect.Id)), action);
+    }
+
+    public Task SetPausedAsync(EffectKinds kinds, bool isPaused, CancellationToken cancellationToken) => ApplyAllAsync(
+        Enumerable.Range(0, SlotCount).Select(slot => (slot, EffectChangeFormat.WritePause(kinds, isPaused))), cancellationToken);
+
+    /// <summary>Returns the last of the consecutive slots that have one owner.</summary>
+    private static int FindRunEnd(PartitionMap? map, int first) =>
+        first + (map?.Owners.Skip(first + 1).TakeWhile(owner => owner == map.Owners[first]).Count() ?? 0);
+
+    private async Task<int> ApplyAllAsync(IEnumerable<(int Slot, byte[] Command)> commands, CancellationToken cancellationToken)
+    {
+        var changed = 0;
+        var options = new ParallelOptions { MaxDegreeOfParallelism = MaxCommandsInFlight, CancellationToken = cancellationToken };
+        try
+        {
+            await Parallel.ForEachAsync(commands, options, async (next, token) =>
+            {
+                var applied = await (client ?? partitions!.ForSlot(next.Slot)).ApplyAsync(next.Command, timeout: null, token);
+                Interlocked.Add(ref changed, applied.Result as int? ?? 0);
+            });
+            return changed;
+        }
+        catch (RaftRequestException failed)
+        {
+            throw new IncompleteChangeException(name, failed);
+        }
+    }
+
+    private async Task<PartitionMap?> GetMapAsync(CancellationToken cancellationToken)
+    {
+        var map = partitions is null ? null : await partitions.GetMapAsync(cancellationToken);
+        return map is { Owners.IsEmpty: true }
+            ? throw new RaftRequestException(new Unavailable($"group '{name}' has no partitions yet; see 'raftctl partition'"))
+            : map;
+    }
+
+    private async Task<object?> QueryAsync(PartitionMap? map, DataQuery query, CancellationToken cancellationToken)
+    {
+        using var partition = partitions?.Connect(map!, map!.Owners[query.FirstSlot]);
+        var owner = partition?.Client ?? client!;
+        var read = await owner.ReadAsync(DataFormat.WriteQuery(query), cancellationToken: cancellationToken);
+        return read.Result;
+    }
+}

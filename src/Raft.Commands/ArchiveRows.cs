@@ -1,0 +1,59 @@
+using System.Runtime.CompilerServices;
+using Raft.Actors.StateMachine.Inspection;
+using Raft.Actors.StateMachine.Rows;
+using Raft.Backups;
+
+namespace Raft.Commands;
+
+/// <summary>Reads the rows of the typed state machines in a backup, with one block in memory at a time.</summary>
+internal static class ArchiveRows
+{
+    /// <summary>Verifies the whole archive, and then reads the rows of one group or of all.</summary>
+    /// <exception cref="InvalidDataException">The archive is damaged.</exception>
+    public static async IAsyncEnumerable<(string Group, RowView Row)> ReadAsync(
+        Stream archive, string? onlyGroup, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var manifest = await new ArchiveReader(archive).VerifyAsync(cancellationToken);
+        archive.Position = 0;
+        var reader = new ArchiveReader(archive);
+        var parts = from one in manifest.Groups
+                    where one.Kind != BackupGroupKind.Entities && one.Name == (onlyGroup ?? one.Name)
+                    from part in one.Parts
+                    orderby part.Number
+                    select (one.Name, part);
+        foreach (var (name, part) in parts)
+        {
+            // A slot's image has a head, and then a marker before each of its state machine's blocks.
+            var blocks = reader.BlocksOfAsync(part, cancellationToken)
+                .Where((_, position) => part.Slot is null || (position > 0 && position % 2 == 0));
+            await foreach (var row in ReadPartAsync(blocks, part.Slot))
+            {
+                yield return (name, row);
+            }
+        }
+    }
+
+    private static async IAsyncEnumerable<RowView> ReadPartAsync(IAsyncEnumerable<ReadOnlyMemory<byte>> blocks, int? slot)
+    {
+        var text = new RowText();
+        var rows = new Queue<StoredRow>();
+        using var snapshot = new RowSnapshot.Reader(rows.Enqueue, install: null);
+        await foreach (var (position, block) in blocks.Index())
+        {
+            if (position == 0 && !RowSnapshot.IsFirstBlock(block.Span))
+            {
+                yield break;
+            }
+
+            snapshot.Add(block);
+            while (rows.TryDequeue(out var row))
+            {
+                text.Observe(row.ToWrite());
+                if (text.Describe(row, slot) is { } view)
+                {
+                    yield return view;
+                }
+            }
+        }
+    }
+}

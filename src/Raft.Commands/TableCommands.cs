@@ -1,0 +1,163 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Inspection;
+using Raft.Actors.StateMachine.Rows;
+
+namespace Raft.Commands;
+
+/// <summary>The <c>table</c> commands. Rows and changes are JSON lines, and notes go to standard error.</summary>
+internal sealed class TableCommands(ServerOptions options)
+{
+    private readonly DataOptions _data = new(options);
+    private readonly Argument<string> _table = new("table") { Description = $"A table, or {RowKeys.RootTable} for the root" };
+    private readonly Argument<string?> _exported = Optional("table", "Only this table");
+    private readonly Argument<string?> _key = Optional("key", "A row's key, with commas between its parts");
+    private readonly Option<string> _backup = CommandHelpers.NonEmpty<string>("--backup", "Read this archive, without a server");
+
+    public CliCommand Create()
+    {
+        var list = new CliCommand("list", "Show each table's rows and bytes");
+        var rows = new CliCommand("rows", "Show a page of rows, or look one up");
+        var history = new CliCommand("history", "Show a row's changes that are still in the log, the newest first");
+        var export = new CliCommand("export", "Print all rows as JSON lines") { _exported, _backup };
+        foreach (var command in new[] { rows, history })
+        {
+            command.Add(_table);
+            command.Add(_key);
+            Array.ForEach<Option>([_data.Slot, _data.Limit, _data.Cursor], command.Add);
+        }
+
+        list.SetAction(ListAsync);
+        rows.SetAction((parsed, token) => ShowAsync(parsed, "rows", "rows", token));
+        history.SetAction((parsed, token) => ShowAsync(parsed, "history", "changes", token));
+        export.SetAction((parsed, token) =>
+            parsed.GetValue(_backup) is { } file ? ExportBackupAsync(parsed, file, token) : ExportAsync(parsed, token));
+        return new CliCommand("table", "Show and export an application's data") { list, rows, history, export };
+    }
+
+    private static Argument<string?> Optional(string name, string description) =>
+        new(name) { Description = description, Arity = ArgumentArity.ZeroOrOne };
+
+    private static Task PrintAsync(ParseResult parsed, string group, RowView row)
+    {
+        var line = new { Group = group, row.Table, row.Slot, row.Key, row.Version, row.Value };
+        return parsed.Output().WriteLineAsync(JsonSerializer.Serialize(line, DataFormat.Options));
+    }
+
+    private static IEnumerable<JsonNode> ItemsOf(JsonNode parent, string name) =>
+        parent[name]?.AsArray().OfType<JsonNode>() ?? [];
+
+    private ValueTask<JsonObject> GetTablesAsync(ParseResult parsed, CancellationToken cancellationToken) =>
+        _data.RequestPagesAsync(parsed, HttpMethod.Get, "tables", cancellationToken).FirstAsync(cancellationToken);
+
+    private async Task<int> ListAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var listed = await GetTablesAsync(parsed, cancellationToken);
+        var lines = ItemsOf(listed, "groups").SelectMany(static group => (string[])
+        [
+            $"{group["name"]}: {group["bytes"]} bytes, including indexes, {group["timers"]!["count"]} timers and "
+                + $"{group["outbox"]!["count"]} messages",
+            $"  {"table",-30} {"rows",10} {"bytes",12}  key",
+            .. ItemsOf(group, "tables").Select(static table =>
+                $"  {table["name"],-30} {table["rows"],10} {table["bytes"],12}  {table["keyType"] ?? "-"}"),
+        ]);
+        await parsed.Output().WriteLineAsync(parsed.GetValue(options.AsJson)
+            ? listed.ToString()
+            : string.Join(Environment.NewLine, lines.DefaultIfEmpty("no group with a StateMachine<TState> was found")));
+        return ExitCode.Success;
+    }
+
+    /// <summary>Prints the first page that is not empty.</summary>
+    private async Task<int> ShowAsync(ParseResult parsed, string endpoint, string items, CancellationToken cancellationToken)
+    {
+        var key = parsed.GetValue(_key);
+        var path = $"tables/{parsed.Escaped(_table)}/{endpoint}{DataOptions.ToQuery(parsed, _data.Slot, _data.Limit)}"
+            + DataOptions.Parameter("key", key);
+        await foreach (var page in _data.RequestPagesAsync(parsed, HttpMethod.Get, path, cancellationToken))
+        {
+            foreach (var item in ItemsOf(page, items))
+            {
+                await parsed.Output().WriteLineAsync(item.ToJsonString(DataFormat.Options));
+            }
+
+            foreach (var reach in page["reach"].Deserialize<LogReach[]>(DataFormat.Options) ?? [])
+            {
+                var since = reach.Since is { } time ? $" of {time:u}" : null;
+                await parsed.Error().WriteLineAsync(
+                    $"the history of {reach.Group} reaches back to entry {reach.Index}{since}; {reach.Reason}");
+            }
+
+            if (ItemsOf(page, items).Any())
+            {
+                if (page["cursor"] is { } cursor)
+                {
+                    await parsed.Error().WriteLineAsync($"there may be more; continue with --cursor {cursor}");
+                }
+
+                return ExitCode.Success;
+            }
+        }
+
+        await parsed.Error().WriteLineAsync($"found no {items}");
+        var isMissing = key is not null && endpoint == "rows" && parsed.GetValue(_data.Cursor) is null;
+        return isMissing ? ExitCode.Failure : ExitCode.Success;
+    }
+
+    private async Task<int> ExportAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var only = parsed.GetValue(_exported);
+        var tables = ItemsOf(await GetTablesAsync(parsed, cancellationToken), "groups")
+            .SelectMany(static group => ItemsOf(group, "tables").Select(table => ($"{group["name"]}", Name: $"{table["name"]}")))
+            .Where(table => only is null || table.Name == only)
+            .ToList();
+        foreach (var (group, table) in tables)
+        {
+            var path = $"/groups/{group}/tables/{Uri.EscapeDataString(table)}/rows?{DataOptions.LargestPage}";
+            await foreach (var page in _data.RequestPagesAsync(parsed, HttpMethod.Get, path, cancellationToken))
+            {
+                foreach (var row in page["rows"].Deserialize<RowView[]>(DataFormat.Options)!)
+                {
+                    await PrintAsync(parsed, group, row);
+                }
+            }
+        }
+
+        return tables.Count > 0
+            ? ExitCode.Success
+            : throw new HttpRequestException($"found no table {only ?? "at all"}; see 'raftctl table list'");
+    }
+
+    private async Task<int> ExportBackupAsync(ParseResult parsed, string file, CancellationToken cancellationToken)
+    {
+        var only = parsed.GetValue(_exported);
+        var onlyGroup = parsed.GetValue(options.Group);
+        var tables = new SortedSet<string>(StringComparer.Ordinal);
+        await using var archive = BackupCommands.OpenArchive(file);
+        try
+        {
+            await foreach (var (group, row) in ArchiveRows.ReadAsync(archive, onlyGroup, cancellationToken))
+            {
+                tables.Add(row.Table);
+                if (only is null || row.Table == only)
+                {
+                    await PrintAsync(parsed, group, row);
+                }
+            }
+        }
+        catch (Exception invalid) when (invalid is InvalidDataException or MalformedMessageException or JsonException)
+        {
+            throw new IOException($"{file}: {invalid.Message}", invalid);
+        }
+
+        if (tables.Count == 0)
+        {
+            throw new IOException($"{file} has no rows of {onlyGroup ?? "any group"}; 'raftctl backup verify' lists its groups");
+        }
+
+        return only is null || tables.Contains(only)
+            ? ExitCode.Success
+            : throw new IOException($"{file} has no rows of {only}, only of {string.Join(", ", tables)}");
+    }
+}
