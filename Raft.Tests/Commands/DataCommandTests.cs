@@ -30,9 +30,10 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
     {
         using var directory = new TemporaryDirectory();
         await using var app = await StartAsync(directory, isPartitioned, "shop");
-        var large = new string('x', 700_000);
-        await ApplyAsync(3, new Put(1, "first"), new Put(2, large), new Put(3, large), new Put(4, large), new Put(1, "second"));
-        await ApplyAsync(900, new Put(5, "other"), new Put(6, large), new Put(6, null));
+        var large = new Put(2, "x", Width: 700_000);
+        await ApplyAsync(3, new Put(1, "first"), large, large with { Number = 3 }, large with { Number = 4 });
+        await ApplyAsync(3, new Put(1, "second"));
+        await ApplyAsync(900, new Put(5, "other"), large with { Number = 6 }, new Put(6, null));
         await Assert.ThrowsAsync<RaftRequestException>(() => ApplyAsync(3, new Put(1, "throw")));
 
         var table = JsonNode.Parse(await RunAsync("table list --json"))!["groups"]![0]!["tables"]![1]!;
@@ -248,7 +249,7 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         return values;
     }
 
-    internal sealed record Put(int Number, string? Text) : ICommand;
+    internal sealed record Put(int Number, string? Text, int Width = 0) : ICommand;
 
     internal sealed record Mail(string Key, int Count) : ICommand;
 
@@ -275,7 +276,7 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
                 State.Notes.Remove(("ann", put.Number));
                 if (put.Text is not null)
                 {
-                    State.Notes.Add(("ann", put.Number), put.Text);
+                    State.Notes.Add(("ann", put.Number), put.Text.PadRight(put.Width));
                 }
 
                 ArgumentOutOfRangeException.ThrowIfEqual(put.Text, "throw");

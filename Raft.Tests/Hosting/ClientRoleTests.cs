@@ -44,6 +44,9 @@ public sealed class ClientRoleTests
             Assert.Equal(1, (await viewer.GetDictionary<string, int>(name).GetAsync("a"))!.Value);
         }
 
+        await app.GetClient("typed").ApplyAsync(new Commands.DataCommandTests.Put(1, "x", Width: 1_000_000));
+        var rows = await anna.GetClient("typed").ReadAsync(DataFormat.WriteQuery(new(DataSubject.Rows) { Table = "Notes" }));
+        Assert.True(DataFormat.BytesOf(rows.Result).Length > 1_000_000);
         var typed = viewer.GetClient("typed");
         Assert.NotEmpty(EffectFormat.ReadTables((await typed.ReadAsync(EffectFormat.TablesQuery)).Result)!);
         await RefusedAsync("operate", typed.ReadAsync(DataFormat.WriteQuery(new(DataSubject.Outbox))));
