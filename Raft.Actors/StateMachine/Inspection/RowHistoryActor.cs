@@ -39,7 +39,7 @@ internal sealed class RowHistoryActor(RaftSettings settings, IActorRef node) : U
 
         while (!_reader.IsReading && _requests.TryPeek(out var next) && TryCollect(next.Scan))
         {
-            Respond(Run(next));
+            Run(next);
         }
     }
 
@@ -68,15 +68,15 @@ internal sealed class RowHistoryActor(RaftSettings settings, IActorRef node) : U
         return true;
     }
 
-    private IRaftReply Run(HistoryRequest request)
+    private void Run(HistoryRequest request)
     {
         try
         {
-            return request.Response with { Result = request.Scan.Run(_entries) };
+            Respond(request.Response with { Result = request.Scan.Run(_entries) });
         }
         catch (Exception cause) when (cause is MalformedMessageException or JsonException or ArgumentException)
         {
-            return new StateMachineFailed(0, $"the log has an unreadable transaction: {cause.Message}", Outcome.NotDone);
+            Respond(new StateMachineFailed(0, $"the log has an unreadable transaction: {cause.Message}", Outcome.NotDone));
         }
     }
 

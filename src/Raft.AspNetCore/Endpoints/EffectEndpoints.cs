@@ -41,8 +41,8 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
         routes.MapGet(path, context => resolve(context).RespondAsync(ListAsync, listing));
         routes.MapPost($"{path}/retry", context => resolve(context).RespondAsync(RetryAsync, changing));
         routes.MapPost($"{path}/drop", context => resolve(context).RespondAsync(DropAsync, changing));
-        routes.MapPost($"{path}/pause", context => resolve(context).RespondAsync(request => SetPausedAsync(request, true)));
-        routes.MapPost($"{path}/resume", context => resolve(context).RespondAsync(request => SetPausedAsync(request, false)));
+        routes.MapPost($"{path}/pause", context => resolve(context).RespondAsync(PauseAsync));
+        routes.MapPost($"{path}/resume", context => resolve(context).RespondAsync(ResumeAsync));
     }
 
     private async Task<object> ListAsync(DataRequest request)
@@ -75,6 +75,10 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
         var summary = await group.SummarizeAsync(request.Aborted);
         return IsOutbox ? summary.Outbox : summary.Timers;
     }
+
+    private Task<object> PauseAsync(DataRequest request) => SetPausedAsync(request, isPaused: true);
+
+    private Task<object> ResumeAsync(DataRequest request) => SetPausedAsync(request, isPaused: false);
 
     private async Task<object> SetPausedAsync(DataRequest request, bool isPaused)
     {
