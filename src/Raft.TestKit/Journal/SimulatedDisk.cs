@@ -185,7 +185,8 @@ internal sealed class SimulatedDisk
     }
 
     /// <summary>Forces a new configuration on a stopped server.</summary>
-    public void Recover(RecoveryPlan plan) => Preload(plan.Events(_world.System.Scheduler.Now.ToUnixTimeMilliseconds()));
+    public void Recover(RecoveryPlan plan, TimeSpan clockOffset) =>
+        Preload(plan.Events((SimulatedScheduler.Epoch + _world.Elapsed + clockOffset).ToUnixTimeMilliseconds()));
 
     /// <summary>Moves the journal and its snapshots aside. The state of a durable state machine stays.</summary>
     public void QuarantineJournal()

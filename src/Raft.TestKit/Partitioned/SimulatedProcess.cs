@@ -122,7 +122,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
         {
             Stop(partition.Id);
             var disk = DiskOf(partition.Id);
-            disk.Recover(IReplicaRepairs.PlanRecovery(id, disk.Audit(), map, partition));
+            disk.Recover(IReplicaRepairs.PlanRecovery(id, disk.Audit(), map, partition), _clockOffset);
             _recovered.Add((partition.Id, partition.Changed));
         }
     }

@@ -57,15 +57,19 @@ internal static class ClusterFaults
         }
     }
 
-    public static Task StepClockAsync(StepRun run)
+    public static async Task StepClockAsync(StepRun run)
     {
+        await run.Cluster.UntilAsync(() => run.Cluster.Clocks.Recoveries == 0);
+        if (run.Cluster.IsHealed)
+        {
+            return;
+        }
+
         var server = run.PickServer();
         var size = TimeSpan.FromSeconds(run.Random.Pick(2, 30, 7200));
         var by = run.Random.Between(TimeSpan.Zero, 2 * size) - size;
         run.Begin(FormattableString.Invariant($"{server} by {by.TotalSeconds:F1} s"));
-        run.Cluster.ProcessesOf(server).ForEach(process => process.StepClock(by));
-        run.Cluster.HasClocksFarApart |= by.Duration() > TimeSpan.FromSeconds(30);
-        return Task.CompletedTask;
+        run.Cluster.Clocks.Step(server, by);
     }
 
     /// <summary>Cuts a share of a server's links for a while. Each direction is a link of its own.</summary>

@@ -118,6 +118,11 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             await CheckReplicasAsync(service, bound);
         }
 
+        if (Services is [TypedService { IsPartitioned: false } typed])
+        {
+            await typed.Deliveries.CheckTransferAsync();
+        }
+
         await CheckLeaderStaysAsync(Services[0].Root);
         var availability = new AvailabilityRules(Services[0]);
         await availability.CheckResetAsync();

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
@@ -10,6 +9,17 @@ internal sealed record AppendWrite(string Key, long Write) : ICommand<Receipt>;
 internal sealed record AppendLabelled(string Key, long Write, string Label) : ICommand<Receipt>;
 
 internal sealed record GetWrites(string Key) : IQuery<long[]>;
+
+/// <summary>The second type of message. It is so large that a few fill the outbox.</summary>
+internal sealed record Memo(string Key, long Write, bool IsReply)
+{
+    public string Padding { get; init; } = new('x', 1500);
+
+    public static bool IsSentBy(long write) => write % 6 == 0;
+}
+
+/// <summary>The command with which a memo's handler records its result. It sends another memo.</summary>
+internal sealed record ReplyToMemo(string Key, long Write) : ICommand;
 
 /// <summary>The result of a write.</summary>
 /// <param name="Key">The write's key.</param>
@@ -23,12 +33,12 @@ internal sealed record Receipt(string Key, long[] Writes, long Number, long Tick
 /// <summary>A row that handlers change at random. The releases index it in different ways.</summary>
 internal sealed record Card(int Color, int Seat, string Padding);
 
-/// <summary>What all releases store for a key: its writes, and those whose timers are pending.</summary>
+/// <summary>What all releases store for a key: its writes, and its pending timers.</summary>
 internal class Folder
 {
     public List<long> Writes { get; init; } = [];
 
-    public List<long> Timers { get; init; } = [];
+    public List<Reminder> Timers { get; init; } = [];
 
     /// <summary>A copy of the label, which the releases store in different ways or not at all.</summary>
     public string? ExpectedLabel { get; set; }
@@ -46,7 +56,7 @@ internal sealed class Drawer<TFolder>
 
 /// <summary>
 /// A typed state machine whose handlers are random, and throw before or after their writes. Each write is sent through the
-/// outbox. Some start a timer, and some cancel one.
+/// outbox. Some change a timer.
 /// </summary>
 internal abstract class Desk<TFolder> : StateMachine<Drawer<TFolder>>
     where TFolder : Folder, new()
@@ -64,6 +74,8 @@ internal abstract class Desk<TFolder> : StateMachine<Drawer<TFolder>>
         _service = service;
         _release = release;
         Command<AppendWrite, Receipt>((append, context) => Append(append.Key, append.Write, context));
+        Command<ReplyToMemo>(static (reply, context) =>
+            context.Send(new Memo(reply.Key, reply.Write, IsReply: true), orderingKey: $"{reply.Write}"));
         Query<GetWrites, long[]>(query => [.. State.Folders.GetValueOrDefault(query.Key)?.Writes ?? []]);
         if (release > 0)
         {
@@ -86,7 +98,13 @@ internal abstract class Desk<TFolder> : StateMachine<Drawer<TFolder>>
         folder.Writes.Add(write);
         long[] list = [.. folder.Writes];
         Announce(key, list, context);
-        ChangeTimers(key, write, context);
+        if (Memo.IsSentBy(write))
+        {
+            context.Send(new Memo(key, write, IsReply: false), orderingKey: $"{write}");
+        }
+
+        _service.Effects.OnWritten(write);
+        RemindersOf(key, context).OnWrite(write);
         var takesUsedSeat = ChangeCard((key, Random.Next(CardsPerKey)));
         if (Random.Chance(0.2))
         {
@@ -98,25 +116,19 @@ internal abstract class Desk<TFolder> : StateMachine<Drawer<TFolder>>
         return new Receipt(key, list, context.TransactionNumber, State.LastTicket, _service.NextRun(), takesUsedSeat);
     }
 
-    protected void OnRing(string key, long write, TimeSpan logTime, DateTimeOffset time, CommandContext context)
+    protected void OnRing(string key, long write, long run, CommandContext context)
     {
-        Require(State.Folders[key].Timers.Remove(write), $"a timer fired twice, or after it was cancelled; {write} of {key}");
-        Require(context.LogTime >= logTime && context.Timestamp >= time, $"a timer fired early; {write} of {key}");
-        MayThrow(0.2);
+        var effects = _service.Effects;
+        effects.OnHandling(effects.Evaluating, EffectKinds.Timers, write, $"{write} of run {run}");
+        RemindersOf(key, context).OnRing(write, run);
+
+        // Some timers fail until they are parked.
+        MayThrow(run % 12 == 0 ? 1 : 0.1);
     }
 
     protected abstract void Announce(string key, long[] list, CommandContext context);
 
-    protected abstract ICommand NewRing(string key, long write, TimeSpan logTime, DateTimeOffset time);
-
-    // A run may be discarded, so the violation counts only once its failure is applied.
-    private static void Require(bool holds, string violation)
-    {
-        if (!holds)
-        {
-            throw new UnreachableException(violation);
-        }
-    }
+    protected abstract ICommand NewRing(string key, long write, long run);
 
     private void MayThrow(double rate)
     {
@@ -126,26 +138,8 @@ internal abstract class Desk<TFolder> : StateMachine<Drawer<TFolder>>
         }
     }
 
-    private void ChangeTimers(string key, long write, CommandContext context)
-    {
-        var timers = State.Folders[key].Timers;
-        var delay = TimeSpan.FromMilliseconds(Random.Next(5000));
-        switch (write % 4)
-        {
-            case 0:
-                timers.Add(write);
-                context.Schedule($"{write}", delay, NewRing(key, write, context.LogTime + delay, DateTimeOffset.MinValue));
-                break;
-            case 1:
-                timers.Add(write);
-                context.Schedule($"{write}", context.Timestamp + delay, NewRing(key, write, default, context.Timestamp + delay));
-                break;
-            case 2 when timers is [var oldest, ..]:
-                timers.Remove(oldest);
-                Require(context.Cancel($"{oldest}"), $"a pending timer was lost; {oldest} of {key}");
-                break;
-        }
-    }
+    private Reminders RemindersOf(string key, CommandContext context) =>
+        new(_service, State.Folders[key].Timers, context, reminder => NewRing(key, reminder.Write, reminder.Run));
 
     /// <summary>Returns whether the change violates the unique index.</summary>
     private bool ChangeCard((string Key, int Number) id)
@@ -174,7 +168,8 @@ internal abstract class Desk<TFolder> : StateMachine<Drawer<TFolder>>
         var color = Random.Next(Colors);
         var cards = State.Cards.Reverse().ToList();
         var expected = cards.Where(card => card.Value.Color == color).Select(static card => card.Key).Reverse();
-        Require(cards.Count == State.Cards.Count, "a table's count is wrong");
-        Require(_byColor?[_release == 1 ? color : -color].Keys.SequenceEqual(expected) != false, "an index returned other rows");
+        HandlerCheck.Require(cards.Count == State.Cards.Count, "a table's count is wrong");
+        HandlerCheck.Require(
+            _byColor?[_release == 1 ? color : -color].Keys.SequenceEqual(expected) != false, "an index returned other rows");
     }
 }

@@ -6,7 +6,7 @@ internal static class FirstRelease
     internal sealed record Notice(string Key, long[] List);
 
     [PayloadName("Ring")]
-    internal sealed record Ring(string Key, long Write, TimeSpan LogTime, DateTimeOffset Time) : ICommand;
+    internal sealed record Ring(string Key, long Write, long Run) : ICommand;
 
     internal sealed class Page : Folder;
 
@@ -14,13 +14,12 @@ internal static class FirstRelease
     {
         public Desk(TypedService service)
             : base(service, release: 0) =>
-            Command<Ring>((ring, context) => OnRing(ring.Key, ring.Write, ring.LogTime, ring.Time, context));
+            Command<Ring>((ring, context) => OnRing(ring.Key, ring.Write, ring.Run, context));
 
         protected override void Announce(string key, long[] list, CommandContext context) =>
             context.Send(new Notice(key, list), orderingKey: key);
 
-        protected override ICommand NewRing(string key, long write, TimeSpan logTime, DateTimeOffset time) =>
-            new Ring(key, write, logTime, time);
+        protected override ICommand NewRing(string key, long write, long run) => new Ring(key, write, run);
     }
 }
 
@@ -33,9 +32,7 @@ internal static class SecondRelease
     internal sealed record Bulletin(string Key, [PayloadName("List")] long[] Writes, bool IsUrgent = false);
 
     [PayloadName("Ring")]
-    internal sealed record Alarm(
-        [PayloadName("Key")] string Name, long Write, TimeSpan LogTime, DateTimeOffset Time, bool IsLoud = false)
-        : ICommand;
+    internal sealed record Alarm([PayloadName("Key")] string Name, long Write, long Run, bool IsLoud = false) : ICommand;
 
     internal sealed class Page : Folder
     {
@@ -53,7 +50,7 @@ internal static class SecondRelease
         protected LabellingDesk(TypedService service, int release)
             : base(service, release)
         {
-            Command<Alarm>((alarm, context) => OnRing(alarm.Name, alarm.Write, alarm.LogTime, alarm.Time, context));
+            Command<Alarm>((alarm, context) => OnRing(alarm.Name, alarm.Write, alarm.Run, context));
             Command<AppendLabelled, Receipt>((append, context) =>
             {
                 var receipt = Append(append.Key, append.Write, context);
@@ -69,8 +66,7 @@ internal static class SecondRelease
         protected override void Announce(string key, long[] list, CommandContext context) =>
             context.Send(new Bulletin(key, list, IsUrgent: true), orderingKey: key);
 
-        protected override ICommand NewRing(string key, long write, TimeSpan logTime, DateTimeOffset time) =>
-            new Alarm(key, write, logTime, time);
+        protected override ICommand NewRing(string key, long write, long run) => new Alarm(key, write, run);
     }
 }
 

@@ -423,7 +423,7 @@ internal static class RecoveryActions
         process.Kill();
         var alone = new Configuration([new Server(survivor.Id, process.Address)]);
         var journal = survivor.Disk.Audit();
-        survivor.Disk.Recover(RecoveryPlan.Create(survivor.Id, journal, alone));
+        survivor.Disk.Recover(RecoveryPlan.Create(survivor.Id, journal, alone), survivor.Cluster.Clocks.OffsetOf(survivor.Id));
         survivor.Group.OnRecovered(journal.LastTerm, journal.LastIndex);
         process.StartProcess();
     }

@@ -145,6 +145,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         {
             NodeStepped = OnStepped,
         };
+        State.Processes.ForEach(process => process.StepClock(cluster.Clocks.OffsetOf(process.Id)));
         State.Processes.ForEach(static process => process.StartProcess());
         if (cluster.IsHealed)
         {

@@ -48,6 +48,8 @@ internal sealed class SimulatedCluster : ClientEnvironment
 
     public Coverage Coverage { get; }
 
+    public WallClocks Clocks => field ??= new WallClocks(this);
+
     public ImmutableArray<ServerId> Servers { get; }
 
     /// <summary>The servers that the operator wants as members.</summary>
@@ -127,9 +129,6 @@ internal sealed class SimulatedCluster : ClientEnvironment
             await PauseAsync();
         }
     }
-
-    /// <summary>Whether the servers' clocks may differ by more time than a run lasts.</summary>
-    public bool HasClocksFarApart { get; set; }
 
     /// <summary>Waits for a call, and returns false if it failed in a way that faults can cause.</summary>
     public async Task<bool> TryAsync(Task call)

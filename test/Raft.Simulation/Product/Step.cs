@@ -28,6 +28,8 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("divergence", IsFault: true, ClusterFaults.DivergeAsync),
         new("damaged row", IsFault: true, TypedSteps.DamageRowAsync),
         new("burst", IsFault: true, TypedSteps.SendBurstAsync),
+        new("fatal handler", IsFault: true, TypedSteps.PoisonAsync),
+        new("pause effects", IsFault: false, TypedSteps.PauseEffectsAsync),
         new("backup", IsFault: false, RoutineActions.BackUpAsync),
         new("verify", IsFault: false, RoutineActions.VerifyAsync),
         new("erase", IsFault: false, RoutineActions.EraseAsync),
@@ -58,7 +60,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
 
     // These may lose the state that records an epoch. The next one then begins at the clock, which must not have gone back
     // (docs/operations/troubleshooting.md, After a rewind).
-    private static readonly ImmutableArray<string> NeedRightClocks =
+    private static readonly ImmutableArray<string> MayLoseEpoch =
     [
         "new cluster", "new group", "recover", "first volumes", "double fault", "volumes return", "reset", "rebuild",
         "recover map",
@@ -67,14 +69,17 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
     // Until then the groups are still bootstrapping, and most steps would find nothing to act on.
     private static readonly TimeSpan FirstAt = TimeSpan.FromSeconds(4);
 
+    public bool NeedsClocksSet => MayLoseEpoch.Contains(Action.Name);
+
     protected override string Description => Action.Name;
 
     /// <summary>Draws a third of the kinds, each with its own rate. The steps that others depend on are more common.</summary>
     public static Schedule DrawSchedule(ulong seed, TimeSpan duration)
     {
         var steps = new List<Step>();
-        var stepsClocks = SeededRandom.Stream(seed, "clocks").Chance(0.15);
-        foreach (var kind in Kinds.Where(kind => !stepsClocks || !NeedRightClocks.Contains(kind.Name)))
+        var isTyped = ClusterPlan.Draw(seed).Features is [("typed", _)];
+        var stepsClocks = SeededRandom.Stream(seed, "clocks").Chance(isTyped ? 0.4 : 0.15);
+        foreach (var kind in Kinds.Where(kind => isTyped || !stepsClocks || !MayLoseEpoch.Contains(kind.Name)))
         {
             var random = SeededRandom.Stream(seed, $"step {kind.Name}");
             var isCommon = kind.Name is "backup" or "split" or "merge" or "divergence" or "damaged row" or "burst" or "release";
@@ -123,11 +128,21 @@ internal sealed class StepRun(SimulatedCluster cluster, Step step)
         {
             cluster.Coverage.End(step.Action);
         }
+
+        if (_hasBegun && step.NeedsClocksSet)
+        {
+            cluster.Clocks.EndRecovery();
+        }
     }
 
     /// <summary>Records that the step has found something to act on.</summary>
     public void Begin(string details = "")
     {
+        if (!_hasBegun && step.NeedsClocksSet)
+        {
+            cluster.Clocks.BeginRecovery();
+        }
+
         _hasBegun = true;
         cluster.Coverage.Begin(step.Action, details);
     }

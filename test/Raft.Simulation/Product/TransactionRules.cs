@@ -18,8 +18,7 @@ internal sealed class TransactionRules(TypedService service)
     // Far more than the clients, timers and outbox have in flight at once.
     private const int MaxRejectionsInARow = 100;
 
-    private static readonly string[] InjectedFailures =
-        [typeof(ArithmeticException).FullName!, typeof(ConstraintException).FullName!];
+    private static readonly string[] InjectedFailures = [nameof(ArithmeticException), nameof(ConstraintException)];
 
     private static readonly byte[] FolderPrefix = RowKeys.TablePrefix(TypedService.FolderTable);
 
@@ -40,7 +39,7 @@ internal sealed class TransactionRules(TypedService service)
     {
         _serialByPartition.TryAdd(replica.Group.Id, new SerialExecution(
             failure => Cluster.Report($"{failure.Rule}; {replica.Group.Name}: {failure.Location}: {failure.Differences[0]}")));
-        return new Observer(this, replica, _serialByPartition[replica.Group.Id]);
+        return new Observer(this, service.Effects, replica, _serialByPartition[replica.Group.Id]);
     }
 
     public void OnAcknowledged(long write, Receipt receipt, TimeSpan start)
@@ -131,7 +130,8 @@ internal sealed class TransactionRules(TypedService service)
     {
         _failures.Add(failure.Reason);
         Cluster.Coverage.Add(kind);
-        Require(InjectedFailures.Contains(failure.ExceptionType), $"{failure.Reason}; a {kind} with {failure.ExceptionType}");
+        var type = failure.ExceptionType.Split('.')[^1];
+        Require(InjectedFailures.Contains(type), $"{failure.Reason}; a {kind} with {type}");
     }
 
     /// <summary>A leader cannot foresee the end of a session. Any other rejection must follow from such a one.</summary>
@@ -155,13 +155,19 @@ internal sealed class TransactionRules(TypedService service)
         }
     }
 
-    private sealed class Observer(TransactionRules rules, Replica replica, SerialExecution serial) : ITransactionObserver
+    private sealed class Observer(TransactionRules rules, EffectRules effects, Replica replica, SerialExecution serial)
+        : ITransactionObserver
     {
-        public IRowReader OnEvaluating(TransactionInput input) => serial.OnEvaluating(input);
+        public IRowReader OnEvaluating(TransactionInput input)
+        {
+            effects.Evaluating = replica;
+            return serial.OnEvaluating(input);
+        }
 
         public void OnApplying(TypedStateMachine machine, TransactionRecord transaction)
         {
             serial.OnApplying(machine, transaction);
+            effects.OnApplying(machine.Rows, transaction);
             rules.CheckChain(replica, machine, transaction);
         }
 

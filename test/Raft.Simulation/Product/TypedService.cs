@@ -1,20 +1,15 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Actors.StateMachine.Typed;
 using Raft.Partitions.Messages;
-using Raft.Partitions.StateMachine;
 using Raft.TestKit.Transactions;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
 
-/// <summary>
-/// A typed state machine with tables, timers, a watch and an outbox, in several releases. The outbox's handler is slow, fails and
-/// hangs. Every message must be delivered in its key's order, and must not be repeated once it is confirmed.
-/// </summary>
+/// <summary>A typed state machine with tables, timers, a watch and an outbox, in several releases.</summary>
 internal sealed class TypedService(SimulatedCluster cluster, string name, int partitions) : Service(cluster, name, partitions)
 {
     public const string FolderTable = nameof(Drawer<>.Folders);
@@ -22,14 +17,13 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     /// <summary>The third release once more, but without the setting that holds its migration back.</summary>
     public const int MigratingRelease = 3;
 
-    private static readonly Type[] FirstTypes = [typeof(AppendWrite), typeof(GetWrites), typeof(Receipt), typeof(long[])];
+    private static readonly Type[] FirstTypes =
+        [typeof(AppendWrite), typeof(ReplyToMemo), typeof(GetWrites), typeof(Receipt), typeof(long[])];
+
     private static readonly Type[] SecondTypes = [.. FirstTypes, typeof(AppendLabelled)];
 
     private readonly List<Func<string, RaftClient>> _clients = [];
-    private readonly HashSet<long> _delivered = [];
-    private readonly Dictionary<string, long> _writesById = [];
-    private readonly Dictionary<long, string> _idsByWrite = [];
-    private readonly Dictionary<string, (ReplicaGroup Group, long Term)> _confirmed = [];
+    private readonly long _maxOutboxBytes = SeededRandom.Stream(cluster.World.Seed, "outbox").Pick(5_000, 1 << 20, 1 << 20);
     private long[] _watched = [];
     private long _lastRun;
 
@@ -47,6 +41,17 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     /// <summary>The release that each server runs after its next start.</summary>
     public Dictionary<ServerId, int> Releases { get; } =
         cluster.Servers.ToDictionary(static server => server, _ => DrawFirstRelease(cluster));
+
+    public Couriers Couriers => field ??= new Couriers(this);
+
+    public EffectOperator Operator => field ??= new EffectOperator(this);
+
+    public DeliveryRules Deliveries => field ??= new DeliveryRules(this);
+
+    public EffectRules Effects => field ??= new EffectRules(this);
+
+    /// <summary>The fault that lets a handler kill its process; null while there is none.</summary>
+    public Poison? Poison { get; set; }
 
     private TransactionRules Transactions => field ??= new TransactionRules(this);
 
@@ -84,6 +89,31 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         }
     });
 
+    public Task AppendAsync(int caller, KeyHistory key) => AppendAsync(key, write =>
+    {
+        Order.OnSent(write, caller);
+        var client = _clients[caller](key.Name);
+        return Release == 0 || Random.Chance(0.7)
+            ? client.ApplyAsync(new AppendWrite(key.Name, write))
+            : client.ApplyAsync(new AppendLabelled(key.Name, write, $"label {write}"), TimeSpan.FromSeconds(2));
+    });
+
+    /// <summary>Sends a command on behalf of an outbox handler, which may use twice the outbox's limit.</summary>
+    public async Task ReplyAsync(KeyHistory key, long write)
+    {
+        if (IsClosed)
+        {
+            return;
+        }
+
+        var call = _clients[0](key.Name).ApplyAsync(new ReplyToMemo(key.Name, write), TimeSpan.FromSeconds(2));
+        await CountAsync(call);
+        if (call.Exception?.InnerException is RaftRequestException { Failure: OutboxFull full } && full.Bytes < 2 * _maxOutboxBytes)
+        {
+            Cluster.Report($"a full outbox refused its own handler's command; {full.Bytes} bytes");
+        }
+    }
+
     public override string? FindUnfinished()
     {
         if (DataGroups.Exists(static group => TargetsOf(group.Leader!).Any(static one => one.Machine.Rows.Outbox.Count > 0)))
@@ -94,15 +124,13 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         foreach (var key in Keys)
         {
             var leader = GroupOf(key).Leader!;
-            if (Peek(leader, key).FirstOrDefault(write => !_delivered.Contains(write)) is not 0 and var missing)
+            if (Peek(leader, key).FirstOrDefault(write => !Deliveries.IsSettled(write)) is not 0 and var missing)
             {
                 return $"a message was lost; write {missing} of {key.Name}";
             }
 
-            // A timer for a time of day fires by its leader's clock, also in a partition whose leader is an hour behind.
-            var mayBeLate = IsPartitioned && Cluster.HasClocksFarApart;
             if (FindMachine(leader, key) is not { } machine
-                || ReadFolder(machine, key).Timers.Exists(write => !(mayBeLate && write % 4 == 1)))
+                || ReadFolder(machine, key).Timers.Exists(timer => Effects.IsAwaited(timer, leader, machine.Rows)))
             {
                 return $"a timer has not fired; {key.Name}";
             }
@@ -139,14 +167,15 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     {
         Codec = TypedPayloads.CodecOf(Releases[replica.Id] == 0 ? FirstTypes : SecondTypes),
         FixedBuild = $"{environment.FixedBuild}.{Releases[replica.Id]}",
-        Outbox = new OutboxTarget(Name, (delivery, _) => DeliverAsync(replica, delivery)),
+        Outbox = Couriers.CreateTarget(replica),
         Settings = environment.Settings with
         {
             StateMachineMaxVersion = Releases[replica.Id] < MigratingRelease ? 0 : null,
             Transactions = environment.Settings.Transactions with { MaxBytes = 32 * 1024 },
+            Timers = environment.Settings.Timers with { MaxAttempts = EffectRules.MaxTimerAttempts },
             Outbox = environment.Settings.Outbox with
             {
-                MaxBytes = Random.Pick(5_000, 1 << 20, 1 << 20),
+                MaxBytes = _maxOutboxBytes,
                 MaxConcurrency = Random.Pick(1, 16),
                 Timeout = TimeSpan.FromSeconds(2),
                 MaxBackoff = TimeSpan.FromSeconds(2),
@@ -158,6 +187,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     {
         AddKeys();
         _clients.AddRange(Enumerable.Range(0, Callers).Select(_ => Connect(ClientSettings)));
+        Cluster.Spawn(Operator.RunAsync);
         Cluster.Spawn(async () =>
         {
             while (!await Cluster.TryAsync(WatchAsync(Keys[0])))
@@ -205,81 +235,6 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         return catalog?.BackfillFrom is null && KeyRange.All.Read(rows, table.Prefix)
             .Select(static row => RowValue.Decode(row.Value))
             .All(row => row.Version == version && row.IndexKeys.Length == table.Indexes.Count);
-    }
-
-    private Task AppendAsync(int caller, KeyHistory key) => AppendAsync(key, write =>
-    {
-        Order.OnSent(write, caller);
-        var client = _clients[caller](key.Name);
-        return Release == 0 || Random.Chance(0.7)
-            ? client.ApplyAsync(new AppendWrite(key.Name, write))
-            : client.ApplyAsync(new AppendLabelled(key.Name, write, $"label {write}"), TimeSpan.FromSeconds(2));
-    });
-
-    private async Task DeliverAsync(Replica replica, OutboxDelivery delivery)
-    {
-        var (name, list, _) = (SecondRelease.Bulletin)TypedPayloads.Decode<SecondRelease.Bulletin>(delivery.Payload)!;
-
-        // A state machine that was blocked or paused a moment ago may not have heard yet that its node was deposed.
-        var blockedUntil = Math.Max(replica.Server.Incarnation!.BlockedUntil, replica.Server.Incarnation.PausedUntil);
-        var isCatchingUp = blockedUntil > 0 && Cluster.Now.Ticks < blockedUntil + TimeSpan.TicksPerSecond;
-        var term = isCatchingUp ? 0 : replica.Node?.Term ?? 0;
-        Keys.Find(key => key.Name == name)!.Observe(list, TimeSpan.Zero, "a message");
-        if (FindViolation(replica.Group, term, delivery.Id, list) is { } violation)
-        {
-            Cluster.Report($"{violation}; {delivery.Id} for write {list[^1]} of {name} on {replica.Id}");
-        }
-
-        var isFaulty = !Cluster.IsHealed;
-        await Cluster.DelayAsync(TimeSpan.FromMilliseconds(isFaulty && Random.Chance(0.02) ? 3000 : Random.Pick(1, 1, 50, 200)));
-        if (isFaulty && Random.Chance(0.15))
-        {
-            throw new IOException("a simulated outage of the mail service");
-        }
-
-        _delivered.Add(list[^1]);
-        Cluster.Coverage.Add("message delivered");
-        Cluster.Spawn(() => NoteConfirmation(replica, term, delivery.Id), TimeSpan.FromMilliseconds(50));
-    }
-
-    private Task NoteConfirmation(Replica replica, long term, string id)
-    {
-        // A partition also denies having the messages of a frozen slot.
-        var parsed = OutboxId.Parse(id)!.Value;
-        var isServed = replica.Server.StateMachine is not PartitionMachine partition || partition.Serves(parsed.Slot);
-        if (isServed && replica.Node is { Role: RaftRole.Leader } node && node.Term == term
-            && TargetsOf(replica).Any(one => one.Slot == parsed.Slot && one.Machine.Rows.Outbox.Find(parsed) is null))
-        {
-            _confirmed[id] = (replica.Group, term);
-        }
-
-        return Task.CompletedTask;
-    }
-
-    private string? FindViolation(ReplicaGroup group, long term, string id, long[] list)
-    {
-        var write = list[^1];
-        if (!_writesById.TryAdd(id, write) && _writesById[id] != write)
-        {
-            return "two messages have the same ID";
-        }
-
-        if (list is [.., var previous, _] && !_delivered.Contains(previous))
-        {
-            return "a message overtook an earlier one with its ordering key";
-        }
-
-        // A rewind may bring a confirmed message back, or lose a command whose retry then sends its message anew.
-        if (!_idsByWrite.TryAdd(write, id) && _idsByWrite[write] != id && Rewinds.Count == 0)
-        {
-            return "a message's ID has changed";
-        }
-
-        // A deposed leader cannot know what its successor has confirmed.
-        return Rewinds.Count == 0 && _confirmed.TryGetValue(id, out var confirmed) && confirmed.Group == group
-            && confirmed.Term <= term
-                ? "a confirmed message was delivered again"
-                : null;
     }
 
     /// <summary>Reads a key, and follows its changes until the watch reports that it cannot continue.</summary>

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Partitions.Messages;
 using Raft.TestKit.Network;
@@ -10,6 +11,7 @@ internal static class TypedSteps
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan DamageTime = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan PoisonTime = TimeSpan.FromSeconds(6);
 
     /// <summary>Restarts the servers in turn with the next release, or with the previous one until the migration.</summary>
     public static async Task ReleaseAsync(StepRun run)
@@ -104,6 +106,30 @@ internal static class TypedSteps
         }
     }
 
+    /// <summary>Pauses timers, deliveries or both, until the <see cref="EffectOperator"/> resumes them.</summary>
+    public static async Task PauseEffectsAsync(StepRun run)
+    {
+        if (PickTarget(run) is var (service, key, leader))
+        {
+            var kinds = run.Random.Pick(EffectKinds.Timers, EffectKinds.Outbox, EffectKinds.All);
+            run.Begin($"{kinds} of {key.Name}");
+            await service.Operator.SendAsync(leader, key, EffectChangeFormat.WritePause(kinds, isPaused: true));
+        }
+    }
+
+    /// <summary>Lets one message or timer kill leaders, until none has tried it for a while.</summary>
+    public static async Task PoisonAsync(StepRun run)
+    {
+        if (FindService(run) is { Poison: null, IsRewinding: false } service)
+        {
+            var kind = run.Random.Pick(EffectKinds.Timers, EffectKinds.Outbox);
+            run.Begin($"{kind}");
+            service.Poison = new Poison(service, kind);
+            await run.Cluster.UntilAsync(() => run.Cluster.Now - service.Poison.StruckAt > PoisonTime);
+            service.Poison = null;
+        }
+    }
+
     private static Receipt ToReceipt(object? response, bool isRepeated) => response switch
     {
         Applied { Result: Receipt receipt } => receipt,
@@ -122,7 +148,7 @@ internal static class TypedSteps
     }
 
     /// <summary>Sends a request past the network, so that requests keep their order. Returns null after a timeout.</summary>
-    private static Task<object?> AskAsync(Replica replica, IRaftRequest request)
+    public static Task<object?> AskAsync(Replica replica, IRaftRequest request)
     {
         var world = replica.Cluster.World;
         var network = replica.Group.Service.State.NetworkOf(replica.Group.Id);

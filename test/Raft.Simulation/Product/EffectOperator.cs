@@ -1,0 +1,106 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Typed;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>
+/// An operator who looks at the timers and messages now and then, and resumes, retries or drops. The rules go by what was asked
+/// for, because a request without a response may have taken effect.
+/// </summary>
+internal sealed class EffectOperator(TypedService service)
+{
+    private readonly SeededRandom _random = SeededRandom.Stream(service.Cluster.World.Seed, "operator of effects");
+
+    public HashSet<string> DroppedTimers { get; } = [];
+
+    public HashSet<(string Kind, long Write)> DroppedMessages { get; } = [];
+
+    public HashSet<TimerId> RetriedTimers { get; } = [];
+
+    public HashSet<OutboxId> RetriedMessages { get; } = [];
+
+    public HashSet<(Deployment Deployment, EffectKinds Kind)> Resumed { get; } = [];
+
+    private SimulatedCluster Cluster => service.Cluster;
+
+    public async Task RunAsync()
+    {
+        while (true)
+        {
+            await Cluster.DelayAsync(_random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(Cluster.IsHealed ? 1 : 8)));
+            foreach (var key in service.Keys.Take(service.IsPartitioned ? service.Keys.Count : 1))
+            {
+                if (service.DataGroups.Count > 0 && service.GroupOf(key).Leader is { HasDamagedRow: false } leader
+                    && service.FindMachine(leader, key) is { } machine)
+                {
+                    Attend(leader, key, machine.Rows);
+                }
+            }
+        }
+    }
+
+    public Task SendAsync(Replica leader, KeyHistory key, byte[] command) =>
+        TypedSteps.AskAsync(leader, new Apply(command) { Extensions = service.ExtensionsOf(key) });
+
+    private void Attend(Replica leader, KeyHistory key, AppliedRows rows)
+    {
+        var kind = _random.Pick(EffectKinds.Timers, EffectKinds.Outbox);
+        if (rows.Control.Paused.HasFlag(kind))
+        {
+            Cluster.Coverage.Count(rows.Control.IsCopy ? "copy resumed" : "effects resumed", $"{kind} of {key.Name}");
+            Resumed.Add((service.Deployment, kind));
+            Cluster.Spawn(() => SendAsync(leader, key, EffectChangeFormat.WritePause(kind, isPaused: false)));
+        }
+
+        // A retry would let a poison kill again.
+        if (service.Poison is null && ChangeMessages(rows).Concat(ChangeTimers(rows)).ToList() is [_, ..] changes)
+        {
+            changes.ForEach(one => Cluster.Coverage.Add(one.Action == EffectAction.Retry ? "effect retried" : "effect dropped"));
+            Cluster.Spawn(() => SendAsync(leader, key, EffectChangeFormat.WriteChanges(changes)));
+        }
+    }
+
+    private IEnumerable<EffectChange> ChangeMessages(AppliedRows rows)
+    {
+        foreach (var message in rows.Outbox.Heads.Where(message => IsChosen(message.Record)))
+        {
+            var change = new EffectChange(EffectRows.MessageKey(message.Id), PickAction());
+            if (change.Action == EffectAction.Retry)
+            {
+                RetriedMessages.Add(message.Id);
+            }
+            else
+            {
+                var row = rows.Store.Seek(change.Key.Span, SeekMode.At) ?? throw new InvalidDataException("a message has no row");
+                DroppedMessages.Add(Couriers.Identify(EffectRows.ReadMessage(row).Payload));
+            }
+
+            yield return change;
+        }
+    }
+
+    private IEnumerable<EffectChange> ChangeTimers(AppliedRows rows)
+    {
+        foreach (var timer in rows.Timers.ToArray().Where(timer => IsChosen(timer.Record)))
+        {
+            var change = new EffectChange(EffectRows.TimerKey(timer.Name), PickAction()) { TimerNumber = timer.Id.Number };
+            if (change.Action == EffectAction.Retry)
+            {
+                RetriedTimers.Add(timer.Id);
+            }
+            else
+            {
+                DroppedTimers.Add(timer.Name);
+            }
+
+            yield return change;
+        }
+    }
+
+    // After the faults, whatever is not parked must end without help.
+    private bool IsChosen(AttemptRecord record) => record.IsParked || (!Cluster.IsHealed && _random.Chance(0.1));
+
+    private EffectAction PickAction() => !Cluster.IsHealed && _random.Chance(0.25) ? EffectAction.Remove : EffectAction.Retry;
+}

@@ -1,0 +1,114 @@
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Typed;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>Judges when timers fire, and that only the operator ends a pause or the parking of a timer or message.</summary>
+internal sealed class EffectRules(TypedService service)
+{
+    public const int MaxTimerAttempts = 3;
+
+    // Longer than any timer that was scheduled by a right clock.
+    private static readonly TimeSpan Horizon = TimeSpan.FromSeconds(15);
+
+    private readonly Dictionary<long, Deployment> _origins = [];
+    private readonly HashSet<(long Write, DateTimeOffset Time)> _reached = [];
+
+    /// <summary>The replica on which the current handler of a command runs.</summary>
+    public Replica Evaluating { get; set; } = null!;
+
+    private SimulatedCluster Cluster => service.Cluster;
+
+    public void OnWritten(long write) => _origins[write] = service.Deployment;
+
+    /// <summary>Called when the handler of a timer or message begins.</summary>
+    public void OnHandling(Replica replica, EffectKinds kind, long write, string name)
+    {
+        var isCopy = _origins[write] != service.Deployment;
+        Require(!isCopy || service.Operator.Resumed.Contains((service.Deployment, kind)), $"a copy acted unasked; {kind} {name}");
+        if (replica.Server.IsUp)
+        {
+            service.Poison?.OnHandling(replica, kind, name);
+        }
+    }
+
+    /// <summary>Returns whether a timer may fire. A run that has failed is retried, even if the clocks have gone back since.</summary>
+    public bool HasTimeCome(long write, DateTimeOffset time, DateTimeOffset timestamp)
+    {
+        // The leader may have compared the clocks just before the last voter was added.
+        var quorum = ((Evaluating.Node?.Configuration.Voters.Length ?? 0) + 1) / 2;
+        if (timestamp >= time && Cluster.Clocks.CountReached(time) >= quorum)
+        {
+            _reached.Add((write, time));
+        }
+
+        return _reached.Contains((write, time));
+    }
+
+    /// <summary>Returns whether a timer must still fire. One that was scheduled by wrong clocks may be due in hours.</summary>
+    public bool IsAwaited(Reminder reminder, Replica leader, AppliedRows rows)
+    {
+        if (rows.Timers.Find($"{reminder.Write}") is not { } timer)
+        {
+            return !service.Operator.DroppedTimers.Contains($"{reminder.Write}");
+        }
+
+        var horizon = Cluster.Clocks.ReadMajority(leader.Node!.Value.Configuration) + Horizon;
+        return !timer.IsWallClock || timer.ScheduledAt <= horizon.ToUnixTimeMilliseconds();
+    }
+
+    /// <summary>Compares a transaction with the rows that it is about to change.</summary>
+    public void OnApplying(AppliedRows rows, TransactionRecord transaction)
+    {
+        var isFiring = transaction.Name == "Ring";
+        Require(!isFiring || !rows.Control.Paused.HasFlag(EffectKinds.Timers), "a timer fired during a pause");
+        foreach (var write in transaction.Writes)
+        {
+            var key = write.Key.Span;
+            var kind = RowKeys.KindOf(key);
+            if (kind == RowKind.Timer && rows.Timers.Find(EffectRows.TimerNameOf(key)) is { } timer)
+            {
+                Require(!isFiring || !timer.Record.IsParked, "a parked timer fired");
+                CheckTimer(timer, write);
+            }
+            else if (kind == RowKind.Attempts && write.Value is { } value)
+            {
+                var id = EffectRows.MessageIdOf(key);
+                var record = EffectRows.ReadRecord(StoredRow.Of(key, value.Span));
+                var isPermanent = record.LastError?.StartsWith(nameof(NotSupportedException), StringComparison.Ordinal) == true;
+                Require(!isPermanent || record.IsParked, "a permanent failure did not park its message");
+                CheckParking("message", rows.Outbox.Find(id)?.Record, record, service.Operator.RetriedMessages.Contains(id));
+            }
+        }
+    }
+
+    private void CheckTimer(PendingTimer before, RowWrite write)
+    {
+        if (write.Value is { } value && EffectRows.ReadTimer(StoredRow.Of(write.Key.Span, value.Span)) is var after
+            && after.Id == before.Id)
+        {
+            Require(after.Record is { Attempts: < MaxTimerAttempts } or { IsParked: true }, "a failing timer was not parked");
+            CheckParking("timer", before.Record, after.Record, service.Operator.RetriedTimers.Contains(before.Id));
+        }
+    }
+
+    private void CheckParking(string kind, AttemptRecord? before, AttemptRecord after, bool wasRetried)
+    {
+        if (after.IsParked)
+        {
+            Cluster.Coverage.Add(after.IsFatal ? $"fatal {kind} parked" : $"{kind} parked");
+        }
+        else if (before is { IsParked: true })
+        {
+            Require(wasRetried && after.Attempts == 0, $"a parked {kind} was released without a retry; {before} to {after}");
+        }
+    }
+
+    private void Require(bool holds, string violation)
+    {
+        if (!holds)
+        {
+            Cluster.Report(violation);
+        }
+    }
+}

@@ -1,0 +1,120 @@
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>The application's own record of a pending timer.</summary>
+/// <param name="Write">The write that first scheduled it, which is also its name.</param>
+/// <param name="Run">The run of the handler that last scheduled it, so a replaced timer has another.</param>
+internal sealed record Reminder(long Write, long Run)
+{
+    /// <summary>The log time at which its delay ends.</summary>
+    public TimeSpan LogTime { get; init; }
+
+    /// <summary>Its time of day, or the earliest one of its next run; null for a delay.</summary>
+    public DateTimeOffset? Time { get; init; }
+
+    /// <summary>Null unless it recurs.</summary>
+    public MissedRuns? Missed { get; init; }
+}
+
+/// <summary>Uses one key's timers in every way that the API allows, within one transaction, and checks each firing.</summary>
+internal sealed class Reminders(
+    TypedService service, List<Reminder> pending, CommandContext context, Func<Reminder, ICommand> newRing)
+{
+    private const string Cron = "*/2 * * * * *";
+
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
+
+    private SeededRandom Random => service.HandlerRandom;
+
+    public void OnWrite(long write)
+    {
+        switch (Random.Next(8))
+        {
+            case < 3:
+                Schedule(write);
+                break;
+            case 3 when pending is [.., var replaced]:
+                pending.Remove(replaced);
+                Schedule(replaced.Write);
+                break;
+            case 4 when pending is [var cancelled, ..]:
+                pending.Remove(cancelled);
+                Cancel(cancelled.Write);
+                break;
+        }
+    }
+
+    public void OnRing(long write, long run)
+    {
+        var reminder = pending.Find(one => one.Write == write && one.Run == run);
+        HandlerCheck.Require(reminder is not null, $"a timer fired twice, or after it was cancelled or replaced; {write}");
+        CheckTime(reminder);
+        pending.Remove(reminder);
+        if (reminder.Missed is not null && Random.Chance(0.6))
+        {
+            service.Cluster.Coverage.Add("timer recurred");
+            pending.Add(reminder with { Time = context.ScheduledTime + Period });
+        }
+        else if (Random.Chance(0.15))
+        {
+            ScheduleOnce(new Reminder(write, service.NextRun()));
+        }
+        else if (reminder.Missed is not null)
+        {
+            Cancel(write);
+        }
+    }
+
+    private void CheckTime(Reminder reminder)
+    {
+        HandlerCheck.Require(context.LogTime >= reminder.LogTime, $"a timer fired before its delay had passed; {reminder}");
+        if (reminder.Time is not { } expected)
+        {
+            return;
+        }
+
+        var time = context.ScheduledTime!.Value;
+        var mayOmitRuns = reminder.Missed is MissedRuns.RunOnce or MissedRuns.Skip;
+        HandlerCheck.Require(time >= expected, $"a timer repeated a run; {reminder}");
+        HandlerCheck.Require(time == expected || mayOmitRuns, $"a timer omitted a run; {reminder}");
+        HandlerCheck.Require(
+            service.Effects.HasTimeCome(reminder.Write, time, context.Timestamp), $"a timer fired before its time; {reminder}");
+    }
+
+    private void Schedule(long write)
+    {
+        var reminder = new Reminder(write, service.NextRun());
+        if (Random.Chance(0.75))
+        {
+            ScheduleOnce(reminder);
+            return;
+        }
+
+        // An earlier timer with this name and schedule would keep its next run.
+        context.Cancel($"{write}");
+        var missed = Random.Pick(MissedRuns.RunOnce, MissedRuns.RunAll, MissedRuns.Skip);
+        var first = context.Timestamp.AddTicks(Period.Ticks - (context.Timestamp.UtcTicks % Period.Ticks));
+        context.ScheduleRecurring($"{write}", Cron, "UTC", newRing(reminder), missed);
+        pending.Add(reminder with { Time = first, Missed = missed });
+    }
+
+    private void ScheduleOnce(Reminder reminder)
+    {
+        // Some delays are negative, and some times have passed.
+        var delay = TimeSpan.FromMilliseconds(Random.Next(6000) - 1000);
+        if (Random.Chance(0.5))
+        {
+            context.Schedule($"{reminder.Write}", delay, newRing(reminder));
+            pending.Add(reminder with { LogTime = context.LogTime + delay });
+        }
+        else
+        {
+            context.Schedule($"{reminder.Write}", context.Timestamp + delay, newRing(reminder));
+            pending.Add(reminder with { Time = context.Timestamp + delay });
+        }
+    }
+
+    private void Cancel(long write) => HandlerCheck.Require(
+        context.Cancel($"{write}") || service.Operator.DroppedTimers.Contains($"{write}"), $"a pending timer was lost; {write}");
+}
