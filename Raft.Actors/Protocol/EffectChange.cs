@@ -36,7 +36,7 @@ internal enum EffectAction : byte
     /// <summary>Forgets the failed attempts, and makes the next one due. It does nothing if none has failed.</summary>
     Retry,
 
-    /// <summary>Replaces the record of the attempts, unless that is as new.</summary>
+    /// <summary>Replaces the record of the attempts, unless that is as new, or parked.</summary>
     Record,
 }
 

@@ -243,7 +243,7 @@ internal sealed class OutboxRelay
         current.Cancel();
         _runner.WithdrawClaim(current);
 
-        // A key waits for its running attempt even across terms. Only an operator's drop lets it go on without.
+        // A key waits for its running attempt even across terms, unless the message was dropped or delivered elsewhere.
         return isServed && _candidates.Remove(current.Key);
     }
 

@@ -49,7 +49,8 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
         foreach (var (id, (candidate, change)) in _pending)
         {
             var isRecord = change.Action == EffectAction.Record;
-            if (outboxes.Find(id) is { } message && !(isRecord && message.Record.Version >= change.Record.Version))
+            if (outboxes.Find(id) is { Record: var applied }
+                && !(isRecord && (applied.IsParked || applied.Version >= change.Record.Version)))
             {
                 continue;
             }

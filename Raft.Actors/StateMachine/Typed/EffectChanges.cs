@@ -81,6 +81,7 @@ internal static class EffectChanges
             return current.LastError is null ? null : AttemptRecord.None with { Version = current.Version + 1 };
         }
 
-        return change.Record.Version > current.Version ? change.Record : null;
+        // A former leader may return with a higher version that it could not log at the time.
+        return change.Record.Version > current.Version && !current.IsParked ? change.Record : null;
     }
 }
