@@ -521,17 +521,8 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForKeys("transactions ignore the quota", "if (RefusalOf(commands.Sum(",
             "if (commands.Length < 0 && RefusalOf(commands.Sum("),
         ForKeys("quota omitted from snapshots", "_quota, _minVersion", "KeyValueQuota.DefaultBytes, _minVersion"),
-        ForTyped("outbox: a failed attempt counts as delivered", "StateMachine/Outbox/OutboxRelay.cs",
-            "if (ended.Failure is { } failure)", "if (ended.Failure is TimeoutException failure)"),
-        ForTyped("outbox: omitted from snapshots", "StateMachine/Typed/AppliedRows.cs", "Outbox = loaded.Outbox;", string.Empty),
-        ForTyped("outbox: a message overtakes one that is retried", "StateMachine/Outbox/OutboxRelay.cs",
-            "if (!progress.IsDelivered)", "if (progress.Cancellation is not null)"),
-        ForTyped("outbox: followers deliver too", "StateMachine/StateMachineActor.cs",
-            "null, _state.IsLeader);", "null, isLeader: true);"),
-        ForTyped("typed timers: omitted from snapshots", "StateMachine/Typed/AppliedRows.cs",
-            "Timers = loaded.Timers;", string.Empty),
-        ForTyped("typed timers: fire again", "StateMachine/Typed/CommandRun.cs",
-            "_transaction.Delete(EffectRows.TimerKey(_timer.Name));", string.Empty),
+        .. Outbox,
+        .. TypedTimers,
         ForTyped("typed watch: the feed misses a restore", "StateMachine/Replica/AppliedState.cs",
             "        replica.Changes?.Restored(Revision);\n", string.Empty),
         ForPartitions("typed watch: a slot's feed misses a move", "StateMachine/SlotFeeds.cs", "feed.Restored(revision);", "")
@@ -592,9 +583,6 @@ internal sealed partial record Mutation(string Name, string File, string Origina
 
     private static Mutation ForStorage(string name, string file, string original, string replacement) =>
         new($"storage: {name}", file, original, replacement) { Kind = SimulationKind.Storage };
-
-    private static Mutation ForTyped(string name, string file, string original, string replacement) =>
-        ForProduct(name, file, original, replacement) with { Needs = "typed,single" };
 
     private static Mutation ForPartitions(string name, string file, string original, string replacement) =>
         ForHosting(name, $"Partitions/{file}", original, replacement);

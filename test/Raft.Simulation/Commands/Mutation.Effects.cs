@@ -1,0 +1,49 @@
+namespace Raft.Simulation.Commands;
+
+/// <summary>The bugs in timers and the outbox (docs/internals/architecture.md, Timers and outbox).</summary>
+internal sealed partial record Mutation
+{
+    private const string Relay = "StateMachine/Delivery/OutboxRelay.cs";
+    private const string Attempts = "StateMachine/Delivery/AttemptRunner.cs";
+    private const string CommandRun = "StateMachine/Typed/CommandRun.cs";
+
+    private static IEnumerable<Mutation> Outbox =>
+    [
+        ForTyped("outbox: a failed attempt counts as delivered", Attempts,
+            "if (failure is null)", "if (failure is null or IOException)"),
+        ForTyped("outbox: a cancelled call counts as delivered", Attempts, "new TaskCanceledException(attempt)", "null"),
+        ForTyped("outbox: a late success is repeated", Attempts,
+            "if (failure is null)", "if ((failure ??= candidate.HasTimedOut ? new TimeoutException() : null) is null)"),
+        ForTyped("outbox: a key does not wait for a timed-out attempt", Relay,
+            "_runner.OnTimedOut(candidate);", "_runner.OnTimedOut(candidate); _candidates.Remove(candidate.Key);"),
+        ForTyped("outbox: a handler's command is refused when it is full", Evaluator, "proposal.IsFromOutbox", "false"),
+        ForTyped("outbox: omitted from snapshots", "StateMachine/Typed/AppliedRows.cs", "Outbox = loaded.Outbox;", string.Empty),
+        ForTyped("outbox: a message overtakes one that is retried", Relay,
+            "FirstOrDefault(message => ", "FirstOrDefault(message => message.Record.LastError is null && "),
+        ForTyped("outbox: followers deliver too", "StateMachine/StateMachineActor.cs",
+            "isTrusted && _state.IsLeader ?", "isTrusted ?"),
+        ForTyped("outbox: a parked message is delivered", Relay, "if (record.IsParked)", "if (record.IsFatal)"),
+        ForTyped("outbox: a fatal message is never claimed", Relay,
+            "_outboxes.IsInherited(candidate.Id)", "false", needs: "fatal handler"),
+        ForTyped("outbox: a pause is ignored", "StateMachine/Delivery/ServedOutboxes.cs",
+            "is { IsPaused: false } served", "is { } served", needs: "pause effects"),
+        ForTyped("outbox: a copy is not paused", "StateMachine/Typed/EffectControl.cs",
+            "isForeign ? EffectKinds.All : ", string.Empty, needs: "backup,new cluster"),
+        ForTyped("outbox: a transfer does not wait", Relay, "(router is null || IsIdle())", "true"),
+    ];
+
+    private static IEnumerable<Mutation> TypedTimers =>
+    [
+        ForTyped("typed timers: omitted from snapshots", "StateMachine/Typed/AppliedRows.cs",
+            "Timers = loaded.Timers;", string.Empty),
+        ForTyped("typed timers: fire again", CommandRun, "_transaction.Delete(EffectRows.TimerKey(timer.Name));", string.Empty),
+        ForTyped("typed timers: never parked", CommandRun, "attempts >= _input.MaxTimerAttempts", "false"),
+        ForTyped("typed timers: fire by the leader's clock", "StateMachine/Workers/GroupClock.cs",
+            "new WallTime(now, Math.Min(reached, now),", "new WallTime(own, own,", needs: "clock step"),
+        ForTyped("typed timers: a missed run is omitted", "StateMachine/Typed/Recurrence.cs",
+            "=> FindNext(scheduledAt),", "=> FindNext(Math.Max(scheduledAt, now)),", needs: "pause effects"),
+    ];
+
+    private static Mutation ForTyped(string name, string file, string original, string replacement, string needs = "") =>
+        ForProduct(name, file, original, replacement) with { Needs = $"typed,single,{needs}" };
+}
