@@ -27,6 +27,9 @@ internal readonly record struct NodeObservation(
     /// <summary>The index of the entry with <see cref="Configuration"/>.</summary>
     public long ConfigurationIndex { get; init; }
 
+    /// <summary>The timestamp of the last applied entry minus its log time, in milliseconds.</summary>
+    public long LogTimeOffset { get; init; }
+
     /// <summary>Whether the node is quiescent: it neither sends nor expects heartbeats.</summary>
     public bool IsQuiescent { get; init; }
 

@@ -93,6 +93,9 @@ internal sealed record RaftEnvironment(
     /// </summary>
     public Func<TimeSpan>? ApplyClock { get; init; }
 
+    /// <summary>Returns the idle time that a test has skipped. It counts as log time, but toward no timeout.</summary>
+    public Func<TimeSpan> SkippedTime { get; init; } = static () => TimeSpan.Zero;
+
     /// <summary>Runs the handlers of commands. By default they have no time limit, because a simulation has no threads.</summary>
     public HandlerRunner RunHandlers { get; init; } = HandlerThread.RunInline;
 

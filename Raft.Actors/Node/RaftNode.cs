@@ -80,6 +80,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
             environment.MeasureDisk)
         {
             WallClock = () => clock.Now,
+            SkippedTime = environment.SkippedTime,
         };
         var effects = _effects = new ActorEffects(this, Context);
         _termination = new NodeTermination(effects);
@@ -195,6 +196,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         BrokenSafety = _state.Safety.Violation ?? _state.Safety.Contradiction,
         ConfigurationIndex = _state.Configurations.LatestIndex,
         IsQuiescent = _leader?.Quiescence.IsQuiescent ?? _state.Leader.IsQuiescent,
+        LogTimeOffset = _state.Metrics.LogTimeOffset,
         IsCopy = _machine.Integrity.History.IsCopy,
         IsSendingSnapshot = _leader?.Followers.Members.Any(static follower => follower.Transfer is not null) == true,
         Integrity = _state.Metrics.Integrity,

@@ -35,10 +35,11 @@ public sealed class RaftTestGroup
     /// <summary>The timeout of a call, in virtual time. A healthy group needs less than a tenth of it.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly Lock _gate = new();
     private readonly SimulatedWorld _world;
     private readonly SimulatedGroup _group;
-    private readonly RecordedOutbox _outbox = new();
+    private readonly TestRunner _runner;
+    private readonly IdleTime _idle;
+    private readonly RecordedOutbox _outbox;
     private readonly List<string> _warnings = [];
     private string? _violation;
 
@@ -68,6 +69,8 @@ public sealed class RaftTestGroup
         ArgumentOutOfRangeException.ThrowIfLessThan(servers, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(servers, 9);
         _world = new SimulatedWorld(1, new Trace(false), types) { Logged = (incarnation, entry) => Log(incarnation, entry) };
+        _runner = new TestRunner(_world);
+        _outbox = new RecordedOutbox(_runner);
 
         // Retain no log entries behind a snapshot, so that a lagging server always has to install a snapshot if one was taken
         // in the meantime.
@@ -82,6 +85,9 @@ public sealed class RaftTestGroup
         };
         var serial = new SerialExecution(failure => _violation ??= failure.ToMessage(factory()));
         _group = new SimulatedGroup(_world, plan, _ => serial.Attach(factory()));
+        _idle = new IdleTime(
+            _runner, () => [_group.HasConverged ? _group.Leader : null],
+            request => _group.Ask(_group.Leader!, request, static _ => { }));
     }
 
     /// <summary>
@@ -90,6 +96,20 @@ public sealed class RaftTestGroup
     /// are closed.
     /// </summary>
     public string? StateDirectory { get; init; }
+
+    /// <summary>
+    /// The application's outbox handlers, which run with their options, retries and parking. By default every message is
+    /// confirmed at once.
+    /// </summary>
+    /// <remarks>
+    /// Handlers run one at a time on the thread pool, and may await and call the group. Virtual time waits for each, until its
+    /// timeout has passed in real time.
+    /// </remarks>
+    public OutboxHandlers? Outbox
+    {
+        get => _outbox.Handlers;
+        init => _outbox.Handlers = value;
+    }
 
     /// <summary>The names of the servers.</summary>
     public IReadOnlyList<string> Servers => [.. _group.Servers.Select(static server => server.Id.Value)];
@@ -107,10 +127,10 @@ public sealed class RaftTestGroup
     }
 
     /// <summary>The virtual time elapsed since the group was created.</summary>
-    public TimeSpan Time => _world.Elapsed;
+    public TimeSpan Time => _world.TotalElapsed;
 
     /// <summary>The servers' wall clock. It starts at 2026-01-01 00:00 UTC, and advances with virtual time.</summary>
-    public DateTimeOffset UtcNow => SimulatedScheduler.Epoch + _world.Elapsed;
+    public DateTimeOffset UtcNow => SimulatedScheduler.Epoch + _world.TotalElapsed;
 
     /// <summary>Replicates a command and returns the state machine's result.</summary>
     /// <param name="command">Raw bytes, or an object of a type passed to the constructor.</param>
@@ -134,14 +154,14 @@ public sealed class RaftTestGroup
         TypedResults.Cast<TResult>(ReadFrom(server, (object)query), Outcome.NotDone);
 
     /// <summary>
-    /// Runs the group until its outbox is empty, and returns the messages of one type that it has delivered so far. No real
-    /// handler runs. The list is in the order of delivery, and may have repeats if a leader was lost.
+    /// Runs the group until each message is delivered, is parked, or waits behind a parked one. Returns the messages of one type
+    /// that were delivered so far, in that order. The list may have repeats if a leader was lost.
     /// </summary>
     /// <typeparam name="TMessage">The type of the messages, or one of their base types.</typeparam>
-    /// <exception cref="TimeoutException">The outbox did not empty within 60 seconds of virtual time.</exception>
+    /// <exception cref="TimeoutException">A message is still being retried after 60 seconds of virtual time.</exception>
     public IReadOnlyList<OutboxMessage<TMessage>> GetDelivered<TMessage>()
     {
-        RunUntil(() => _group.Leader is { } leader && RecordedOutbox.IsEmptyOn(leader), "the outbox was not delivered");
+        RunUntil(() => _group.Leader is { } leader && RecordedOutbox.IsSettledOn(leader), "the outbox was not delivered");
         return _outbox.OfType<TMessage>();
     }
 
@@ -175,12 +195,12 @@ public sealed class RaftTestGroup
     public void TakeSnapshot(string server) => Ask(() => Find(server), new TakeSnapshot());
 
     /// <summary>Kills a server, as <c>kill -9</c> does. Its disk keeps all acknowledged writes.</summary>
-    public void Kill(string server) => RunLocked(() => _group.Kill(Find(server)));
+    public void Kill(string server) => Disturb(() => _group.Kill(Find(server)));
 
     /// <summary>Starts a server that was killed, and runs the group until the server has recovered its state.</summary>
     public void Start(string server)
     {
-        RunLocked(() => _group.Start(Find(server)));
+        Disturb(() => _group.Start(Find(server)));
         RunUntil(() => Find(server).Observe() is { HasState: true }, $"{server} did not recover its state");
     }
 
@@ -194,10 +214,10 @@ public sealed class RaftTestGroup
     /// <summary>
     /// Isolates a server from the others with a network partition. If it is the leader, the others elect a new one.
     /// </summary>
-    public void Isolate(string server) => RunLocked(() => _group.Isolate(Find(server)));
+    public void Isolate(string server) => Disturb(() => _group.Isolate(Find(server)));
 
     /// <summary>Reconnects an isolated server to the others.</summary>
-    public void Reconnect(string server) => RunLocked(() => _group.Reconnect(Find(server)));
+    public void Reconnect(string server) => Disturb(() => _group.Reconnect(Find(server)));
 
     /// <summary>Runs the group until every running, connected server has applied every command.</summary>
     /// <exception cref="TimeoutException">The servers did not catch up within 60 seconds of virtual time.</exception>
@@ -225,7 +245,11 @@ public sealed class RaftTestGroup
     }
 
     /// <summary>Runs the group for the given amount of virtual time.</summary>
-    public void Advance(TimeSpan time) => RunLocked(() => _world.RunUntil(_world.Elapsed + time));
+    /// <remarks>
+    /// Idle time is skipped, so the cost depends on the number of timers that fire. Time in which a message is being retried, or
+    /// the group has no leader, is not idle.
+    /// </remarks>
+    public void Advance(TimeSpan time) => RunLocked(() => _idle.Advance(time));
 
     private object AskLeader(IRaftRequest request) => Ask(() => _group.Leader, request);
 
@@ -248,8 +272,8 @@ public sealed class RaftTestGroup
         var upgradedBy = Time + TimeSpan.FromSeconds(1);
         object? response = null;
         SimulatedServer? target = null;
-        RunLocked(() => _world.RunUntil(
-            _world.Elapsed + timeout,
+        RunLocked(() => _runner.RunFor(
+            timeout,
             () =>
             {
                 // Once the leader has had time to raise the group's version, only the test can end this refusal.
@@ -277,7 +301,7 @@ public sealed class RaftTestGroup
 
     private void RunUntil(Func<bool> condition, string timeoutMessage) => RunLocked(() =>
     {
-        _world.RunUntil(_world.Elapsed + CallTimeout, condition);
+        _runner.RunFor(CallTimeout, condition);
         if (!condition())
         {
             throw TimedOut(timeoutMessage);
@@ -288,23 +312,24 @@ public sealed class RaftTestGroup
         $"{description}, after {CallTimeout.TotalSeconds} s of virtual time: {_group.Describe()}. "
         + $"{string.Join(' ', _warnings.TakeLast(3))}".TrimEnd());
 
-    private void RunLocked(Action action)
+    private void Disturb(Action action) => RunLocked(() =>
     {
-        lock (_gate)
+        action();
+        _idle.OnDisturbed();
+    });
+
+    private void RunLocked(Action action) => _runner.RunLocked(() =>
+    {
+        action();
+        if (_violation is not null)
         {
-            // An async test may continue on another thread after each await.
-            _world.MoveToThisThread();
-            action();
-            if (_violation is not null)
-            {
-                throw new StateMachineCheckException(_violation, cause: null);
-            }
+            throw new StateMachineCheckException(_violation, cause: null);
         }
-    }
+    });
 
     private void Log(Incarnation? incarnation, LogEvent entry)
     {
-        if (entry.LogLevel() >= LogLevel.WarningLevel)
+        if (entry.LogLevel() >= LogLevel.WarningLevel && _idle is not { IsCatchingUp: true })
         {
             _warnings.Add($"{incarnation} logged: {entry.Message}");
         }

@@ -40,12 +40,13 @@ public sealed class RaftTestPartitionedGroup
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan SettleTimeout = TimeSpan.FromMinutes(5);
 
-    private readonly Lock _gate = new();
     private readonly SimulatedWorld _world;
     private readonly PartitionedState _state;
     private readonly Action<object, Action<object>> _send;
     private readonly HashSet<ServerId> _isolated = [];
-    private readonly RecordedOutbox _outbox = new();
+    private readonly TestRunner _runner;
+    private readonly IdleTime _idle;
+    private readonly RecordedOutbox _outbox;
     private readonly Dictionary<int, SerialExecution> _serialByPartition = [];
     private string _lastWarning = "none";
     private string? _violation;
@@ -67,6 +68,9 @@ public sealed class RaftTestPartitionedGroup
         ArgumentNullException.ThrowIfNull(factory);
         var declared = (factory() as TypedStateMachine)?.Validate().MessageTypes;
         _world = new SimulatedWorld(1, new Trace(false), types.Concat(declared ?? [])) { Logged = OnLogged };
+        _runner = new TestRunner(_world);
+        _outbox = new RecordedOutbox(_runner);
+        _idle = new IdleTime(_runner, FindSettledLeaders, TellLeaders);
         _ = new PartitionMachine(factory, RaftSerialization.CodecOf(_world.System));
         var settings = new PartitionSettings { SlotsPerMove = 256, RetireAfter = TimeSpan.FromSeconds(1) };
         var plan = new PartitionPlan(servers, partitions) { Settings = settings, Configure = Configure };
@@ -89,6 +93,13 @@ public sealed class RaftTestPartitionedGroup
         }
     }
 
+    /// <inheritdoc cref="RaftTestGroup.Outbox"/>
+    public OutboxHandlers? Outbox
+    {
+        get => _outbox.Handlers;
+        init => _outbox.Handlers = value;
+    }
+
     /// <summary>The names of the servers.</summary>
     public IReadOnlyList<string> Servers => [.. _state.Processes.Select(static process => process.Id.Value)];
 
@@ -96,7 +107,7 @@ public sealed class RaftTestPartitionedGroup
     public PartitionMap Map => _state.Map;
 
     /// <inheritdoc cref="RaftTestGroup.UtcNow"/>
-    public DateTimeOffset UtcNow => SimulatedScheduler.Epoch + _world.Elapsed;
+    public DateTimeOffset UtcNow => SimulatedScheduler.Epoch + _world.TotalElapsed;
 
     /// <summary>
     /// Replicates a command to the state machine of the slot that a key hashes to, as a client from
@@ -129,13 +140,13 @@ public sealed class RaftTestPartitionedGroup
     /// <inheritdoc cref="RaftTestGroup.GetDelivered"/>
     public IReadOnlyList<OutboxMessage<TMessage>> GetDelivered<TMessage>()
     {
-        Run(() => _world.RunUntil(_world.Elapsed + RequestTimeout, AreOutboxesEmpty));
-        return AreOutboxesEmpty()
+        Run(() => _runner.RunFor(RequestTimeout, AreOutboxesSettled));
+        return AreOutboxesSettled()
             ? _outbox.OfType<TMessage>()
             : throw new TimeoutException($"The outboxes were not delivered. The last warning was: {_lastWarning}");
 
-        bool AreOutboxesEmpty() =>
-            Map.Owners.Distinct().All(partition => _state.LeaderOf(partition) is { } leader && RecordedOutbox.IsEmptyOn(leader));
+        bool AreOutboxesSettled() => Map.Owners.Distinct()
+            .All(partition => _state.LeaderOf(partition) is { } leader && RecordedOutbox.IsSettledOn(leader));
     }
 
     /// <summary>
@@ -144,7 +155,7 @@ public sealed class RaftTestPartitionedGroup
     /// </summary>
     /// <param name="key">The key that selects the slot.</param>
     public IRaftGroup Client(string key) =>
-        new TestClient((request, timeout) => Send(key, request, timeout), () => _world.Elapsed);
+        new TestClient((request, timeout) => Send(key, request, timeout), () => _world.TotalElapsed);
 
     /// <summary>
     /// Moves half of a partition's key slots to a new partition, by transferring snapshots of their state machines.
@@ -162,19 +173,20 @@ public sealed class RaftTestPartitionedGroup
     public void Merge(int from, int into) => Reshape(new MergePartitions(from, into));
 
     /// <summary>Kills a server with all of its replicas, as <c>kill -9</c> does. Its disk keeps all fsynced writes.</summary>
-    public void Kill(string server) => Run(() => Find(server).Kill());
+    public void Kill(string server) => Disturb(() => Find(server).Kill());
 
     /// <summary>Starts a server that was killed.</summary>
-    public void Start(string server) => Run(() => Find(server).StartProcess());
+    public void Start(string server) => Disturb(() => Find(server).StartProcess());
 
     /// <summary>Isolates a server from the others with a network partition.</summary>
-    public void Isolate(string server) => Run(() => ForEachLink(server, _isolated.Add, _state.Cut));
+    public void Isolate(string server) => Disturb(() => ForEachLink(server, _isolated.Add, _state.Cut));
 
     /// <summary>Reconnects an isolated server to the others.</summary>
-    public void Reconnect(string server) => Run(() => ForEachLink(server, _isolated.Remove, _state.HealLink));
+    public void Reconnect(string server) => Disturb(() => ForEachLink(server, _isolated.Remove, _state.HealLink));
 
     /// <summary>Runs the group for the given amount of virtual time.</summary>
-    public void Advance(TimeSpan time) => Run(() => _world.RunUntil(_world.Elapsed + time));
+    /// <remarks>Idle time is skipped as in <see cref="RaftTestGroup.Advance"/>, while all servers are reachable.</remarks>
+    public void Advance(TimeSpan time) => Run(() => _idle.Advance(time));
 
     private static T Require<T>(object response) =>
         response is RaftFailure failure ? throw new RaftRequestException(failure) : (T)response;
@@ -188,7 +200,7 @@ public sealed class RaftTestPartitionedGroup
         Run(() =>
         {
             _send(request, received => response = received);
-            _world.RunUntil(_world.Elapsed + timeout + RequestTimeout, () => response is not null);
+            _runner.RunFor(timeout + RequestTimeout, () => response is not null);
         });
         return response ?? new DeadlineExceeded(Outcome.Unknown, 1, $"the last warning was: {_lastWarning}");
     }
@@ -210,7 +222,7 @@ public sealed class RaftTestPartitionedGroup
 
     private void Settle() => Run(() =>
     {
-        _world.RunUntil(_world.Elapsed + SettleTimeout, () => _state.IsSettled);
+        _runner.RunFor(SettleTimeout, () => _state.IsSettled);
         if (!_state.IsSettled)
         {
             throw new TimeoutException(
@@ -233,23 +245,38 @@ public sealed class RaftTestPartitionedGroup
     private SimulatedProcess Find(string server) => _state.Processes.Find(process => process.Id.Value == server)
         ?? throw new ArgumentException($"There is no server '{server}', only {string.Join(", ", Servers)}.", nameof(server));
 
-    private void Run(Action action)
+    // The planner times the replacement of a missing server by its monotonic clock.
+    private IEnumerable<SimulatedServer?> FindSettledLeaders() =>
+        _isolated.Count == 0 && _state.Processes.TrueForAll(static process => process.IsUp) && _state.IsSettled
+            ? Map.Partitions.Select(partition => _state.LeaderOf(partition.Id))
+            : [null];
+
+    private void TellLeaders(IRaftRequest request)
     {
-        lock (_gate)
+        foreach (var partition in Map.Partitions)
         {
-            // An async test may continue on another thread after each await.
-            _world.MoveToThisThread();
-            action();
-            if (_violation is not null)
-            {
-                throw new StateMachineCheckException(_violation, cause: null);
-            }
+            _state.NetworkOf(partition.Id).Tell(_state.LeaderOf(partition.Id)!.Incarnation!, request, ActorRefs.Nobody);
         }
     }
 
+    private void Disturb(Action action) => Run(() =>
+    {
+        action();
+        _idle.OnDisturbed();
+    });
+
+    private void Run(Action action) => _runner.RunLocked(() =>
+    {
+        action();
+        if (_violation is not null)
+        {
+            throw new StateMachineCheckException(_violation, cause: null);
+        }
+    });
+
     private void OnLogged(Incarnation? incarnation, LogEvent entry)
     {
-        if (entry.LogLevel() >= LogLevel.WarningLevel)
+        if (entry.LogLevel() >= LogLevel.WarningLevel && _idle is not { IsCatchingUp: true })
         {
             _lastWarning = $"{incarnation}: {entry.Message}";
         }

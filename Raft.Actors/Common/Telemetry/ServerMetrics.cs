@@ -71,6 +71,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>How long the oldest undelivered message has waited.</summary>
     public TimeSpan? OutboxAge => Effects?.AgeAt(Now);
 
+    /// <summary>The timestamp of the last applied entry minus its log time, in milliseconds.</summary>
+    public long LogTimeOffset { get; set; }
+
     /// <summary>Why this leader fails to fire a timed command; null if it does not.</summary>
     public string? TimerFailure { get; set; }
 

@@ -23,7 +23,7 @@ internal sealed class LeaderState
         StartedAt = state.Now;
         var log = state.Log;
         var lastTimestamp = log.LastIndex > log.BaseIndex ? log[log.LastIndex].Timestamp : 0;
-        _clock = new LogClock(wallClock, lastTimestamp, state.Now);
+        _clock = new LogClock(wallClock, lastTimestamp, state.Now + state.SkippedTime());
         Commitment = new Commitment(state.Configuration.Voters, log.LastIndex + 1, state.CommitIndex);
         Lease = new LeaderLease(state.Self, state.Now);
     }
@@ -63,7 +63,7 @@ internal sealed class LeaderState
         _state.Now - Lease.QuorumContact(_state.Configuration.Voters, _state.Now, countsProgress: true);
 
     /// <summary>The timestamp for an entry that is appended now.</summary>
-    public long Timestamp => _clock.Stamp(_state.Now);
+    public long Timestamp => _clock.Stamp(_state.Now + _state.SkippedTime());
 
     /// <summary>
     /// Starts the leader's periodic check of its quorum contact, journal and members, which runs at the heartbeat interval.

@@ -45,6 +45,9 @@ internal sealed class NodeState
     /// <summary>Reads the wall clock, which may be wrong. Nothing in the consensus depends on it.</summary>
     public Func<DateTimeOffset> WallClock { get; init; } = static () => DateTimeOffset.UnixEpoch;
 
+    /// <summary>Returns the idle time that a test has skipped, which <see cref="Now"/> does not include.</summary>
+    public Func<TimeSpan> SkippedTime { get; init; } = static () => TimeSpan.Zero;
+
     /// <summary>This server's id.</summary>
     public ServerId Self => Settings.ServerId;
 

@@ -59,6 +59,7 @@ internal sealed class EntryApplier(
             CompleteBatch(committed, lastIndex, ref nextReply);
             state.ScheduleCommit();
             replica.Metrics.RecordApplied(elapsed, commands);
+            replica.Metrics.LogTimeOffset = state.Sessions.Timestamp - state.Sessions.Time;
             timedCommands.Schedule();
         }
     }

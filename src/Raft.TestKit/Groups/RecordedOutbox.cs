@@ -5,20 +5,26 @@ using Raft.TestKit.Servers;
 
 namespace Raft.TestKit.Groups;
 
-/// <summary>Stands in for an application's outbox handlers: it confirms every message, and keeps it for the test.</summary>
-internal sealed class RecordedOutbox
+/// <summary>Passes messages to the application's outbox handlers, and keeps the delivered ones for the test.</summary>
+internal sealed class RecordedOutbox(TestRunner runner)
 {
+    private const string Group = "test";
+
     private readonly List<OutboxDelivery> _deliveries = [];
 
-    public OutboxTarget Target => new("test", (delivery, _) =>
-    {
-        _deliveries.Add(delivery);
-        return Task.CompletedTask;
-    });
+    /// <summary>The application's handlers; null to confirm every message.</summary>
+    public OutboxHandlers? Handlers { get; set; }
 
-    /// <summary>Returns whether a leader has applied its whole log, and has nothing left to deliver.</summary>
-    public static bool IsEmptyOn(SimulatedServer leader) => leader.Observe() is { } node && node.LastApplied == node.Log.LastIndex
-        && ITransactionRouter.Of(leader.StateMachine)?.Targets.Any(static one => one.Machine.Rows.Outbox.Count > 0) != true;
+    // The servers start before a test group's initializer has set the handlers.
+    public OutboxTarget Target =>
+        new(Group, DeliverAsync) { FindRoute = payload => Handlers?.ForGroup(Group).FindRoute(payload) };
+
+    /// <summary>Returns whether a leader has applied its whole log, and each message is parked or waits behind one.</summary>
+    public static bool IsSettledOn(SimulatedServer leader) =>
+        leader.Observe() is { } node && node.LastApplied == node.Log.LastIndex
+        && (ITransactionRouter.Of(leader.StateMachine)?.Targets ?? [])
+            .SelectMany(static target => target.Machine.Rows.Outbox.Heads)
+            .All(static message => message.Record.IsParked);
 
     /// <summary>Returns the deliveries of one type in their order, including repeats.</summary>
     public List<OutboxMessage<T>> OfType<T>()
@@ -33,6 +39,16 @@ internal sealed class RecordedOutbox
         }
 
         return messages;
+    }
+
+    private async Task DeliverAsync(OutboxDelivery delivery, CancellationToken cancellationToken)
+    {
+        if (Handlers is not null)
+        {
+            await runner.CallAsync(Handlers.ForGroup(Group), delivery, cancellationToken).ConfigureAwait(false);
+        }
+
+        _deliveries.Add(delivery);
     }
 
     private static object? TryDecode<T>(EncodedPayload payload)

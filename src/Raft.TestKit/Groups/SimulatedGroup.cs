@@ -23,7 +23,7 @@ internal sealed record GroupPlan
     /// <summary>Creates the change feed of a server that is starting, or returns null if the server has no feed.</summary>
     public Func<SimulatedServer, ChangeFeed?> NewFeed { get; init; } = static _ => null;
 
-    public OutboxTarget Outbox { get; init; } = new RecordedOutbox().Target;
+    public OutboxTarget Outbox { get; init; } = new("test", static (_, _) => Task.CompletedTask);
 
     public SnapshotSettings Snapshots { get; init; } = new();
 

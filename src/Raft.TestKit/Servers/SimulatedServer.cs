@@ -87,6 +87,7 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
                 Software = "simulated",
                 FixedBuild = environment.FixedBuild ?? "simulated",
                 ApplyClock = () => applyTime += SimulatedApplyTime,
+                SkippedTime = () => world.Skipped,
                 NewIdentity = () => new UInt128(identities.NextBits(), identities.NextBits()),
             }),
             incarnation.Name);

@@ -19,7 +19,8 @@ internal sealed class SimulatedScheduler(Config config, ILoggingAdapter log) : S
 
     public override TimeSpan HighResMonotonicClock => MonotonicClock;
 
-    protected override DateTimeOffset TimeNow => Epoch + MonotonicClock + (_world.Running?.ClockOffset ?? TimeSpan.Zero);
+    protected override DateTimeOffset TimeNow =>
+        Epoch + MonotonicClock + _world.Skipped + (_world.Running?.ClockOffset ?? TimeSpan.Zero);
 
     protected override void InternalScheduleTellOnce(
         TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>

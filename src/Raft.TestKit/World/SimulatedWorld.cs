@@ -83,6 +83,11 @@ internal sealed class SimulatedWorld
 
     public TimeSpan Elapsed => new(Now);
 
+    /// <summary>The idle time that was skipped. Wall clocks and log time include it, but monotonic clocks do not.</summary>
+    public TimeSpan Skipped { get; set; }
+
+    public TimeSpan TotalElapsed => Elapsed + Skipped;
+
     /// <summary>
     /// The maximum virtual time that one mailbox run takes. Larger values build up longer queues, and so explore more
     /// interleavings.
