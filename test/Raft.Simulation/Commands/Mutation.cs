@@ -128,7 +128,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "state.Sessions.Advance(entry);",
             "state.Sessions.Advance(entry with { Timestamp = replica.Clock.Now.ToUnixTimeMilliseconds() });"),
         new("entries timestamped by the wall clock", "Node/Leader/LeaderState.cs",
-            "_clock.Stamp(_state.Now)",
+            "_clock.Stamp(_state.Now + _state.SkippedTime())",
             "Akka.Actor.Internal.InternalCurrentActorCellKeeper.Current.System.Scheduler.Now.ToUnixTimeMilliseconds()"),
         new("a new leader's timestamps start from the wall clock alone", "Node/Leader/LeaderState.cs",
             "new LogClock(wallClock, lastTimestamp,", "new LogClock(wallClock, 0,"),

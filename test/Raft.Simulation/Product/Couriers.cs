@@ -157,7 +157,7 @@ internal sealed class Couriers(TypedService service)
     {
         Behavior.Throw or Behavior.ThrowLate or Behavior.Hang => new IOException("a simulated outage of the mail service"),
         Behavior.Refuse => new NotSupportedException("a simulated refusal of the address"),
-        Behavior.CancelItself => new TaskCanceledException("a simulated HTTP timeout", null, new CancellationToken(canceled: true)),
+        Behavior.CancelItself => new TaskCanceledException("a simulated timeout", null, new CancellationToken(canceled: true)),
         Behavior.AwaitCancellation => new OperationCanceledException(token),
         _ => null,
     };

@@ -100,7 +100,8 @@ internal sealed class DeliveryRules(TypedService service)
             return "a message overtook an earlier one with its ordering key";
         }
 
-        if (!attempt.IsNotice && _running.Count(one => one.Machine == attempt.Machine && !one.IsNotice) >= Couriers.MemoConcurrency)
+        if (!attempt.IsNotice
+            && _running.Count(one => one.Machine == attempt.Machine && !one.IsNotice) >= Couriers.MemoConcurrency)
         {
             return "a handler exceeded its concurrency";
         }

@@ -32,7 +32,7 @@ internal sealed class EffectRules(TypedService service)
         }
     }
 
-    /// <summary>Returns whether a timer may fire. A run that has failed is retried, even if the clocks have gone back since.</summary>
+    /// <summary>Returns whether a timer may fire. A failed run is retried, even if the clocks have gone back since.</summary>
     public bool HasTimeCome(long write, DateTimeOffset time, DateTimeOffset timestamp)
     {
         // The leader may have compared the clocks just before the last voter was added.

@@ -108,7 +108,8 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
 
         var call = _clients[0](key.Name).ApplyAsync(new ReplyToMemo(key.Name, write), TimeSpan.FromSeconds(2));
         await CountAsync(call);
-        if (call.Exception?.InnerException is RaftRequestException { Failure: OutboxFull full } && full.Bytes < 2 * _maxOutboxBytes)
+        if (call.Exception?.InnerException is RaftRequestException { Failure: OutboxFull full }
+            && full.Bytes < 2 * _maxOutboxBytes)
         {
             Cluster.Report($"a full outbox refused its own handler's command; {full.Bytes} bytes");
         }
