@@ -67,14 +67,15 @@ public sealed class TestGroupEffectTests
     {
         var group = new RaftTestGroup(servers, static () => new Diary());
         var due = group.Apply(new Remind(isWallClock));
+        var end = group.UtcNow + (2 * Month);
 
         group.Advance(2 * Month);
         group.Apply(new Note());
 
         var notes = group.Read(new GetNotes());
         Assert.InRange(notes[0], due, due + Tolerance);
-        Assert.Equal(group.UtcNow, notes[1], Tolerance);
-        Assert.Equal(due + Month, group.UtcNow, Tolerance);
+        Assert.Equal(end, notes[1], Tolerance);
+        Assert.InRange(group.UtcNow, end, end.AddSeconds(1));
     }
 
     [Fact]
@@ -117,13 +118,14 @@ public sealed class TestGroupEffectTests
         var group = new RaftTestPartitionedGroup(3, 2, static () => new Diary()) { Outbox = handlers };
         group.Apply("ann", new Post("ann"));
         var due = group.Apply("ann", new Remind(IsWallClock: true));
+        var end = group.UtcNow + (2 * Month);
 
         group.Advance(2 * Month);
         group.Apply("ann", new Note());
 
         var notes = group.Read("ann", new GetNotes());
         Assert.InRange(notes[0], due, due.AddSeconds(1));
-        Assert.Equal(group.UtcNow, notes[1], Tolerance);
+        Assert.Equal(end, notes[1], Tolerance);
         Assert.Equal(2, Assert.Single(group.GetDelivered<Letter>()).Attempt);
     }
 
@@ -139,16 +141,21 @@ public sealed class TestGroupEffectTests
 
     public sealed record GetNotes : IQuery<DateTimeOffset[]>;
 
-    private sealed class Diary : StateMachine<List<DateTimeOffset>>
+    public sealed class Pages
+    {
+        public Table<long, DateTimeOffset> Notes { get; } = new();
+    }
+
+    private sealed class Diary : StateMachine<Pages>
     {
         public Diary()
         {
             Command<Post>(static (post, context) => context.Send(new Letter(post.To), orderingKey: post.To));
-            Command<Note>((_, context) => State.Add(context.Timestamp));
+            Command<Note>((_, context) => State.Notes[context.TransactionNumber] = context.Timestamp);
             Command<Remind, DateTimeOffset>(Schedule);
             Command<RemindDaily>(
                 static (_, context) => context.ScheduleRecurring("daily", "0 3 * * *", "UTC", new Note(), MissedRuns.Skip));
-            Query<GetNotes, DateTimeOffset[]>(_ => [.. State]);
+            Query<GetNotes, DateTimeOffset[]>(_ => [.. State.Notes.Values]);
         }
 
         private static DateTimeOffset Schedule(Remind remind, CommandContext context)
