@@ -15,7 +15,7 @@ internal sealed record Attempt(
     public IStateMachine Machine { get; } = Replica.Server.StateMachine!;
 
     /// <summary>Changes with each slot move; null during one. A frozen slot's leader forgets its outcomes.</summary>
-    public long? Placement { get; } = Replica.Group.Service.State.Map is { Move: null } map ? map.LastId : null;
+    public long? Placement { get; } = Replica.Group.Service.State.Map is { Move: null } map ? map.Generation : null;
 
     /// <summary>The node's term; 0 if the state machine was blocked or paused so recently that it may not know it.</summary>
     public long Term { get; } = IsCatchingUp(Replica) ? 0 : Replica.Node?.Term ?? 0;
