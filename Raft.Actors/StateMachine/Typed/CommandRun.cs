@@ -2,92 +2,10 @@ using System.Diagnostics;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 
 namespace Raft.Actors.StateMachine.Typed;
-
-/// <summary>All that a transaction depends on, besides its handler.</summary>
-/// <param name="Id">The ID that the transaction gets.</param>
-/// <param name="Command">The application's command, or the bytes of one of the library's.</param>
-/// <param name="Rows">The applied rows, with the writes of the earlier transactions that are not applied yet.</param>
-/// <param name="Timestamp">See <see cref="CommandContext.Timestamp"/>; in milliseconds since the Unix epoch.</param>
-/// <param name="LogTime">See <see cref="CommandContext.LogTime"/>; in milliseconds.</param>
-/// <param name="Level">How rows are stored.</param>
-/// <param name="Codec">Decodes the command, and encodes the result.</param>
-/// <param name="MaxBytes">The size limit of the writes and the result.</param>
-internal readonly record struct TransactionInput(
-    TransactionId Id, EncodedPayload Command, IRowReader Rows, long Timestamp, long LogTime, SchemaLevel Level,
-    PayloadCodec Codec, int MaxBytes)
-{
-    /// <summary>A copy of the command that nothing else refers to; null if it must be decoded.</summary>
-    public object? Decoded { get; init; }
-
-    /// <summary>Times the steps of a backfill; null if only their size limits them.</summary>
-    public ITimeProvider? Clock { get; init; }
-
-    /// <summary>The memory of the group's rows, and its limit; null if there is none.</summary>
-    public QuotaLevel? Quota { get; init; }
-
-    /// <summary>The timestamp of the log, which never goes back, and therefore starts epochs.</summary>
-    public long LogTimestamp { get; init; } = Timestamp;
-
-    /// <summary>The wall time that a majority's clocks have reached; null if that is not known.</summary>
-    public long? ReachedTime { get; init; } = Timestamp;
-
-    /// <summary>The group's name and its handlers; null if no message is ever delivered.</summary>
-    public OutboxTarget? Outbox { get; init; }
-
-    /// <summary>The types of message that have reached the outbox's limit.</summary>
-    public ImmutableDictionary<string, OutboxFull>? FullTypes { get; init; }
-
-    /// <summary>The size up to which this command may send such messages nevertheless.</summary>
-    public long MaxOutboxBytes { get; init; }
-
-    /// <summary>The number of failures after which a timer is parked.</summary>
-    public int MaxTimerAttempts { get; init; } = int.MaxValue;
-
-    /// <summary>The request's W3C <c>traceparent</c>; null if it is not traced.</summary>
-    public string? TraceParent { get; init; }
-}
-
-/// <summary>The outcome of a <see cref="CommandRun"/>.</summary>
-/// <param name="Name">The command's type.</param>
-/// <param name="Writes">The rows and tombstones, in the order of their keys.</param>
-/// <param name="Result">The result for the client.</param>
-internal sealed record Evaluation(string Name, StoredRow[] Writes, EncodedPayload Result)
-{
-    public static readonly EncodedPayload NoResult = new(PayloadFormat.Null, ReadOnlyMemory<byte>.Empty);
-
-    /// <summary>Why the handler's work was discarded; null if it succeeded.</summary>
-    public Exception? Exception { get; init; }
-
-    /// <summary>The failure to log, and to return in place of the result.</summary>
-    public CommandFailed? Failure { get; init; }
-
-    /// <summary>The failure to return without a log entry.</summary>
-    public RaftFailure? Refusal { get; init; }
-
-    /// <summary>The change of the rows' memory, in bytes.</summary>
-    public long Growth { get; init; }
-
-    public bool IsBackfill { get; init; }
-
-    /// <inheritdoc cref="TransactionRecord.Timestamp"/>
-    public long Timestamp { get; init; }
-
-    /// <summary>The timer whose command has failed, as it is now; null for any other outcome.</summary>
-    public PendingTimer? FailedTimer { get; init; }
-
-    public TransactionRecord ToRecord(TransactionId id, TransactionId predecessor) =>
-        new(id, predecessor, Name, Array.ConvertAll(Writes, static row => row.ToWrite()), Result)
-        {
-            Failure = Failure,
-            IsBackfill = IsBackfill,
-            Timestamp = Timestamp,
-        };
-}
 
 /// <summary>Runs one command as a transaction. It changes nothing, so it may be abandoned at any point.</summary>
 internal sealed class CommandRun
@@ -144,6 +62,17 @@ internal sealed class CommandRun
         return evaluation;
     }
 
+    /// <summary>
+    /// Returns the outcome for a handler that has hung, or is not run. If it still runs, it can no longer use the state.
+    /// </summary>
+    public Evaluation Abandon(TimeoutException cause, bool hasHung)
+    {
+        _transaction.End();
+        return Fail(cause, hasHung);
+    }
+
+    private static string Truncate(string? text, int length) => text?.Length > length ? $"{text[..(length - 1)]}…" : text ?? "";
+
     private Evaluation Run()
     {
         Evaluation evaluation;
@@ -175,17 +104,6 @@ internal sealed class CommandRun
 
         return _isBookkeeping ? evaluation : ApplyLimits(evaluation);
     }
-
-    /// <summary>
-    /// Returns the outcome for a handler that has hung, or is not run. If it still runs, it can no longer use the state.
-    /// </summary>
-    public Evaluation Abandon(TimeoutException cause, bool hasHung)
-    {
-        _transaction.End();
-        return Fail(cause, hasHung);
-    }
-
-    private static string Truncate(string? text, int length) => text?.Length > length ? $"{text[..(length - 1)]}…" : text ?? "";
 
     private string FindName()
     {
