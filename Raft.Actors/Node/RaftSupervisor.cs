@@ -314,7 +314,8 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     }
 
     // A leader with an outbox finishes its deliveries before it stops, and serves until then. It refuses later requests itself.
-    private bool IsRefusing => _isStopping && (_node is null || _environment.Metrics is not { IsLeader: true, Effects: not null });
+    private bool IsRefusing =>
+        _isStopping && (_node is null || _environment.Metrics is not { IsLeader: true, Effects: not null });
 
     private RaftFailure NotDoneFailure() => _isStopping
         ? new ShuttingDown(Outcome.NotDone)

@@ -45,7 +45,9 @@ internal enum EffectAction : byte
 /// <param name="Action">What to do.</param>
 internal sealed record EffectChange(ReadOnlyMemory<byte> Key, EffectAction Action)
 {
-    /// <summary>The number of the transaction that scheduled the timer, so that a later one with its name is left alone.</summary>
+    /// <summary>
+    /// The number of the transaction that scheduled the timer, so that a later one with its name is left alone.
+    /// </summary>
     public long TimerNumber { get; init; }
 
     /// <summary>The new record, for <see cref="EffectAction.Record"/>.</summary>

@@ -24,6 +24,7 @@ internal static class EarlyCompilation
     [
         "Raft.Actors.Node.Elections", "Raft.Actors.Node.Leader", "Raft.Actors.Replication",
         "Raft.Actors.StateMachine.Evaluating", "Raft.Actors.StateMachine.Typed", "Raft.Actors.StateMachine.Tables",
+        "Raft.Actors.StateMachine.Delivery",
     ];
 
     private static readonly string[] OtherNamespaces =

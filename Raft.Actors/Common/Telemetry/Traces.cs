@@ -22,7 +22,8 @@ internal static class Traces
     /// <summary>Starts the span of a step that a traced command has caused; null if it was not traced.</summary>
     /// <param name="name">The span's name.</param>
     /// <param name="cause">The command's <c>traceparent</c>.</param>
-    /// <param name="isLinked">Whether the span begins a trace that links to the command's, which might never end otherwise.</param>
+    /// <param name="isLinked">Whether the span begins a trace that links to the command's, which might never end
+    /// otherwise.</param>
     public static Activity? Continue(string name, string? cause, bool isLinked = false)
     {
         if (cause is null || !ActivityContext.TryParse(cause, traceState: null, isRemote: true, out var context))

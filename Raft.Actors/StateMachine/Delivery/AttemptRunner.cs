@@ -59,7 +59,9 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes)
             CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
-    /// <summary>Cancels an attempt. Its key still waits for it, because a handler that ignores its token may yet succeed.</summary>
+    /// <summary>
+    /// Cancels an attempt. Its key still waits for it, because a handler that ignores its token may yet succeed.
+    /// </summary>
     public void OnTimedOut(Candidate candidate)
     {
         candidate.HasTimedOut = true;

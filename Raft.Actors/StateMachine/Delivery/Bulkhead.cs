@@ -66,7 +66,9 @@ internal sealed class Bulkhead(OutboxSettings policy)
 
     public void Remove(Candidate candidate) => this[candidate.Queue].Waiting.Remove(candidate);
 
-    /// <summary>Returns the candidate to start now, which counts as running until it is released; null if there is none.</summary>
+    /// <summary>
+    /// Returns the candidate to start now, which counts as running until it is released; null if there is none.
+    /// </summary>
     public Candidate? TakeNext(bool isSuspect)
     {
         if (Running >= policy.MaxConcurrency || Unconfirmed >= MaxUnconfirmed || Fatal >= AttemptRecord.MaxFatalPerHandler)

@@ -42,7 +42,9 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
         Add(candidate, EffectAction.Record);
     }
 
-    /// <summary>Forgets the outcomes that are applied or obsolete, and returns the candidates of the records among them.</summary>
+    /// <summary>
+    /// Forgets the outcomes that are applied or obsolete, and returns the candidates of the records among them.
+    /// </summary>
     public List<Candidate> TakeSettled()
     {
         var settled = new List<Candidate>();

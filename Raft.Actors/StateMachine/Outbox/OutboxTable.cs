@@ -60,7 +60,9 @@ internal sealed class OutboxTable
 
     public IReadOnlyDictionary<string, (int Count, long Bytes)> UsageByType => _byType;
 
-    /// <summary>Receives the ordering key of each change, so that the leader need not scan the keys; null on a follower.</summary>
+    /// <summary>
+    /// Receives the ordering key of each change, so that the leader need not scan the keys; null on a follower.
+    /// </summary>
     public Action<string>? OnChanged { get; set; }
 
     public QueuedMessage? Find(OutboxId id) => _byId.GetValueOrDefault(id with { Slot = 0 })?.Value;

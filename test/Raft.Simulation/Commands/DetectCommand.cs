@@ -66,7 +66,9 @@ internal static class DetectCommand
     /// <summary>Lists the cheapest first. The scenarios cover situations that random seeds rarely produce.</summary>
     private static IEnumerable<string> ListDetectors(Mutation mutation, DetectRequest request)
     {
-        var seeds = RunCommand.SelectSeeds(1, new SimulationOptions(), mutation.Needs)
+        // A cluster with several services costs several times as much, and gives a bug in one of them no more chances.
+        var needs = mutation.Kind == SimulationKind.Product ? $"single,{mutation.Needs}" : null;
+        var seeds = RunCommand.SelectSeeds(1, new SimulationOptions(), needs)
             .Take((int)request.Seeds)
             .Select(static seed => seed.ToString(CultureInfo.InvariantCulture));
         var scenarios = Directory.GetFiles(ScenariosCommand.Directory, "*.scenario")
