@@ -52,13 +52,13 @@ internal static class HealthRules
             return null;
         }
 
+        var paused = effects.Paused;
         string?[] problems =
         [
             effects.IsCopy ? "the data was restored from another group, which may still send the same messages" : null,
-            FindPause("timers are", "timer", "raft.timers", effects.Paused.HasFlag(EffectKinds.Timers), settings.Timers.Paused)
+            FindPause("timers are", "timer", "raft.timers", paused.HasFlag(EffectKinds.Timers), settings.Timers.Paused)
                 ?? FindFailedTimers(effects),
-            FindPause("the outbox is", "outbox", "raft.outbox", effects.Paused.HasFlag(EffectKinds.Outbox),
-            settings.Outbox.Paused)
+            FindPause("the outbox is", "outbox", "raft.outbox", paused.HasFlag(EffectKinds.Outbox), settings.Outbox.Paused)
                 ?? FindOutboxProblem(effects, age, settings.Outbox),
         ];
         return problems.Any(static problem => problem is not null) ? string.Join("; ", problems.OfType<string>()) : null;

@@ -39,6 +39,8 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
     private bool CanEvaluate => _queue.Count > 0 && _drainIndex is null && !_mustDrain
         && _pending.Bytes < replica.Settings.Admission.MaxBytesInFlight;
 
+    private WallTime WallTime => replica.GroupClock.Read(_clock, replica.Settings.MaxClockSkew);
+
     private TransactionId CurrentId => new(_round!.Term, _lastCounter);
 
     public void OnProposals(EvaluateProposals request)
@@ -83,6 +85,14 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
     {
         if (_round is null || _isScheduled)
         {
+            return;
+        }
+
+        // After quiescence, only new heartbeats show whether this clock is wrong, or all of them were corrected meanwhile.
+        if (CanEvaluate && WallTime is { IsCorrected: true, IsConfirmed: false })
+        {
+            _isScheduled = true;
+            replica.Timers.StartSingleTimer(ReplicaTick.Evaluate, ReplicaTick.Evaluate, replica.Settings.HeartbeatInterval);
             return;
         }
 
@@ -246,7 +256,7 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
         var rows = _pending.GetRows(target);
 
         // An earlier leader's clock may have been slightly ahead, and time should not go back for that.
-        var wall = replica.GroupClock.Read(_clock, settings.MaxClockSkew);
+        var wall = WallTime;
         var now = timestamp - wall.Now <= settings.MaxClockSkew.TotalMilliseconds ? Math.Max(timestamp, wall.Now) : wall.Now;
         return new(CurrentId, proposal.Data, rows, now, logTime + target.TimeOffset, state.Level, replica.Codec, maxBytes)
         {

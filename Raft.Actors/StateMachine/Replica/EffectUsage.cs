@@ -10,7 +10,7 @@ internal sealed class EffectUsage(ReplicaContext replica)
     private (OutboxId? Id, TimeSpan Since) _oldest;
 
     /// <summary>The messages of each type that has reached <c>raft.outbox.max-bytes</c>.</summary>
-    public ImmutableDictionary<string, OutboxFull> FullTypes { get; private set; } = ImmutableDictionary<string, OutboxFull>.Empty;
+    public ImmutableDictionary<string, OutboxFull> FullTypes { get; private set; } = [];
 
     public EffectStatus Measure(IEnumerable<TransactionTarget> targets)
     {

@@ -3,7 +3,9 @@ using Raft.Actors.StateMachine.Rows;
 
 namespace Raft.Actors.StateMachine.Typed;
 
-/// <summary>The row that decides whether a state's timers fire and its messages leave. Its absence reads as the default.</summary>
+/// <summary>
+/// The row that decides whether a state's timers fire and its messages leave. Its absence reads as the default.
+/// </summary>
 /// <param name="Origin">Identifies the group, or its slot, that owns the state; null before its first command.</param>
 /// <param name="Paused">What waits for an operator to resume it.</param>
 /// <param name="IsCopy">Whether that pause began with the restore of another group's backup.</param>

@@ -18,7 +18,11 @@ internal sealed record ClockBounds(double ReachedByOthers, double ReachedWithSel
 /// <param name="Now">This server's time, unless a majority contradicts it; then the majority's.</param>
 /// <param name="Reached">The time that a majority of the voters' clocks has reached, and at most <paramref name="Now"/>.</param>
 /// <param name="IsConfirmed">Whether that is known from recent heartbeats. Otherwise it is an estimate.</param>
-internal readonly record struct WallTime(long Now, long Reached, bool IsConfirmed);
+internal readonly record struct WallTime(long Now, long Reached, bool IsConfirmed)
+{
+    /// <summary>Whether <see cref="Now"/> is the majority's time instead of this server's.</summary>
+    public bool IsCorrected { get; init; }
+}
 
 /// <summary>
 /// The wall clock of a group. Unlike the log's timestamps, it has no memory, so a wrong clock does no harm once it is corrected.
@@ -44,6 +48,6 @@ internal sealed class GroupClock
         var reached = (long)Math.Clamp(own, elapsed + bounds.ReachedByOthers, elapsed + bounds.ReachedWithSelf);
         var error = Math.Max(reached - own, own - (elapsed + bounds.NotPassedByOthers));
         var now = error > maxSkew.TotalMilliseconds ? reached : own;
-        return new WallTime(now, Math.Min(reached, now), monotonic <= bounds.ValidUntil);
+        return new WallTime(now, Math.Min(reached, now), monotonic <= bounds.ValidUntil) { IsCorrected = now != own };
     }
 }

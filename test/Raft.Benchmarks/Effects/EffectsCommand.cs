@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Raft.Benchmarks.Compare;
 using Raft.Benchmarks.Processes;
 using Raft.Hosting;

@@ -1,3 +1,5 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Typed;
 using Raft.Settings;
 using Raft.Tests.Actors.StateMachine.Typed;
 using Raft.Tests.Infrastructure;
@@ -57,7 +59,8 @@ public sealed class OutboxRelayTests
         for (var round = 0; round < 5; round++)
         {
             office.Group.Advance(seconds: 1.1);
-            office.Attempts.FindAll(static one => one.Token.IsCancellationRequested).ForEach(static one => one.End.TrySetCanceled());
+            office.Attempts.FindAll(
+                static one => one.Token.IsCancellationRequested).ForEach(static one => one.End.TrySetCanceled());
         }
 
         office.Post("second", "ann");
@@ -101,6 +104,23 @@ public sealed class OutboxRelayTests
         Assert.Equal(["beside", "bad", "behind"], office.Delivered);
         Assert.Null(office.Problem);
         Assert.Empty(office.Group.RowsOf(Raft.Actors.StateMachine.Rows.RowKind.Attempts));
+    }
+
+    [Fact]
+    public void Late_record_of_a_former_leader_does_not_release_a_parked_message()
+    {
+        var office = new PostOffice(1, new() { MaxAttempts = 1 }) { OnAttempt = static attempt => attempt.Fail() };
+        office.Post("bad");
+        office.Group.Advance(seconds: 1);
+        var late = new EffectChange(EffectRows.MessageKey(office.Rows.Outbox.OldestParked!.Id), EffectAction.Record)
+        {
+            Record = AttemptRecord.None with { Version = 9 },
+        };
+
+        office.Group.Ask(new Apply(EffectChangeFormat.WriteChanges([late])));
+        office.Group.Advance(seconds: 1);
+
+        Assert.Single(office.Attempts);
     }
 
     [Fact]

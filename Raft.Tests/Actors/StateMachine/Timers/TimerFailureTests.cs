@@ -19,7 +19,8 @@ public sealed class TimerFailureTests
         Assert.Equal(3, runs);
         Assert.Contains("1 are parked, such as 'invoice/7' (System.IO.IOException: bug)", office.Problem);
         Assert.Contains(
-            office.Group.Log, static entry => $"{entry.Message}".Contains("parked the timer 'invoice/7'", StringComparison.Ordinal));
+ 
+                      office.Group.Log, static entry => $"{entry.Message}".Contains("parked the timer 'invoice/7'", StringComparison.Ordinal));
 
         office.RetryTimer("invoice/7");
 

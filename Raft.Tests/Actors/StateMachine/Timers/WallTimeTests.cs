@@ -4,7 +4,9 @@ using Raft.Tests.Actors.StateMachine.Typed;
 
 namespace Raft.Tests.Actors.StateMachine.Timers;
 
-/// <summary>Tests timers under wrong and corrected clocks, and recurring ones. The clocks start at 2026-01-01 00:00 UTC.</summary>
+/// <summary>
+/// Tests timers under wrong and corrected clocks, and recurring ones. The clocks start at 2026-01-01 00:00 UTC.
+/// </summary>
 public sealed class WallTimeTests
 {
     private static readonly DateTimeOffset Start = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
