@@ -84,7 +84,7 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         _isFixed = true;
         await RunAsync("outbox pause");
         await ApplyAsync(1023, new Mail("dan", 1), new Put(0, "fixed"));
-        Assert.StartsWith("retried 2 ", await RunAsync("outbox retry --parked"), Ordinal);
+        Assert.StartsWith("requeued 2 ", await RunAsync("outbox retry --parked"), Ordinal);
         Assert.True((bool)(await ListAsync("outbox list"))["isPaused"]!);
         Assert.Empty(_delivered);
         await RunAsync("outbox resume");
@@ -94,7 +94,7 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         var due = (DateTimeOffset)(await ListAsync("timer list --prefix lat"))["next"]![0]!["dueAt"]!;
         Assert.InRange((due - TimeProvider.System.GetUtcNow()).TotalDays, 8.9, 9.1);
         await ApplyAsync(3, new Put(0, "fixed"));
-        Assert.StartsWith("retried 1 ", await RunAsync("timer retry --all"), Ordinal);
+        Assert.StartsWith("requeued 1 ", await RunAsync("timer retry --all"), Ordinal);
         if (isPartitioned)
         {
             await RefuseAsync("timer drop later", "--slot 3 or --slot 900");

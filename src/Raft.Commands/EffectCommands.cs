@@ -84,7 +84,7 @@ internal sealed class EffectCommands
         var isDryRun = isDrop && ids.Length == 0 && !parsed.GetValue(_yes);
         var path = $"{_path}/{(isDrop ? "drop" : "retry")}{DataOptions.ToQuery(parsed, [.. _filters, _all])}"
             + DataOptions.LargestPage + DataOptions.Parameter("dry-run", isDryRun);
-        var verb = isDrop ? "dropped" : "retried";
+        var verb = isDrop ? "dropped" : "requeued";
         var matched = 0;
         var changed = 0;
         try
@@ -111,6 +111,11 @@ internal sealed class EffectCommands
         if (isDryRun)
         {
             await parsed.Error().WriteLineAsync("nothing was changed; add --yes to proceed");
+        }
+
+        if (!isDrop && changed > 0)
+        {
+            await parsed.Error().WriteLineAsync("they are being tried again; the list shows those that still fail");
         }
 
         return isDryRun ? ExitCode.Failure : ExitCode.Success;

@@ -100,8 +100,8 @@ internal sealed class TableCommands(ServerOptions options)
             }
         }
 
-        await parsed.Error().WriteLineAsync($"found no {items}");
-        var isMissing = key is not null && endpoint == "rows" && parsed.GetValue(_data.Cursor) is null;
+        await parsed.Error().WriteLineAsync($"found no {items}{(key is null ? null : $" for the key '{key}'")}");
+        var isMissing = key is not null && parsed.GetValue(_data.Cursor) is null;
         return isMissing ? ExitCode.Failure : ExitCode.Success;
     }
 

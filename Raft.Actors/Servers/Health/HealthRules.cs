@@ -105,8 +105,8 @@ internal static class HealthRules
             + "raft.outbox.max-bytes";
         if (effects.ParkedMessage is { } parked)
         {
-            return $"{usage}. {effects.ParkedMessages} are parked, such as {parked.Name} ({parked.LastError}). Fix the cause, "
-                + "and run 'raftctl outbox retry --parked'";
+            return $"{effects.ParkedMessages} messages are parked, such as {parked.Name} ({parked.LastError}). Fix the cause, "
+                + $"and run 'raftctl outbox retry --parked'. In all, {usage}";
         }
 
         if (!(age >= settings.StuckAfter || effects.FullestBytes >= settings.MaxBytes / 4 * 3))

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 
 namespace Raft.Actors.StateMachine.Inspection;
@@ -56,7 +57,28 @@ internal sealed record LogReach(string Group, long Index, DateTimeOffset? Since,
 internal sealed record RowView(string Table, int? Slot, string Key, int Version, RawJson Value);
 
 /// <summary>An applied write of a row. A removal has no value.</summary>
-internal sealed record ChangeView(long Index, int? Slot, DateTimeOffset At, string Command, bool Removed, RawJson? Value);
+internal sealed record ChangeView(long Index, int? Slot, DateTimeOffset At, string Command, bool Removed, RawJson? Value)
+{
+    /// <summary>The members that differ from the row's previous value; null if that is not known.</summary>
+    public List<string>? Changed { get; init; }
+
+    public ChangeView CompareWith(ChangeView? previous)
+    {
+        if (Parse(Value) is not JsonObject after || Parse(previous?.Value) is not JsonObject before)
+        {
+            return this;
+        }
+
+        var changed = after.Concat(before).Select(static member => member.Key).Distinct()
+            .Where(name => !JsonNode.DeepEquals(before[name], after[name]))
+            .Select(name => $"{name}: {Preview(before[name])} -> {Preview(after[name])}");
+        return this with { Changed = [.. changed] };
+
+        static JsonNode? Parse(RawJson? json) => JsonNode.Parse(json?.Text ?? "null");
+
+        static string Preview(JsonNode? member) => (member?.ToJsonString() ?? "null") is { Length: <= 60 } text ? text : "...";
+    }
+}
 
 /// <summary>A pending timer, whose ID is its name, or an undelivered message.</summary>
 internal sealed record EffectView(string Id, int? Slot, string Type, string State, int Attempts, string? LastError)

@@ -44,7 +44,7 @@ internal sealed class HistoryScan(LogView log, ChainPosition start, TracedRow[] 
         {
             if (head == TransactionId.OfEntry(entry.Index))
             {
-                return End(entry, "there the group began, was restored or recovered, or slots moved");
+                return End(entry, "it is complete since the group's start, or its last restore, recovery or slot move");
             }
 
             if (entry.Kind != EntryKind.Transaction || TransactionFormat.Decode(entry.Data) is not { } transaction

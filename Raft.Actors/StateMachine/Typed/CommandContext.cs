@@ -185,8 +185,8 @@ public sealed class CommandContext
     {
         if (timer.Recurrence?.FindSuccessor(timer.ScheduledAt, _input.ReachedTime ?? timer.ScheduledAt) is { } next)
         {
-            Write(
-                timer with { Id = TakeTimerId(), Due = next, IsWallClock = true, ScheduledAt = next, Record = AttemptRecord.None });
+            var successor = timer with { Id = TakeTimerId(), Record = AttemptRecord.None };
+            Write(successor with { Due = next, IsWallClock = true, ScheduledAt = next });
         }
     }
 

@@ -45,7 +45,9 @@ internal static class TableEndpoints
         }
 
         var page = await ReadAsync<ChangeView>(request, query);
-        return new { Changes = page.Items, Reach = page.Reach.Distinct(), Cursor = DataRequest.Format(page.Next) };
+        var changes = page.Items.Select((change, position) =>
+            change.CompareWith(page.Items.Skip(position + 1).FirstOrDefault(older => older.Slot == change.Slot)));
+        return new { Changes = changes, Reach = page.Reach.Distinct(), Cursor = DataRequest.Format(page.Next) };
     }
 
     private static async Task<DataPage<T>> ReadAsync<T>(DataRequest request, DataQuery query)

@@ -21,17 +21,20 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
     [Fact]
     public void Timers_fire_in_due_time_order_and_never_early()
     {
-        var start = _scheduler.MonotonicClock;
-        Schedule("third", 60);
-        Schedule("first", 20);
-        Schedule("second", 40);
-        Schedule("second too", 40);
+        // This thread may be paused between two calls, so each due time is known only to lie within an interval.
+        var due = new Dictionary<string, (TimeSpan Earliest, TimeSpan Latest)>();
+        foreach (var (name, milliseconds) in new[] { ("third", 60), ("first", 20), ("second", 40), ("second too", 40) })
+        {
+            var earliest = _scheduler.MonotonicClock + TimeSpan.FromMilliseconds(milliseconds);
+            Schedule(name, milliseconds);
+            due[name] = (earliest, _scheduler.MonotonicClock + TimeSpan.FromMilliseconds(milliseconds));
+        }
 
-        Assert.Equal("first", Next());
-        Assert.Equal("second", Next());
-        Assert.Equal("second too", Next());
-        Assert.Equal("third", Next());
-        Assert.True(_scheduler.MonotonicClock - start >= TimeSpan.FromMilliseconds(60));
+        var fired = due.Select(_ => (Name: Next(), At: _scheduler.MonotonicClock)).ToList();
+
+        Assert.All(fired, timer => Assert.True(timer.At >= due[timer.Name].Earliest));
+        Assert.All(fired.Zip(fired.Skip(1)), pair => Assert.True(due[pair.First.Name].Earliest <= due[pair.Second.Name].Latest));
+        Assert.Equal(["first", "second", "second too"], fired.Select(static timer => timer.Name).Except(["third"]));
     }
 
     [Fact]

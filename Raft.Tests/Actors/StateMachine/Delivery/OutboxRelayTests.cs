@@ -96,7 +96,7 @@ public sealed class OutboxRelayTests
         office.Restart();
         office.Group.Advance(seconds: 10);
         Assert.Equal(["bad", "beside", "bad", "bad"], office.Tried);
-        Assert.Contains($"1 are parked, such as {office.Attempts[0].Id} (IOException: no such address)", office.Problem);
+        Assert.Contains($"parked, such as {office.Attempts[0].Id} (IOException: no such address)", office.Problem);
 
         office.OnAttempt = static attempt => attempt.Succeed();
         office.ChangeOldest(EffectAction.Retry);

@@ -13,6 +13,16 @@ public sealed class HistoryScanTests
     private static readonly byte[] Key = [.. RowKeys.Root];
 
     [Fact]
+    public void Change_names_the_members_that_differ_from_the_previous_value()
+    {
+        var before = new ChangeView(1, null, default, "Order", false, new("""{"Total":5,"Status":0,"Note":"a"}"""));
+        var after = before with { Value = new("""{"Total":5,"Status":1}""") };
+
+        Assert.Equal(["Status: 0 -> 1", "Note: \"a\" -> null"], after.CompareWith(before).Changed!);
+        Assert.Null(before.CompareWith(null).Changed);
+    }
+
+    [Fact]
     public void History_omits_rejected_and_unapplied_transactions_and_ends_at_a_restore()
     {
         // Entry 2 is a restore. A session has rejected 4, and thereby 5, and later 7. Entry 8 is not applied yet.

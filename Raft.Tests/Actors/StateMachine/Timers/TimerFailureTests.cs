@@ -18,9 +18,7 @@ public sealed class TimerFailureTests
         office.Group.Advance(seconds: 30);
         Assert.Equal(3, runs);
         Assert.Contains("1 are parked, such as 'invoice/7' (System.IO.IOException: bug)", office.Problem);
-        Assert.Contains(
- 
-                      office.Group.Log, static entry => $"{entry.Message}".Contains("parked the timer 'invoice/7'", StringComparison.Ordinal));
+        Assert.Contains("parked the timer 'invoice/7'", string.Join('\n', office.Group.Log.Select(static one => one.Message)));
 
         office.RetryTimer("invoice/7");
 

@@ -4,7 +4,7 @@
 // Rows are whatever the application's users have typed, so they are set as text, never as HTML.
 const { group: _, view = 'tables', table, cursor, ...filters } = Object.fromEntries(new URLSearchParams(location.search));
 const pageSize = 25;
-const previewLength = 160;
+const previewLength = 400;
 let group;
 
 const query = parameters => `?${new URLSearchParams(Object.entries(parameters).filter(([, value]) => value != null))}`;
@@ -48,7 +48,7 @@ async function readPage(path, member, unwrap = body => body) {
 }
 
 function json(value) {
-  const text = JSON.stringify(value);
+  const text = JSON.stringify(value, null, 1).replace(/\n */g, ' ');
   if (text.length <= previewLength) return element('code', text);
   const preview = container('summary', element('code', `${text.slice(0, previewLength)}…`));
   return container('details', preview, element('pre', JSON.stringify(value, null, 2)));
@@ -102,7 +102,7 @@ async function showHistory() {
   showItems(`History of ${table} ${filters.key ?? ''}`, items, {
     When: change => [date(change.at), element('small', `entry ${change.index}`)],
     Slot: change => change.slot,
-    Command: change => change.command,
+    Command: change => [change.command, ...(change.changed ?? []).map(text => element('small', text))],
     Value: change => change.removed ? 'removed' : json(change.value),
   });
   find('note').textContent = reach.map(log => `The history of ${log.group} reaches back to entry ${log.index}`
@@ -110,7 +110,7 @@ async function showHistory() {
 }
 
 function actionButton(text, action) {
-  const button = element('button', text);
+  const button = element('button', text, { class: text.startsWith('Drop') ? 'bad' : '' });
   button.addEventListener('click', async () => {
     find('actions').inert = true;
     find('result').textContent = '';
@@ -144,7 +144,7 @@ async function change(action, selections) {
     if (!await confirmAction(`Drop ${matched} ${noun} of ${group.name}? This cannot be undone.`)) return;
   }
   await changeAll(action, selections, total => find('result').textContent =
-    `${action === 'drop' ? 'Dropped' : 'Retried'} ${total.changed} of ${total.matched} ${noun}.`);
+    `${action === 'drop' ? 'Dropped' : 'Requeued'} ${total.changed} of ${total.matched} ${noun}.`);
 }
 
 async function togglePause({ isPaused, isCopy }) {
@@ -181,7 +181,7 @@ async function showEffects() {
       actionButton(`${verb} selected`, () => change(action, selected())),
       actionButton(`${verb} all that match`, () => change(action, [{ ...filters, all: true }])),
     ]),
-    actionButton(summary.isPaused ? 'Resume' : 'Pause', () => togglePause(summary)));
+    actionButton(`${summary.isPaused ? 'Resume' : 'Pause'} the ${view}`, () => togglePause(summary)));
 }
 
 function showViews() {
