@@ -15,7 +15,7 @@ internal sealed record AttemptRecord(int Version, int Attempts, int Unfinished, 
     public const int MaxFatalPerHandler = 3;
 
     public const string FatalError = "one leader after another was lost while its handler ran, so it may crash its process, for "
-        + "example with a stack overflow or by exhausting the memory";
+        + "example with a stack overflow or by exhausting the memory. While three are parked this way, their handler is stopped";
 
     private const int MaxErrorLength = 500;
 

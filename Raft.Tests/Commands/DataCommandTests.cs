@@ -22,6 +22,7 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
     private readonly Dictionary<string, string> _environment = [];
     private Func<int, RaftClient> _slot = null!;
     private volatile bool _isFixed;
+    private int _slowAttempts;
 
     [Theory]
     [InlineData(false)]
@@ -133,6 +134,36 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         await RunAsync("outbox drop --group shop", id);
         await RefuseAsync("outbox drop", "add --group copy", id);
         await RunAsync("outbox drop --group copy", id);
+
+        // The backup has nothing in this slot.
+        _isFixed = true;
+        var runtime = app.Services.GetRequiredService<RaftRuntime>();
+        var unused = isPartitioned ? runtime.GetPartitionClient("copy").ForSlot(7) : runtime.GetClient("copy");
+        await unused.ApplyAsync(new Mail("bob", 1), Timeout);
+        await ApplyAsync(7, new Mail("cy", 1));
+        await AwaitAssertAsync(() => Assert.Contains("cy 0", _delivered), Timeout);
+        Assert.Equal(["cy 0"], _delivered);
+        await RunAsync("outbox resume --group copy");
+        await AwaitAssertAsync(() => Assert.Contains("bob 0", _delivered), Timeout);
+        await app.StopAsync();
+    }
+
+    [Fact]
+    public async Task Message_whose_attempts_are_interrupted_by_moves_is_not_parked()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var app = await StartAsync(directory, isPartitioned: true, "shop");
+        var partitions = app.Services.GetRequiredService<RaftRuntime>().GetPartitionClient("shop");
+        await ApplyAsync(1023, new Mail("slow", 1));
+
+        for (var attempts = 1; attempts <= 3; attempts++)
+        {
+            await AwaitAssertAsync(() => Assert.Equal(attempts, _slowAttempts), Timeout / 4);
+            await AwaitAssertAsync(
+                async () => await partitions.SplitAsync((await partitions.GetMapAsync()).Owners[1023]), Timeout);
+        }
+
+        await AwaitCountAsync("outbox", "parked", 0);
         await app.StopAsync();
     }
 
@@ -200,6 +231,12 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
 
     private Task DeliverAsync(OutboxMessage<Receipt> message, CancellationToken cancellationToken)
     {
+        if (message.Body.Text == "slow 0")
+        {
+            Interlocked.Increment(ref _slowAttempts);
+            return Task.Delay(System.Threading.Timeout.Infinite, cancellationToken);
+        }
+
         _delivered.Enqueue(_isFixed ? message.Body.Text : throw new IOException("refused"));
         return Task.CompletedTask;
     }

@@ -12,6 +12,8 @@ internal sealed class CoalescedHeartbeatActor(Func<Address, IActorRef> resolve) 
     /// <summary>The actor's name under <c>/system</c>.</summary>
     public const string Name = "raft-heartbeats";
 
+    private static readonly TimeSpan MinClockStep = TimeSpan.FromSeconds(1);
+
     private readonly SortedDictionary<Address, (QuiescenceTokenSet Tokens, IActorRef CoalescedHeartbeat)> _processes =
         new(Address.Comparer);
     private readonly Dictionary<IActorRef, List<RegisterQuiescence>> _byNode = [];
@@ -19,10 +21,14 @@ internal sealed class CoalescedHeartbeatActor(Func<Address, IActorRef> resolve) 
     // The shortest interval that any registration has requested; null while the timer is stopped.
     private TimeSpan? _interval;
     private TimeSpan _lastTick;
+    private DateTimeOffset _knownClockOrigin;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
+
+    /// <summary>The time of day at which the monotonic clock was zero. It changes when the wall clock is set.</summary>
+    private static DateTimeOffset ClockOrigin => Context.System.Scheduler.Now - Now;
 
     public static Props Props(Func<Address, IActorRef> resolve, string dispatcher) =>
         Akka.Actor.Props.Create(() => new CoalescedHeartbeatActor(resolve)).On(dispatcher);
@@ -87,6 +93,7 @@ internal sealed class CoalescedHeartbeatActor(Func<Address, IActorRef> resolve) 
         {
             _interval = registration.Interval;
             _lastTick = Now;
+            _knownClockOrigin = ClockOrigin;
             Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, registration.Interval);
         }
     }
@@ -113,6 +120,13 @@ internal sealed class CoalescedHeartbeatActor(Func<Address, IActorRef> resolve) 
     private void OnTick()
     {
         var now = Now;
+        if ((ClockOrigin - _knownClockOrigin).Duration() > MinClockStep)
+        {
+            // Only a group that is awake compares its servers' clocks.
+            _knownClockOrigin = ClockOrigin;
+            WakeExpired(now, timeSinceLastSend: TimeSpan.MaxValue);
+        }
+
         WakeExpired(now, timeSinceLastSend: now - _lastTick);
         _lastTick = now;
         foreach (var (tokens, remoteActor) in _processes.Values)

@@ -14,6 +14,9 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
 {
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
 
+    // A replica that catches up opens views for clients that have long turned elsewhere, and these would block the next backup.
+    private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(10);
+
     // A state machine may scan much data and yield little. Send a partial chunk after this time, or the client would time out.
     private static readonly TimeSpan MaxFillTime = TimeSpan.FromSeconds(1);
 
@@ -24,7 +27,7 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
     private IRaftReply _next = first;
     private long _nextChunk = -1;
 
-    protected override void PreStart() => SetReceiveTimeout(IdleTimeout);
+    protected override void PreStart() => SetReceiveTimeout(OpenTimeout);
 
     protected override void OnReceive(object message)
     {
@@ -38,6 +41,7 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
         }
         else
         {
+            SetReceiveTimeout(IdleTimeout);
             OnRequest((message as ReadExport)?.Chunk ?? -1);
         }
     }

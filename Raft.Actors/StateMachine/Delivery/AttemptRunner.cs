@@ -44,10 +44,12 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes)
 
     public void Start(Candidate candidate, PendingMessage message)
     {
+        candidate.Recalling = new CancellationTokenSource();
         var delivery = new OutboxDelivery(message.FormatId(candidate.Key.Slot), message.Payload, candidate.Attempt)
         {
             TraceParent = message.TraceParent,
             Timeout = candidate.Bulkhead.Policy.Timeout,
+            Recalled = candidate.Recalling.Token,
         };
         candidate.State = CandidateState.Running;
         candidate.Cancellation = new CancellationTokenSource();
@@ -78,7 +80,8 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes)
             candidate.Bulkhead.OnDelivered(candidate);
             outcomes.AddDelivery(candidate);
         }
-        else if (candidate.HasTimedOut || !candidate.Cancellation!.IsCancellationRequested)
+        else if (failure is not DeliveryRecalledException
+            && (candidate.HasTimedOut || !candidate.Cancellation!.IsCancellationRequested))
         {
             OnFailed(candidate, failure);
         }

@@ -58,8 +58,14 @@ internal sealed class Candidate(OrderingKey key, QueuedMessage message, Bulkhead
 
     public CancellationTokenSource? Cancellation { get; set; }
 
+    /// <summary>The source of <see cref="OutboxDelivery.Recalled"/>.</summary>
+    public CancellationTokenSource? Recalling { get; set; }
+
     public bool HasTimedOut { get; set; }
 
     /// <summary>Cancels the handler's token. Its callbacks do not run on this thread, which is the state machine's.</summary>
     public void Cancel() => _ = Cancellation?.CancelAsync();
+
+    /// <summary>Ends the attempt if it still waits for its handler.</summary>
+    public void Recall() => _ = Recalling?.CancelAsync();
 }

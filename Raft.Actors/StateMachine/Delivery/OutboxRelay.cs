@@ -27,12 +27,13 @@ internal sealed class OutboxRelay
     private readonly AttemptRunner _runner;
     private readonly Dictionary<OrderingKey, Candidate> _candidates = [];
     private readonly OrderedDictionary<string, Bulkhead> _bulkheads = new(StringComparer.Ordinal);
+    private readonly HashSet<Bulkhead> _hadHeadStart = [];
 
     // Null while the relay is stopped.
     private long? _seenIndex;
     private bool _isContinuing;
 
-    // Suspects run one at a time, and with a head start on all others, so that the next crash identifies its cause.
+    // Suspects run one at a time, each handler's first with a head start, so that the next crash identifies its cause.
     private Candidate? _suspect;
     private bool _isDraining;
     private DrainOutbox? _awaitedDrain;
@@ -106,6 +107,7 @@ internal sealed class OutboxRelay
 
         // The leadership may end before these attempts do, but not through any fault of theirs.
         GetRunning().ForEach(_runner.WithdrawClaim);
+        GetRunning().ForEach(static candidate => candidate.Recall());
     }
 
     public void EndDrain()
@@ -123,7 +125,8 @@ internal sealed class OutboxRelay
         }
 
         _seenIndex = null;
-        _outboxes.Refresh([]);
+        _hadHeadStart.Clear();
+        _outboxes.Refresh([], isFirst: false);
         VisitAll();
     }
 
@@ -135,8 +138,9 @@ internal sealed class OutboxRelay
     {
         if (_seenIndex != lastApplied)
         {
+            var isFirst = _seenIndex is null;
             _seenIndex = lastApplied;
-            if (_outboxes.Refresh(router.Targets))
+            if (_outboxes.Refresh(router.Targets, isFirst))
             {
                 VisitAll();
             }
@@ -195,6 +199,13 @@ internal sealed class OutboxRelay
 
         var record = message.Record;
         var candidate = new Candidate(key, message, GetBulkhead(message, key.Slot));
+        if (record is { IsParked: false, Unfinished: > 0 } && _outboxes.IsNewcomer(key.Slot))
+        {
+            // The move has interrupted the attempt, and the frozen slot could not record that.
+            _outcomes.AddRecord(candidate, record with { Unfinished = 0 });
+            return;
+        }
+
         if (record is { IsParked: false, Unfinished: >= AttemptRecord.MaxUnfinished })
         {
             _runner.Park(candidate, record.WithError(AttemptRecord.FatalError));
@@ -233,6 +244,11 @@ internal sealed class OutboxRelay
             }
 
             return !isValid;
+        }
+
+        if (FindNext(current.Key)?.Id != current.Message.Id)
+        {
+            current.Recall();
         }
 
         if (_outboxes.Find(current.Id) is not null)
@@ -326,8 +342,11 @@ internal sealed class OutboxRelay
         else if (candidate.IsSuspect)
         {
             _suspect = candidate;
-            _replica.Timers.StartSingleTimer(HeadStart, HeadStart, SuspectHeadStart);
             _runner.Claim(candidate);
+            if (_hadHeadStart.Add(candidate.Bulkhead))
+            {
+                _replica.Timers.StartSingleTimer(HeadStart, HeadStart, SuspectHeadStart);
+            }
         }
         else if (_outboxes.IsInherited(candidate.Id))
         {

@@ -15,7 +15,9 @@ internal sealed class ServedOutboxes
     private long _refreshes;
 
     /// <summary>Follows the slots as they are now. Returns whether one has left, or was restored, paused or resumed.</summary>
-    public bool Refresh(IEnumerable<TransactionTarget> targets)
+    /// <param name="targets">The slots.</param>
+    /// <param name="isFirst">Whether the leader has just begun to serve them.</param>
+    public bool Refresh(IEnumerable<TransactionTarget> targets, bool isFirst)
     {
         var hasLostSlot = false;
         _refreshes++;
@@ -26,7 +28,7 @@ internal sealed class ServedOutboxes
             if (!_bySlot.TryGetValue(target.Slot, out var served) || served.Table != rows.Outbox || served.IsPaused != isPaused)
             {
                 hasLostSlot |= served is not null;
-                served = Watch(target.Slot, rows, isPaused);
+                served = Watch(target.Slot, rows, isPaused, isNewcomer: served?.IsNewcomer ?? !isFirst);
             }
 
             served.SeenAt = _refreshes;
@@ -55,15 +57,18 @@ internal sealed class ServedOutboxes
     public IEnumerable<QueuedMessage> GetDeliverable(OrderingKey key) =>
         _bySlot.GetValueOrDefault(key.Slot) is { IsPaused: false } served ? served.Table.WithKey(key.Name) : [];
 
-    /// <summary>Returns whether another leader may have begun to deliver a message.</summary>
-    public bool IsInherited(OutboxId id) => id.Number <= _bySlot[id.Slot].InheritedUpTo;
+    /// <summary>Returns whether a slot was created or moved here under this leader, so that it has lost no leader.</summary>
+    public bool IsNewcomer(int slot) => _bySlot[slot].IsNewcomer;
+
+    /// <summary>Returns whether a leader may have been lost while it delivered a message.</summary>
+    public bool IsInherited(OutboxId id) => !IsNewcomer(id.Slot) && id.Number <= _bySlot[id.Slot].InheritedUpTo;
 
     /// <exception cref="StateDamagedException">The row is damaged.</exception>
     public PendingMessage Read(OutboxId id) => _bySlot[id.Slot].Rows.Seek(EffectRows.MessageKey(id), SeekMode.At) is { } row
         ? EffectRows.ReadMessage(row)
         : throw new StateDamagedException("the row of an outbox message is missing");
 
-    private Served Watch(int slot, AppliedRows rows, bool isPaused)
+    private Served Watch(int slot, AppliedRows rows, bool isPaused, bool isNewcomer)
     {
         rows.Outbox.OnChanged = key => _changed.Enqueue(new OrderingKey(slot, key));
         foreach (var head in rows.Outbox.Heads)
@@ -71,10 +76,10 @@ internal sealed class ServedOutboxes
             rows.Outbox.OnChanged(head.Key);
         }
 
-        return _bySlot[slot] = new Served(rows.Store, rows.Outbox, isPaused, rows.Header.LastNumber);
+        return _bySlot[slot] = new Served(rows.Store, rows.Outbox, isPaused, isNewcomer, rows.Header.LastNumber);
     }
 
-    private sealed record Served(IRowReader Rows, OutboxTable Table, bool IsPaused, long InheritedUpTo)
+    private sealed record Served(IRowReader Rows, OutboxTable Table, bool IsPaused, bool IsNewcomer, long InheritedUpTo)
     {
         public long SeenAt { get; set; }
     }

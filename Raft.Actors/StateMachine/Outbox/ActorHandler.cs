@@ -1,47 +1,87 @@
 namespace Raft.Actors.StateMachine.Outbox;
 
 /// <summary>
-/// Delivers messages to an actor. Nothing can take a message out of a mailbox, so a retry of one that still waits there would
-/// only repeat it. An attempt therefore fails only once the actor has had its turn at the message, and has not responded.
+/// Delivers messages to an actor. Nothing can take a message out of a mailbox, so they wait here until the actor has taken the
+/// previous one, and an attempt fails only once the actor has had its turn at the message, and has not responded.
 /// </summary>
 /// <param name="resolveAsync">Returns the actor.</param>
 internal sealed class ActorHandler(Func<CancellationToken, Task<IActorRef>> resolveAsync)
 {
     // A probe to a remote actor may be lost.
     private const int TimeoutsPerProbe = 10;
+    private const int MaxTimeoutDoublings = 3;
 
     private readonly Lock _lock = new();
 
     // The attempts in the order sent, each with whether an earlier one has had its response since its timeout last began.
     private readonly LinkedList<bool> _waiting = new();
 
-    public async Task AskAsync(object message, TimeSpan timeout, CancellationToken cancellationToken)
+    // Completes when the actor has had its turn at all messages so far. It never fails.
+    private Task _lastTurn = Task.CompletedTask;
+
+    public async Task AskAsync(object message, OutboxDelivery delivery, CancellationToken cancellationToken)
     {
         var actor = await resolveAsync(cancellationToken).ConfigureAwait(false);
-        using var abandoned = new CancellationTokenSource();
-        LinkedListNode<bool> position;
-        Task<object> response;
+        var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task previous;
         lock (_lock)
         {
-            position = _waiting.AddLast(false);
-            response = actor.Ask<object>(message, Timeout.InfiniteTimeSpan, abandoned.Token);
+            previous = _lastTurn;
+            _lastTurn = Task.WhenAll(previous, turn.Task);
         }
 
-        do
+        try
         {
-            await Task.WhenAny(response, Task.Delay(timeout, abandoned.Token)).ConfigureAwait(false);
-        }
-        while (!response.IsCompleted && TakeProgress(position));
+            await previous.WaitAsync(delivery.Recalled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (delivery.Recalled.IsCancellationRequested)
+            {
+                throw new DeliveryRecalledException();
+            }
 
+            if (await SendAsync(actor, message, delivery, turn).ConfigureAwait(false) is not Status.Success and var other)
+            {
+                throw (other as Status.Failure)?.Cause ?? new InvalidOperationException(
+                    $"{actor.Path} responded with a {other?.GetType().Name}; respond with Status.Success to confirm a message");
+            }
+        }
+        finally
+        {
+            turn.TrySetResult();
+        }
+    }
+
+    /// <summary>Waits until the actor has taken a message, by means of a probe that follows it through the mailbox.</summary>
+    private static async Task AwaitTakenAsync(IActorRef actor, Task response, TimeSpan timeout, CancellationToken abandoned)
+    {
         while (!response.IsCompleted)
         {
-            // The probe waits in the same mailbox. An actor that has thrown, or has stopped, responds only to the probe.
-            var probe = actor.Ask<object>(new Identify(null), TimeoutsPerProbe * timeout, abandoned.Token);
+            var probe = actor.Ask<object>(new Identify(null), TimeoutsPerProbe * timeout, abandoned);
             await Task.WhenAny(response, probe).ConfigureAwait(false);
             if (probe is { IsCompleted: true, Exception: null })
             {
-                break;
+                return;
             }
+        }
+    }
+
+    private async Task<object> SendAsync(IActorRef actor, object message, OutboxDelivery delivery, TaskCompletionSource turn)
+    {
+        using var abandoned = new CancellationTokenSource();
+        var response = actor.Ask<object>(message, Timeout.InfiniteTimeSpan, abandoned.Token);
+        LinkedListNode<bool> position;
+        lock (_lock)
+        {
+            position = _waiting.AddLast(false);
+        }
+
+        await AwaitTakenAsync(actor, response, delivery.Timeout, abandoned.Token).ConfigureAwait(false);
+        turn.SetResult();
+
+        // An actor that has thrown looks like one that has passed the work to a task or a child, whose late success must count.
+        var timeouts = 1 << Math.Min(delivery.Attempt, MaxTimeoutDoublings);
+        for (var left = timeouts; left > 0 && !response.IsCompleted; left = TakeProgress(position) ? timeouts : left - 1)
+        {
+            await Task.WhenAny(response, Task.Delay(delivery.Timeout, abandoned.Token)).ConfigureAwait(false);
         }
 
         await abandoned.CancelAsync().ConfigureAwait(false);
@@ -49,15 +89,11 @@ internal sealed class ActorHandler(Func<CancellationToken, Task<IActorRef>> reso
         if (response.IsCanceled)
         {
             throw new TimeoutException(
-                $"{actor.Path} did not respond within {timeout.TotalSeconds} s; it may have thrown or stopped. Respond with "
-                + "Status.Success or Status.Failure");
+                $"{actor.Path} did not respond within {timeouts * delivery.Timeout.TotalSeconds} s; it may have "
+                + "thrown or stopped. Respond with Status.Success or Status.Failure");
         }
 
-        if (await response.ConfigureAwait(false) is not Status.Success and var other)
-        {
-            throw (other as Status.Failure)?.Cause ?? new InvalidOperationException(
-                $"{actor.Path} responded with a {other?.GetType().Name}; respond with Status.Success to confirm a message");
-        }
+        return await response.ConfigureAwait(false);
     }
 
     private bool TakeProgress(LinkedListNode<bool> position)

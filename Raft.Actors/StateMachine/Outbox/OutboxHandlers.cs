@@ -109,7 +109,7 @@ public sealed class OutboxHandlers
         {
             await handler.RunAsync(delivery, body, cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception failure)
+        catch (Exception failure) when (failure is not DeliveryRecalledException)
         {
             span?.SetStatus(ActivityStatusCode.Error).SetTag("error.type", failure.GetType().FullName);
             var isCancelled = failure is OperationCanceledException && cancellationToken.IsCancellationRequested;
@@ -135,7 +135,7 @@ public sealed class OutboxHandlers
     }
 
     private OutboxHandlers AddHandler<T>(
-        Func<OutboxMessage<T>, TimeSpan, CancellationToken, Task> runAsync, OutboxHandlerOptions? options)
+        Func<OutboxMessage<T>, OutboxDelivery, CancellationToken, Task> runAsync, OutboxHandlerOptions? options)
     {
         if (_handlers.FirstOrDefault(static one => one.Type.IsAssignableTo(typeof(T)) || one.Type.IsAssignableFrom(typeof(T)))
             is { } other)
@@ -148,7 +148,7 @@ public sealed class OutboxHandlers
         Validate(options, typeof(T));
         var route = new OutboxRoute(typeof(T).ToString(), options ?? new OutboxHandlerOptions());
         var all = new OutboxHandlers(_handlers.Add(new Handler(typeof(T), route, (delivery, body, cancellationToken) =>
-            runAsync(new OutboxMessage<T>(delivery.Id, (T)body, delivery.Attempt), delivery.Timeout, cancellationToken))));
+            runAsync(new OutboxMessage<T>(delivery.Id, (T)body, delivery.Attempt), delivery, cancellationToken))));
 
         // Refuse an unsupported type now, and not at its first message.
         _ = all.Codec;

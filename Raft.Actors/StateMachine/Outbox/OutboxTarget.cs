@@ -8,7 +8,13 @@ internal sealed record OutboxDelivery(string Id, EncodedPayload Payload, int Att
 
     /// <summary>The time after which the attempt is cancelled.</summary>
     public TimeSpan Timeout { get; init; }
+
+    /// <summary>Cancelled when the message must no longer be begun here, as before a handover or during a pause.</summary>
+    public CancellationToken Recalled { get; init; }
 }
+
+/// <summary>Ends an attempt that was recalled before its handler saw the message. That is no failure.</summary>
+internal sealed class DeliveryRecalledException : Exception;
 
 /// <summary>A handler as the leader sees it. All messages of one route share its limits.</summary>
 internal sealed record OutboxRoute(string Name, OutboxHandlerOptions Options);

@@ -277,7 +277,14 @@ public sealed class BackupClient
                 var plan = await target.PlanRestoreAsync(group, run).ConfigureAwait(false);
                 var identity = await target.GetIdentityAsync(run.CancellationToken).ConfigureAwait(false);
                 var isForeign = identity != group.Identity;
-                plans.Add((group with { IsForeign = isForeign, IsPausedAsCopy = isForeign && target.IsTyped() }, plan));
+                var isPausedAsCopy = isForeign && target.IsTyped();
+                if (isPausedAsCopy && target is PartitionedBackup partitioned)
+                {
+                    var parts = plan.Parts;
+                    plan = plan with { BeginAsync = () => partitioned.PauseAsync(parts, run) };
+                }
+
+                plans.Add((group with { IsForeign = isForeign, IsPausedAsCopy = isPausedAsCopy }, plan));
             }).ConfigureAwait(false);
         }
 

@@ -33,7 +33,7 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
         var fired = due.Select(_ => (Name: Next(), At: _scheduler.MonotonicClock)).ToList();
 
         Assert.All(fired, timer => Assert.True(timer.At >= due[timer.Name].Earliest));
-        Assert.All(fired.Zip(fired.Skip(1)), pair => Assert.True(due[pair.First.Name].Earliest <= due[pair.Second.Name].Latest));
+        Assert.All(fired.Zip(fired.Skip(1)), pair => Assert.True(due[pair.Item1.Name].Earliest <= due[pair.Item2.Name].Latest));
         Assert.Equal(["first", "second", "second too"], fired.Select(static timer => timer.Name).Except(["third"]));
     }
 

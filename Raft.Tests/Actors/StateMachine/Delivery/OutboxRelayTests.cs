@@ -211,6 +211,26 @@ public sealed class OutboxRelayTests
     }
 
     [Fact]
+    public void Suspects_of_an_unrelated_crash_delay_new_messages_only_once()
+    {
+        var office = new PostOffice(1) { OnAttempt = SucceedUnless("slow", static _ => { }) };
+        office.PostWithOwnKeys("slow", 8);
+        office.Restart();
+        office.Group.RunUntil(() => office.Attempts.Count == 16);
+        office.Restart();
+        office.Group.RunUntil(() => office.Attempts.Count == 17);
+
+        office.Post("new", "bob");
+        for (var round = 0; round < 3; round++)
+        {
+            office.Group.Advance(seconds: 0.6);
+            office.Attempts.FindLast(static attempt => attempt.Text == "slow")!.Succeed();
+        }
+
+        Assert.Contains("new", office.Delivered);
+    }
+
+    [Fact]
     public void Deliveries_resume_after_a_refused_transfer()
     {
         var office = new PostOffice(1);

@@ -35,6 +35,27 @@ public sealed class WallTimeTests
         office.Do(static context => Assert.InRange(context.Timestamp, Start, Start.AddMinutes(1)));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Quiescent_group_notices_a_wrong_clock_and_its_correction(bool isOnLeader)
+    {
+        var group = new ScriptedGroup(3, static () => new Scripted<int>(), canQuiesce: true);
+        group.Advance(seconds: 10);
+        var before = group.Status;
+        Assert.True(before.IsQuiescent);
+        var wrong = group.Group.Servers.First(server => (server == group.Leader) == isOnLeader);
+
+        wrong.StepClock(Month);
+        group.Advance(seconds: 5);
+        Assert.Contains($"the clock of {wrong.Id}", group.Status.ClockProblem);
+
+        wrong.StepClock(-Month);
+        group.Advance(seconds: 5);
+        Assert.True(group.Status is { ClockProblem: null, IsQuiescent: true });
+        Assert.Equal(before.Term, group.Status.Term);
+    }
+
     [Fact]
     public void Timer_waits_for_the_slower_clock_while_only_two_of_three_servers_run()
     {

@@ -62,7 +62,9 @@ internal sealed class ScriptedGroup
     private readonly Dictionary<SimulatedServer, Func<TypedStateMachine>> _releases = [];
     private readonly Dictionary<SimulatedServer, ServerMetrics> _metrics = [];
 
-    public ScriptedGroup(int servers, Func<TypedStateMachine> release, Func<RaftEnvironment, RaftEnvironment>? configure = null)
+    public ScriptedGroup(
+        int servers, Func<TypedStateMachine> release, Func<RaftEnvironment, RaftEnvironment>? configure = null,
+        bool canQuiesce = false)
     {
         Configure = configure ?? (static same => same);
         _world =
@@ -70,6 +72,7 @@ internal sealed class ScriptedGroup
         var plan = new GroupPlan
         {
             Servers = servers,
+            CanQuiesce = canQuiesce,
             Configure = CreateEnvironment,
             NewFeed = static _ => new ChangeFeed(1 << 20),
         };
