@@ -70,7 +70,9 @@ internal sealed class JsonFormat : IObjectFormat
     /// <inheritdoc />
     public IEnumerable<CarriedType> Types { get; }
 
-    public static string TypeNameIn(ReadOnlySpan<byte> bytes) => Text(NameIn(bytes));
+    /// <summary>Returns the stored name of a payload's type; null if it is malformed, which only its decoding reports.</summary>
+    public static string? FindTypeName(ReadOnlySpan<byte> bytes) =>
+        bytes.IndexOf(NameSeparator) is > 0 and <= MaxNameLength and var end ? Text(bytes[..end]) : null;
 
     /// <summary>Returns whether the instances of a class are written as one of the listed types.</summary>
     public bool IsListed(Type actual) => FindListed(actual) is not null;

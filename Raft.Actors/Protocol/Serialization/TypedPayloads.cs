@@ -43,7 +43,9 @@ internal static class TypedPayloads
 
     /// <summary>Returns the stored name of a payload's type, or its format if it has none.</summary>
     public static string TypeNameIn(EncodedPayload payload) =>
-        payload.Format == PayloadFormat.Json ? JsonFormat.TypeNameIn(payload.Bytes.Span) : payload.Format.ToString();
+        payload.Format == PayloadFormat.Json && JsonFormat.FindTypeName(payload.Bytes.Span) is { } name
+            ? name
+            : payload.Format.ToString();
 
     /// <summary>Deserializes a value, and ignores the properties that this release lacks.</summary>
     /// <exception cref="PayloadException">The value is not a <typeparamref name="T"/>.</exception>
