@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Raft.Settings;
 
-namespace Raft.Actors.Transport;
+namespace Raft.Actors.Protocol;
 
 /// <summary>
 /// Verifies that every entry fits into an Akka.Remote frame. Akka.Remote silently drops messages above its
