@@ -16,23 +16,16 @@ internal sealed class ActorHandler(Func<CancellationToken, Task<IActorRef>> reso
     // The attempts in the order sent, each with whether an earlier one has had its response since its timeout last began.
     private readonly LinkedList<bool> _waiting = new();
 
-    // Completes when the actor has had its turn at all messages so far. It never fails.
-    private Task _lastTurn = Task.CompletedTask;
+    // The attempts whose messages the actor has not taken yet, in order. Each task completes when its attempt is the first.
+    private readonly LinkedList<TaskCompletionSource> _turns = new();
 
     public async Task AskAsync(object message, OutboxDelivery delivery, CancellationToken cancellationToken)
     {
         var actor = await resolveAsync(cancellationToken).ConfigureAwait(false);
-        var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Task previous;
-        lock (_lock)
-        {
-            previous = _lastTurn;
-            _lastTurn = Task.WhenAll(previous, turn.Task);
-        }
-
+        var turn = Enqueue();
         try
         {
-            await previous.WaitAsync(delivery.Recalled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await turn.Value.Task.WaitAsync(delivery.Recalled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (delivery.Recalled.IsCancellationRequested)
             {
                 throw new DeliveryRecalledException();
@@ -46,7 +39,7 @@ internal sealed class ActorHandler(Func<CancellationToken, Task<IActorRef>> reso
         }
         finally
         {
-            turn.TrySetResult();
+            EndTurn(turn);
         }
     }
 
@@ -64,7 +57,27 @@ internal sealed class ActorHandler(Func<CancellationToken, Task<IActorRef>> reso
         }
     }
 
-    private async Task<object> SendAsync(IActorRef actor, object message, OutboxDelivery delivery, TaskCompletionSource turn)
+    private LinkedListNode<TaskCompletionSource> Enqueue()
+    {
+        lock (_lock)
+        {
+            var turn = _turns.AddLast(new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            _turns.First!.Value.TrySetResult();
+            return turn;
+        }
+    }
+
+    private void EndTurn(LinkedListNode<TaskCompletionSource> turn)
+    {
+        lock (_lock)
+        {
+            turn.List?.Remove(turn);
+            _turns.First?.Value.TrySetResult();
+        }
+    }
+
+    private async Task<object> SendAsync(
+        IActorRef actor, object message, OutboxDelivery delivery, LinkedListNode<TaskCompletionSource> turn)
     {
         using var abandoned = new CancellationTokenSource();
         var response = actor.Ask<object>(message, Timeout.InfiniteTimeSpan, abandoned.Token);
@@ -75,7 +88,7 @@ internal sealed class ActorHandler(Func<CancellationToken, Task<IActorRef>> reso
         }
 
         await AwaitTakenAsync(actor, response, delivery.Timeout, abandoned.Token).ConfigureAwait(false);
-        turn.SetResult();
+        EndTurn(turn);
 
         // An actor that has thrown looks like one that has passed the work to a task or a child, whose late success must count.
         var timeouts = 1 << Math.Min(delivery.Attempt, MaxTimeoutDoublings);
