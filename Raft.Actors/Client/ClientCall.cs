@@ -39,8 +39,8 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// </summary>
     public bool IsLocalRead => _request is Read && !IsForLeader;
 
-    /// <summary>The size of the command if it is raw bytes or already serialized; otherwise 0.</summary>
-    public long CommandBytes => _request is Apply ? _rules.Bytes : 0;
+    /// <summary>The size of the command or query if it is raw bytes or already serialized; otherwise 0.</summary>
+    public long PayloadBytes => _request is Apply or Read ? _rules.Bytes : 0;
 
     /// <summary>Whether only a leader can respond successfully, so that a success identifies the leader.</summary>
     public bool ProvesLeader => _rules.ServedBy == ServedBy.Log;
@@ -103,6 +103,13 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
 
     /// <summary>Whether an attempt may have taken effect, or still may.</summary>
     public bool MayHaveBeenApplied => (_hasUnknownOutcome || _attemptsInFlight > 0) && _rules.Effect != RequestEffect.None;
+
+    /// <summary>Returns the request of an attempt. A read expires at the server when its caller stops waiting.</summary>
+    public IRaftRequest CreateAttempt(TimeSpan now)
+    {
+        var remaining = deadline > now ? deadline - now : TimeSpan.Zero;
+        return _request is Read read && !(read.Timeout <= remaining) ? read with { Timeout = remaining } : Request;
+    }
 
     /// <summary>Records that an attempt was sent to a server.</summary>
     public void OnSent(string address, TimeSpan now)

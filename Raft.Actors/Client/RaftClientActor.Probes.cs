@@ -189,7 +189,12 @@ internal sealed partial class RaftClientActor
             _unreachable = null;
         }
 
-        if (status.QueryDuration >= CheckInterval / 2)
+        if (status.HasQueryBacklog)
+        {
+            // Sent again, the queued reads would run twice, and lengthen the queue.
+            AwaitRunningReads(address, TimeSpan.Zero);
+        }
+        else if (status.QueryDuration >= CheckInterval / 2)
         {
             AwaitRunningReads(address, status.QueryDuration.Value);
         }

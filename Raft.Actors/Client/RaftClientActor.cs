@@ -184,11 +184,11 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private ClientCall Start(IRaftRequest request, SendMode mode, TimeSpan timeout, IActorRef? caller, WatchPoll? poll = null)
     {
         var call = new ClientCall(++_lastNumber, request, mode, caller, Now + timeout) { Poll = poll };
-        if (call.CommandBytes > _frameBytes)
+        if (call.PayloadBytes > _frameBytes)
         {
-            // Reject the command here: Akka.Remote would silently drop every oversized attempt, and the outcome would be
+            // Reject the request here: Akka.Remote would silently drop every oversized attempt, and the outcome would be
             // unknown.
-            caller?.Tell(new TooLarge(call.CommandBytes, _frameBytes), Self);
+            caller?.Tell(new TooLarge(call.PayloadBytes, _frameBytes), Self);
             return call;
         }
 
@@ -236,7 +236,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         Schedule(call, now + _settings.AttemptTimeout);
         ScheduleCheck();
         WatchLeader();
-        ResolveForCalls(address).Tell(call.Request, call.ReplyTo);
+        ResolveForCalls(address).Tell(call.CreateAttempt(now), call.ReplyTo);
     }
 
     /// <summary>Resolves a server; a remote one to a reference that bypasses Akka.Remote's actors.</summary>

@@ -4,6 +4,7 @@ using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Leader;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Settings;
 
 namespace Raft.Actors.Node;
@@ -87,6 +88,9 @@ internal sealed class NodeMessageQueue : IMessageQueue, IUnboundedDequeBasedMess
     // Counts the proposals that this queue rejects; null until metrics are attached.
     private ServerMetrics? _metrics;
 
+    // Null for the node's queue, whose requests have passed the supervisor's.
+    private volatile RequestEncoder? _encoder;
+
     // Null until the owning actor has stopped.
     private IMessageQueue? _deadLetters;
 
@@ -125,9 +129,28 @@ internal sealed class NodeMessageQueue : IMessageQueue, IUnboundedDequeBasedMess
         }
     }
 
+    /// <summary>Lets the senders' threads encode the requests for a supervisor.</summary>
+    public static void AttachEncoder(IActorContext supervisor, RequestEncoder encoder)
+    {
+        if (supervisor is ActorCell { Mailbox.MessageQueue: NodeMessageQueue queue })
+        {
+            queue._encoder = encoder;
+        }
+    }
+
     /// <inheritdoc />
     public void Enqueue(IActorRef receiver, Envelope envelope)
     {
+        if (_encoder is { } encoder)
+        {
+            envelope = new Envelope(encoder.Encode(envelope.Message, out var invalid), envelope.Sender);
+            if (invalid is not null)
+            {
+                Refuse(envelope, invalid);
+                return;
+            }
+        }
+
         if (SizeOf(envelope.Message) is not { } size)
         {
             Enqueue(new Item(envelope, 0, null));
@@ -136,8 +159,7 @@ internal sealed class NodeMessageQueue : IMessageQueue, IUnboundedDequeBasedMess
 
         var cost = (1L << CountShift) + size;
         var usage = Interlocked.Add(ref _usage, cost);
-        var request = envelope.Message is ForwardedRequest forwarded ? forwarded.Request : envelope.Message;
-        var isCommandOrRead = request is Apply or Read;
+        var isCommandOrRead = RequestIn(envelope) is Apply or Read;
         var count = usage >> CountShift;
         var bytes = usage & BytesMask;
         var (maxCount, maxBytes) = isCommandOrRead
@@ -151,9 +173,7 @@ internal sealed class NodeMessageQueue : IMessageQueue, IUnboundedDequeBasedMess
                 && (sender = TryChargeSender(envelope.Sender, RemainingCapacity(maxCount, count, maxBytes, bytes))) is null))
         {
             Interlocked.Add(ref _usage, -cost);
-            var refusal = new Overloaded((int)count, RetryAfter);
-            _metrics?.RecordRefused(refusal, RequestRules.Of((IRaftRequest)request).ServedBy == ServedBy.Log ? 1 : 0);
-            envelope.Sender.Tell(refusal, _owner);
+            Refuse(envelope, new Overloaded((int)count, RetryAfter));
             return;
         }
 
@@ -208,6 +228,15 @@ internal sealed class NodeMessageQueue : IMessageQueue, IUnboundedDequeBasedMess
         {
             deadletters.Enqueue(owner, envelope);
         }
+    }
+
+    private static IRaftRequest RequestIn(Envelope envelope) =>
+        envelope.Message is ForwardedRequest forwarded ? forwarded.Request : (IRaftRequest)envelope.Message;
+
+    private void Refuse(Envelope envelope, RaftFailure refusal)
+    {
+        _metrics?.RecordRefused(refusal, RequestRules.Of(RequestIn(envelope)).ServedBy == ServedBy.Log ? 1 : 0);
+        envelope.Sender.Tell(refusal, _owner);
     }
 
     private void Enqueue(Item item)

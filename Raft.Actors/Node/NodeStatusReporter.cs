@@ -46,6 +46,7 @@ internal sealed class NodeStatusReporter(
         ClockProblem = leader?.Clocks.Problem,
         NeedsRestart = machine.IsBlockedAlone(state.Settings.MaxBlocked),
         QueryDuration = machine.QueryDuration,
+        HasQueryBacklog = machine.Queries.IsDelaying && !machine.IsBlockedAlone(state.Settings.MaxLag),
         LeaderPriority = state.Settings.LeaderPriority,
         UnreachablePeers = links.Unreachable,
         UnconfirmedPeers = links.Unconfirmed,

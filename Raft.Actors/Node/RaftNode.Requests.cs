@@ -1,5 +1,4 @@
 using Akka.Event;
-using Raft.Actors.Node.Applying;
 using Raft.Actors.StateMachine.Messages;
 
 namespace Raft.Actors.Node;
@@ -12,12 +11,6 @@ internal sealed partial class RaftNode
     /// </summary>
     private void OnRequest(IRaftRequest request)
     {
-        if (PayloadValidator.Validate(_state, _machine.Codec, request) is { } invalid)
-        {
-            _effects.Reply(invalid);
-            return;
-        }
-
         switch (request)
         {
             case GetStatus:

@@ -170,6 +170,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
             RunHandlers = _environment.RunHandlers,
             RowMemory = _environment.RowMemory,
             GroupClock = _machine.GroupClock,
+            Queries = _machine.Queries,
             MaxEntryBytes = FrameSizeCheck.GetMaxFrameSize(Context.System) - FrameSizeCheck.Overhead,
         };
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(replica));

@@ -5,6 +5,7 @@ using Raft.Actors.Common.Logging;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Observation;
 using Raft.Actors.Node.Supervision;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Watching;
 using Raft.Settings;
@@ -223,6 +224,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
 
     private void StartNode()
     {
+        NodeMessageQueue.AttachEncoder(Context, new RequestEncoder(_environment.Codec, Settings.Admission.MaxCommandBytes));
         _health.OnStarted(Now);
         _isolation = _environment.IntegrityHistory.Suspension;
         var environment = _environment with { Seed = _random.Next(), PreviousFailure = _health.PreviousFailure };

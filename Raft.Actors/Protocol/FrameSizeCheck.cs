@@ -17,8 +17,11 @@ internal static class FrameSizeCheck
     /// <summary>Returns the maximum frame size of an actor system in bytes; unlimited if remoting is disabled.</summary>
     public static long GetMaxFrameSize(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress.HasLocalScope
         ? long.MaxValue
-        : system.Settings.Config.GetStringList("akka.remote.enabled-transports", [])
-            .Max(transport => system.Settings.Config.GetByteSize($"{transport}.maximum-frame-size", null)) ?? long.MaxValue;
+        : GetMaxFrameSize(system.Settings.Config);
+
+    /// <summary>Returns the maximum frame size of the enabled transports in bytes; unlimited if there is none.</summary>
+    public static long GetMaxFrameSize(Config systemConfig) => systemConfig.GetStringList("akka.remote.enabled-transports", [])
+        .Max(transport => systemConfig.GetByteSize($"{transport}.maximum-frame-size", null)) ?? long.MaxValue;
 
     /// <summary>Checks a node's size limits against the frame size of each enabled transport.</summary>
     /// <param name="systemConfig">The actor system's configuration, including the <c>akka</c> section.</param>

@@ -55,14 +55,14 @@ internal readonly record struct RequestRules(
         _ => new(ServedBy.Unknown, RequestEffect.NonIdempotent),
     };
 
-    // An application object's size is unknown until it is encoded, so it counts as 0 bytes. The limit on the number of
-    // requests still applies.
-    private static int SizeOf(object payload) => payload switch
+    /// <summary>Returns about how many bytes a command or query has; 0 for an object that is not encoded yet.</summary>
+    public static int SizeOf(object? payload) => payload switch
     {
         byte[] bytes => bytes.Length,
         ReadOnlyMemory<byte> bytes => bytes.Length,
         EncodedPayload encoded => encoded.Length,
         CapturedObject captured => captured.Payload.Length,
+        string text => text.Length,
         _ => 0,
     };
 }

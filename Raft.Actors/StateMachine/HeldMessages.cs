@@ -64,6 +64,7 @@ internal sealed class HeldMessages(ReplicaContext replica)
 
             foreach (var expired in queries.Where(IsExpired))
             {
+                replica.Queries.Remove();
                 expired.Client.Tell(new ReadTimedOut(now - expired.Since), replica.Node);
             }
 

@@ -211,7 +211,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             HandleOrIsolate(message);
         }
 
-        if (message is not RunQueries)
+        if (message is not (RunQueries or ReplicaTick.ContinueQueries))
         {
             FollowUpOrIsolate();
         }
@@ -239,7 +239,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     {
         var isTrusted = _condition is { Fault: null, IsUnavailable: false };
         _relay.Run(isTrusted && _state.IsLeader ? _state.Router : null, _state.LastApplied);
-        _queries.RetryIfApplied();
+        _queries.OnOtherWork();
         _upkeep.Run();
         _evaluator.Run();
     }
@@ -285,6 +285,9 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 break;
             case RunQueries request:
                 _queries.OnQueries(request);
+                break;
+            case ReplicaTick.ContinueQueries:
+                _queries.OnContinue();
                 break;
             case ReplicaTick.ExpireQueries:
                 _held.ExpireQueries();

@@ -3,6 +3,7 @@ using System.Net;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote;
+using Raft.Actors.Protocol;
 using Raft.Actors.Transport;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;

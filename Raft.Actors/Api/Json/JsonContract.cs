@@ -186,7 +186,7 @@ internal sealed class JsonContract
             return Deserialize(json, GetTypeInfo(type));
         }
 
-        using var scope = new SharedObjects(shared: null);
+        using var scope = new SharedObjects(shared: null, json.Length);
         return StaticInstances.Resolve(Deserialize(json, _sharing.Value.GetTypeInfo(type)));
     }
 

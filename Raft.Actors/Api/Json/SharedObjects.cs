@@ -15,18 +15,27 @@ namespace Raft.Actors.Api.Json;
 /// </remarks>
 internal sealed class SharedObjects : IDisposable
 {
+    // The occurrences of an object differ a little if their members have different declared types.
+    private const int MaxOmittedPerByte = 4;
+
     [ThreadStatic]
     private static SharedObjects? _current;
 
     private readonly SharedObjects? _outer = _current;
     private readonly HashSet<object>? _shared;
     private readonly Dictionary<object, int> _ids = new(ReferenceEqualityComparer.Instance);
-    private readonly Dictionary<int, object?> _objects = [];
+    private readonly Dictionary<int, (object? Value, long Length)> _objects = [];
+    private readonly long _maxOmitted;
+
+    // The bytes by which the JSON that was read is shorter than with every occurrence in full.
+    private long _omitted;
 
     /// <summary>Begins a scope on this thread.</summary>
     /// <param name="shared">The objects to write with an id; null for reading.</param>
-    public SharedObjects(HashSet<object>? shared)
+    /// <param name="length">The length of the JSON to read.</param>
+    public SharedObjects(HashSet<object>? shared, int length = 0)
     {
+        _maxOmitted = (long)MaxOmittedPerByte * length;
         _shared = shared;
         _current = this;
     }
@@ -75,14 +84,17 @@ internal sealed class SharedObjects : IDisposable
 
         var id = reader.GetInt32();
         JsonEnvelope.MoveToValue(ref reader);
-        if (scope._objects.GetValueOrDefault(id) is T value)
+        var start = reader.TokenStartIndex;
+        if (scope._objects.GetValueOrDefault(id) is (T value, var length))
         {
             reader.TrySkip();
+            scope.CountOmitted(length - (reader.BytesConsumed - start));
         }
         else
         {
+            var omittedBefore = scope._omitted;
             value = ReadNested(ref reader, info);
-            scope._objects.TryAdd(id, value);
+            scope._objects.TryAdd(id, (value, reader.BytesConsumed - start + scope._omitted - omittedBefore));
         }
 
         JsonEnvelope.Close(ref reader);
@@ -107,6 +119,16 @@ internal sealed class SharedObjects : IDisposable
             // The path of a nested call starts at the nested value. Without a path, the outer call adds its own.
             var member = cause.Path is { Length: > 2 } path ? $"{path[1..].TrimStart('.')}: " : null;
             throw new JsonException(member + JsonContract.ReasonOf(cause), cause);
+        }
+    }
+
+    /// <summary>Refuses a short text that stands for a huge value, which would cost whoever traverses it.</summary>
+    private void CountOmitted(long bytes)
+    {
+        _omitted += Math.Max(bytes, 0);
+        if (_omitted > _maxOmitted)
+        {
+            throw new JsonException("a shared object is abbreviated; write each of its occurrences in full");
         }
     }
 

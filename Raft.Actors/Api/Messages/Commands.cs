@@ -71,7 +71,7 @@ public sealed record Apply(object Command) : IRaftRequest
     /// </summary>
     public string? TraceParent { get; init; }
 
-    /// <summary>The command as an object, if it is small and came from another process.</summary>
+    /// <summary>The command as an object, once it has reached a server.</summary>
     internal DecodedCommand? Decoded { get; init; }
 
     /// <summary>Whether the sender lacks <see cref="Role.Operate"/>, which some built-in commands require.</summary>
@@ -149,7 +149,7 @@ public sealed record Read(object Query, ReadConsistency Consistency = ReadConsis
     public TimeSpan? MaxStaleness { get; init; }
 
     /// <summary>
-    /// How long the read may wait for confirmation, measured from its arrival at the node, before it fails with
+    /// How long the read may wait for confirmation and for its turn, from its arrival at the node, before it fails with
     /// <see cref="ReadTimedOut"/>. Null uses <c>raft.reads.timeout</c>, which is also the maximum: a longer value is capped.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
@@ -166,6 +166,15 @@ public sealed record Applied(long Index, long Term, object? Result) : IRaftReply
 {
     /// <summary>Returns a description with the result's type but not its content.</summary>
     public override string ToString() => $"{nameof(Applied)} at {Index} of term {Term}: {PayloadName.Of(Result)}";
+
+    internal EncodedResult? Encoded { get; init; }
+
+    /// <summary>Compares the public properties, so that a test can expect a response that it has constructed.</summary>
+    public bool Equals(Applied? other) =>
+        other is not null && Index == other.Index && Term == other.Term && Equals(Result, other.Result);
+
+    /// <inheritdoc />
+    public override int GetHashCode() => HashCode.Combine(Index, Term, Result);
 }
 
 /// <summary>The successful response to a <see cref="Read"/>.</summary>
@@ -183,6 +192,8 @@ public sealed record ReadResult(long Index, object? Result) : IRaftReply
     public long Revision => Index + RevisionOffset;
 
     internal long RevisionOffset { get; init; }
+
+    internal EncodedResult? Encoded { get; init; }
 
     /// <summary>The history to which the revision refers.</summary>
     internal ChangeSource Source { get; init; }

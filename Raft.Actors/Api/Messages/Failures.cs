@@ -50,10 +50,13 @@ public sealed record Overloaded(int InFlight, TimeSpan RetryAfter) : RaftFailure
         $"the server is overloaded ({InFlight} requests in flight); try again in {RetryAfter.TotalMilliseconds:0} ms";
 }
 
-/// <summary>The command is too large to be replicated. It was not applied.</summary>
-/// <param name="Size">The encoded size of the command and its extensions, in bytes.</param>
+/// <summary>
+/// A command, a query or a result is too large. If it is a command's result, the command was applied, and the outcome is
+/// <see cref="Outcome.Done"/>.
+/// </summary>
+/// <param name="Size">The encoded size in bytes, including a command's extensions.</param>
 /// <param name="Limit">
-/// The limit in bytes: <c>raft.admission.max-command-bytes</c>, or the frame size if the client could not send the command.
+/// The limit in bytes: <c>raft.admission.max-command-bytes</c> or <c>max-response-bytes</c>, or what fits into a frame.
 /// </param>
 public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDone)
 {
@@ -61,9 +64,15 @@ public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDo
     public override bool IsPermanent => true;
 
     /// <inheritdoc />
-    public override string Message =>
-        $"the command has {Size} bytes, but the limit is {Limit} (raft.admission.max-command-bytes, or the frame size); split "
-        + "it, or raise the limit and Akka.Remote's maximum-frame-size on every node";
+    public override string Message => IsResult
+        ? $"{(Outcome == Outcome.Done ? "the command was applied, but its" : "the")} result has {Size} bytes, and the limit is "
+            + $"{Limit} (raft.admission.max-response-bytes, or the frame size); read it in pages, or raise the limit and "
+            + "Akka.Remote's maximum-frame-size in every process"
+        : $"the request has {Size} bytes, but the limit is {Limit} (raft.admission.max-command-bytes, or the frame size); "
+            + "split it, or raise the limit and Akka.Remote's maximum-frame-size on every node";
+
+    /// <summary>Whether the result is too large, and not the request.</summary>
+    public bool IsResult { get; init; }
 }
 
 /// <summary>
@@ -313,16 +322,16 @@ public sealed record WrongResultType(string Expected, string? Actual, Outcome Ou
 }
 
 /// <summary>
-/// The failure returned when a read was not confirmed within its timeout (dissertation 6.4). The node may be partitioned from
-/// the group, or the entries that the read depends on are not yet committed or applied. It is safe to retry.
+/// The failure returned when a read did not start within its timeout. It waited for other queries or commands, or for the
+/// confirmation of a quorum (dissertation 6.4). It is safe to retry.
 /// </summary>
 /// <param name="Waited">How long the read waited.</param>
 public sealed record ReadTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message =>
-        $"the read was not confirmed within {Waited.TotalMilliseconds:0} ms: the node may be partitioned from the group; "
-            + "retry, or use another server";
+        $"the read did not start within {Waited.TotalMilliseconds:0} ms: the server is busy with slow queries or commands, or "
+        + "is partitioned from the group; retry, or use another server";
 }
 
 /// <summary>The failure returned when a node cannot serve a read within the requested staleness bound.</summary>

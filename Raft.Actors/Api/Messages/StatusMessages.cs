@@ -106,6 +106,9 @@ public sealed record RaftStatus(
     /// <summary>The time for which the state machine has been running its current query; null while it runs none.</summary>
     internal TimeSpan? QueryDuration { get; init; }
 
+    /// <summary>Whether the state machine is working through a queue of queries, each of which will get a response.</summary>
+    internal bool HasQueryBacklog { get; init; }
+
     /// <summary>On a follower, the voters of which it will know within a heartbeat timeout whether it can reach them.</summary>
     internal ImmutableArray<ServerId> UnconfirmedPeers { get; init; } = [];
 

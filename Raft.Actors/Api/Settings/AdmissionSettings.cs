@@ -21,6 +21,7 @@ public sealed record AdmissionSettings
         MaxBytesInFlight = ReadByteSize(raft, "admission.max-bytes-in-flight", long.MaxValue);
         EnqueueTimeout = ReadDuration(raft, "admission.enqueue-timeout");
         MaxCommandBytes = (int)ReadByteSize(raft, "admission.max-command-bytes", int.MaxValue);
+        MaxResponseBytes = (int)ReadByteSize(raft, "admission.max-response-bytes", int.MaxValue);
         DiskReserve = ReadByteSize(raft, "admission.disk-reserve", long.MaxValue);
     }
 
@@ -49,13 +50,20 @@ public sealed record AdmissionSettings
     public TimeSpan EnqueueTimeout { get; init; }
 
     /// <summary>
-    /// The maximum size of one command including its extensions, in bytes (<c>max-command-bytes</c>). Larger commands are
+    /// The maximum size of a query, or of a command with its extensions, in bytes (<c>max-command-bytes</c>). Larger ones are
     /// rejected with <see cref="TooLarge"/>. Must be positive. The default is 96 KiB.
     /// </summary>
     /// <remarks>
     /// Akka.Remote's <c>maximum-frame-size</c> must be at least 4 KiB larger, or the command could not be replicated.
     /// </remarks>
     public int MaxCommandBytes { get; init; }
+
+    /// <summary>
+    /// The maximum size of a result, in bytes (<c>max-response-bytes</c>). For a larger one, callers in every process get
+    /// <see cref="TooLarge"/>. From 64 KiB to 16 MiB. The default is 8 MiB.
+    /// </summary>
+    /// <remarks>It is lowered to what fits into Akka.Remote's <c>maximum-frame-size</c>.</remarks>
+    public int MaxResponseBytes { get; init; }
 
     /// <summary>
     /// The maximum number of reads and leadership verifications that wait for a heartbeat round. Further requests are rejected
@@ -70,6 +78,13 @@ public sealed record AdmissionSettings
     /// <remarks>When too few voters have more free space, commands are rejected with <see cref="DiskFull"/>.</remarks>
     public long DiskReserve { get; init; }
 
+    /// <summary>
+    /// Returns whether a read may join others that wait. It is judged as if they all had its size, so large queries are refused
+    /// first, and a queue of any mix holds less than twice <see cref="MaxBytesWaiting"/>.
+    /// </summary>
+    internal bool HasRoomForRead(int waiting, int bytes) =>
+        waiting < MaxReadsWaiting && (long)waiting * bytes <= MaxBytesWaiting / 8;
+
     internal void Validate()
     {
         RaftSettings.CheckPositive(MaxCommandBytes, "raft.admission.max-command-bytes");
@@ -78,6 +93,9 @@ public sealed record AdmissionSettings
             $"must be at least raft.admission.max-command-bytes ({MaxCommandBytes})");
         RaftSettings.Check(
             EnqueueTimeout >= TimeSpan.Zero, "raft.admission.enqueue-timeout", EnqueueTimeout, "must not be negative");
+        RaftSettings.Check(
+            MaxResponseBytes is >= 64 * 1024 and <= 16 * 1024 * 1024, "raft.admission.max-response-bytes", MaxResponseBytes,
+            "must be from 64 KiB to 16 MiB");
         RaftSettings.Check(DiskReserve >= 0, "raft.admission.disk-reserve", DiskReserve, "must not be negative");
     }
 }

@@ -58,6 +58,13 @@ internal sealed class Turn : IDisposable
         }
     }
 
+    /// <summary>Moves the ready actors to their workers, because this thread is about to do something slow.</summary>
+    public void ReleaseReady()
+    {
+        End();
+        _isOpen = true;
+    }
+
     /// <summary>Runs the ready actors, including those that they make ready, and ends the turn.</summary>
     public void Dispose()
     {

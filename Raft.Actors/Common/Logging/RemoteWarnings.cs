@@ -33,7 +33,7 @@ internal sealed class RemoteWarnings
         return lines.Length > 1 && lines[0].EndsWith(':') ? $"{lines[0]} {lines[1]}" : lines.FirstOrDefault(string.Empty);
     }
 
-    /// <summary>Removes the stack trace from a warning or an error of Akka.Remote, and limits its length.</summary>
+    /// <summary>Reduces the exception of an Akka.Remote warning or error to its cause, and limits its length.</summary>
     public static LogEvent Shorten(LogEvent log, long suppressed)
     {
         if (!IsFromRemoting(log) || log.LogLevel() < LogLevel.WarningLevel)
@@ -42,6 +42,11 @@ internal sealed class RemoteWarnings
         }
 
         var text = GetText(log);
+        if (log.Cause?.GetBaseException().Message is { } cause && !text.Contains(cause, StringComparison.Ordinal))
+        {
+            text = $"{text}: {cause.ReplaceLineEndings(" ")}";
+        }
+
         text = text[..Math.Min(text.Length, MaxLength)] + LogRateLimiter.FormatSuppressed(suppressed);
         return log is Error ? new Error(null, log.LogSource, log.LogClass, text) : new Warning(log.LogSource, log.LogClass, text);
     }

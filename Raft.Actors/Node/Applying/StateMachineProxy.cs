@@ -160,6 +160,9 @@ internal sealed class StateMachineProxy(
     /// <summary>The marker that the state machine actor sets while it handles a message.</summary>
     public BusyMarker Busy { get; } = new();
 
+    /// <summary>The queries that the state machine has yet to start.</summary>
+    public QueryBacklog Queries { get; } = new();
+
     /// <summary>The wall time for handlers and timers, which the leader role keeps up to date.</summary>
     public GroupClock GroupClock { get; } = new();
 
@@ -226,8 +229,7 @@ internal sealed class StateMachineProxy(
     public void Tell(object message) => effects.Tell(_actor, message);
 
     /// <summary>Runs a query after all dispatched entries have been applied.</summary>
-    public void Serve(object query, IActorRef client) =>
-        Run([new ClientQuery(query, client, state.Now, state.Now + state.Settings.Reads.Timeout)]);
+    public void Serve(PendingRead read) => Run([new ClientQuery(read.Query, read.Client, read.Since, read.Deadline)]);
 
     /// <summary>
     /// Runs a bounded-staleness read. Returns false, and does nothing, if this server's staleness is unknown or exceeds the
@@ -521,6 +523,32 @@ internal sealed class StateMachineProxy(
         }
     }
 
-    private void Run(ImmutableArray<ClientQuery> queries) =>
-        Tell(new RunQueries(queries, state.Identity.Group) { Log = state.Log.View });
+    private void Run(ImmutableArray<ClientQuery> queries)
+    {
+        var admitted = queries.RemoveAll(query => !TryAdmit(query));
+        if (!admitted.IsEmpty)
+        {
+            Tell(new RunQueries(admitted, state.Identity.Group) { Log = state.Log.View });
+        }
+    }
+
+    private bool TryAdmit(ClientQuery query)
+    {
+        var limits = state.Settings.Admission;
+        var size = RequestRules.SizeOf(query.Query);
+        if (size > limits.MaxCommandBytes)
+        {
+            effects.Tell(query.Client, new TooLarge(size, limits.MaxCommandBytes));
+            return false;
+        }
+
+        if (!limits.HasRoomForRead(Queries.Count, size))
+        {
+            effects.Tell(query.Client, new Overloaded(Queries.Count, PendingRead.RetryAfter));
+            return false;
+        }
+
+        Queries.Add();
+        return true;
+    }
 }

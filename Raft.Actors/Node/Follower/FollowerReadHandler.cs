@@ -65,7 +65,7 @@ internal sealed class FollowerReadHandler(
         switch (read.Consistency)
         {
             case ReadConsistency.Stale:
-                machine.Serve(read.Query, effects.Sender);
+                machine.Serve(NewRead(read));
                 break;
             case ReadConsistency.Bounded:
                 OnBoundedRead(NewRead(read));
@@ -130,7 +130,7 @@ internal sealed class FollowerReadHandler(
 
     private void Add(PendingRead read)
     {
-        if (_reads.Count >= state.Settings.Admission.MaxReadsWaiting)
+        if (!state.Settings.Admission.HasRoomForRead(_reads.Count, RequestRules.SizeOf(read.Query)))
         {
             effects.Tell(read.Client, new Overloaded(_reads.Count, PendingRead.RetryAfter));
             return;

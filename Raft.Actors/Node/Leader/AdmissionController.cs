@@ -21,26 +21,20 @@ internal sealed class AdmissionController(
     private TimeSpan _deadline;
     private bool _awaitsCapabilities;
 
-    /// <summary>Validates, serializes and proposes a command.</summary>
-    /// <param name="apply">The command.</param>
+    /// <summary>Validates and proposes a command.</summary>
+    /// <param name="apply">The command, as <see cref="RequestEncoder"/> returns it.</param>
     /// <param name="isTimed">Whether it is the state machine's own timed command.</param>
     public void Propose(Apply apply, bool isTimed = false)
     {
-        EncodedPayload data;
-        object? decoded;
-        RaftFailure? filtered;
-        try
+        var mustDecode = apply.Command is EncodedPayload or CapturedObject || PayloadCodec.IsLiveObject(apply.Command);
+        if (mustDecode && apply.Decoded is null)
         {
-            (data, decoded) = machine.Codec.EncodeReadable(apply.Command);
-            decoded ??= apply.Decoded?.Take(data);
-            filtered = Filter(data, decoded, apply.Extensions.Span);
-        }
-        catch (PayloadException exception)
-        {
-            Refuse(effects.Sender, PayloadValidator.ToFailure(state, exception));
+            // Nothing has shown that the replicas can read it.
+            Refuse(effects.Sender, new InvalidRequest($"send commands to {effects.Supervisor.Path.Name}, and not to its child"));
             return;
         }
 
+        var data = machine.Codec.Encode(apply.Command);
         var size = (long)data.Length + apply.Extensions.Length;
         if (data.Format == PayloadFormat.Null)
         {
@@ -59,15 +53,16 @@ internal sealed class AdmissionController(
         {
             Refuse(effects.Sender, new InvalidRequest(error));
         }
-        else if (filtered is not null)
+        else if (machine.CommandFilter?.GetRejection(apply.Decoded?.Value ?? data.Bytes, apply.Extensions.Span) is { } unhandled)
         {
-            Refuse(effects.Sender, filtered);
+            Refuse(effects.Sender, new InvalidRequest(unhandled));
         }
         else
         {
             var proposal = new Proposal(EntryKind.Command, data, apply.Extensions, effects.Sender)
             {
-                Decoded = size <= DecodedCommand.MaxBytes ? decoded : null,
+                Decoded = size <= DecodedCommand.MaxBytes ? apply.Decoded?.Take() : null,
+                DiskReserveAccess = apply.Decoded?.Value is { } command ? disks.Classify(command, apply.Extensions) : null,
                 Session = apply.Session,
                 IsTimed = isTimed,
                 IsFromOutbox = apply.IsFromOutbox,
@@ -283,17 +278,6 @@ internal sealed class AdmissionController(
 
     private void ProposeSession(EntryKind kind, CommandSession session) =>
         Propose(new Proposal(kind, EncodedPayload.None, default, effects.Sender) { Session = session }, enqueueTimeout: null);
-
-    /// <summary>Refuses a typed state machine's command if it has no handler.</summary>
-    private InvalidRequest? Filter(EncodedPayload data, object? decoded, ReadOnlySpan<byte> extensions)
-    {
-        if (machine.CommandFilter is not { } filter || (decoded ?? machine.Codec.Decode(data)) is not { } command)
-        {
-            return null;
-        }
-
-        return filter.GetRejection(command, extensions) is { } unhandled ? new InvalidRequest(unhandled) : null;
-    }
 
     private bool CanValidateTypes(Proposal proposal) =>
         !proposal.Data.IsObject || machine.HasTransactions || leadership.HasQuorumResponded;

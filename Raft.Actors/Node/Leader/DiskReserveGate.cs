@@ -23,15 +23,25 @@ internal sealed class DiskReserveGate(NodeState state, StateMachineProxy machine
             return null;
         }
 
+        var access = proposal.DiskReserveAccess ?? Classify(proposal.Data.Bytes, proposal.Extensions);
+        if (access.Error is { } error)
+        {
+            return new InvalidRequest($"the state machine's MayUseDiskReserve failed ({error}), and {full.Message}");
+        }
+
+        return access.IsAllowed ? null : full;
+    }
+
+    /// <summary>Asks the state machine's rule whether a command may use the reserve.</summary>
+    public DiskReserveAccess Classify(object command, ReadOnlyMemory<byte> extensions)
+    {
         try
         {
-            return machine.DiskReserveRule?.MayUseDiskReserve(machine.Codec.Decode(proposal.Data)!, proposal.Extensions) == true
-                ? null
-                : full;
+            return new DiskReserveAccess(machine.DiskReserveRule?.MayUseDiskReserve(command, extensions) == true);
         }
         catch (Exception exception)
         {
-            return new InvalidRequest($"the state machine's MayUseDiskReserve failed ({exception.Message}), and {full.Message}");
+            return new DiskReserveAccess(IsAllowed: false, exception.Message);
         }
     }
 
@@ -68,3 +78,6 @@ internal sealed class DiskReserveGate(NodeState state, StateMachineProxy machine
         || state.Now - follower.QuiescentUntil <= state.Settings.HeartbeatTimeout
         || state.Now - (follower.LastResponseAt ?? leadership.StartedAt) <= state.Settings.HeartbeatTimeout;
 }
+
+/// <summary>The result of <see cref="IDiskReserveRule"/> for one command, or the message of its exception.</summary>
+internal readonly record struct DiskReserveAccess(bool IsAllowed, string? Error = null);

@@ -60,7 +60,7 @@ internal sealed class LeaderReads(
         ReceivedCount++;
         if (read.Consistency == ReadConsistency.Lease && HasLease)
         {
-            machine.Serve(read.Query, effects.Sender);
+            machine.Serve(pending);
         }
         else if (pending.MaxStaleness is null || !machine.TryServeBounded(pending, Staleness))
         {
@@ -87,7 +87,7 @@ internal sealed class LeaderReads(
     public void EnqueueForConfirmation(PendingRead read)
     {
         ReceivedCount++;
-        if (_waiting.Count >= state.Settings.Admission.MaxReadsWaiting)
+        if (!state.Settings.Admission.HasRoomForRead(_waiting.Count, RequestRules.SizeOf(read.Query)))
         {
             effects.Tell(read.Client, new Overloaded(_waiting.Count, PendingRead.RetryAfter));
             return;

@@ -75,7 +75,7 @@ internal sealed class LeaderRequestRouter(
                     new PendingRead(null, effects.Sender, state.Now, state.Now + state.Settings.Reads.Timeout));
                 break;
             case Read read:
-                On(read);
+                reads.OnRead(read, PendingRead.Of(read, effects.Sender, state.Now, state.Settings.Reads));
                 break;
             case MembershipRequest change:
                 changes.OnRequest(change);
@@ -86,18 +86,6 @@ internal sealed class LeaderRequestRouter(
             default:
                 effects.Reply(new InvalidRequest($"the leader has no handler for {request.GetType().Name}"));
                 break;
-        }
-    }
-
-    private void On(Read read)
-    {
-        if (PayloadValidator.Validate(state, machine.Codec, read) is { } invalid)
-        {
-            effects.Reply(invalid);
-        }
-        else
-        {
-            reads.OnRead(read, PendingRead.Of(read, effects.Sender, state.Now, state.Settings.Reads));
         }
     }
 }

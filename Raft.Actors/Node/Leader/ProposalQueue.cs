@@ -22,6 +22,9 @@ internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMem
     /// <summary>Whether it is the state machine's own timed command, which may always use the disk reserve.</summary>
     public bool IsTimed { get; init; }
 
+    /// <summary>Decided while the command's object is at hand; null for bytes, which wait until a disk is low.</summary>
+    public DiskReserveAccess? DiskReserveAccess { get; init; }
+
     /// <inheritdoc cref="Apply.IsFromOutbox"/>
     public bool IsFromOutbox { get; init; }
 

@@ -27,9 +27,11 @@ internal static class DataFormat
     /// </summary>
     public static bool MayHoldQuery(ReadOnlySpan<byte> request) => request.IndexOf(Signature) >= 0;
 
+    public static bool IsQuery(object query) => BytesOf(query).StartsWith(Signature);
+
     /// <summary>Reads a query that has not been decoded; null if it is the application's.</summary>
     /// <exception cref="JsonException">The query is malformed.</exception>
-    public static DataQuery? ReadQuery(object query) => BytesOf(query).StartsWith(Signature)
+    public static DataQuery? ReadQuery(object query) => IsQuery(query)
         ? JsonSerializer.Deserialize<DataQuery>(BytesOf(query)[Signature.Length..], Options)
         : null;
 

@@ -106,7 +106,10 @@ internal sealed class JsonFormat : IObjectFormat
             : FindListed(actual) ?? (isResult ? FindComposite(actual) : null);
         try
         {
-            var (json, copy) = Contract.WriteVerified(value, type?.Type ?? throw PayloadException.NotListed(actual), isResult);
+            // Reading back costs several times as much as writing, and is wasted on an object that is too large.
+            var written = Contract.Write(value, type?.Type ?? throw PayloadException.NotListed(actual));
+            type.RequireFits(written, maxBytes);
+            var (json, copy) = Contract.Verify(value, type.Type, written, isResult);
             var isFullyKnown = !isResult && JsonUsage.FindUnreadable(json, type.Shape) is null;
             return (type.ToPayload(json, maxBytes), copy, isFullyKnown);
         }
@@ -327,8 +330,17 @@ internal sealed class JsonFormat : IObjectFormat
 
         public byte[] ToPayload(byte[] json, int maxBytes)
         {
+            RequireFits(json, maxBytes);
+            return [.. Prefix, .. json];
+        }
+
+        public void RequireFits(byte[] json, int maxBytes)
+        {
             var size = (long)Prefix.Length + json.Length;
-            return size <= maxBytes ? [.. Prefix, .. json] : throw new PayloadException(size, maxBytes);
+            if (size > maxBytes)
+            {
+                throw new PayloadException(size, maxBytes);
+            }
         }
     }
 }

@@ -63,7 +63,7 @@ internal static class MessageTable
         Peer<RequestReadIndex>("p.ri", ReadFormat.Write, ReadFormat.ReadRequestReadIndex),
         Peer<ReadIndexResponse>("p.rir", ReadFormat.Write, ReadFormat.ReadReadIndexResponse),
 
-        Request<Apply>("q.a", RequestFormat.Write, RequestFormat.ReadApply),
+        Request<Apply>("q.a", RequestFormat.Write, static (ref reader, _) => RequestFormat.ReadApply(ref reader)),
         Request<ApplyBarrier>("q.b", (ref f, m) => new() { EnqueueTimeout = f.OptionalTime(m?.EnqueueTimeout) }),
         Request<VerifyLeader>("q.v"),
         Request<Read>("q.r", RequestFormat.Write, RequestFormat.ReadRead),
@@ -144,7 +144,11 @@ internal static class MessageTable
         Reply<NotLeader>("f.nl", (ref f, m) => new(f.Server(m?.LeaderId), f.OptionalText(m?.LeaderAddress))),
         Reply<EnqueueTimedOut>("f.et", (ref f, m) => new(f.Time(m?.Waited))),
         Reply<Overloaded>("f.ol", (ref f, m) => new(f.SignedInt(m?.InFlight), f.Time(m?.RetryAfter))),
-        Reply<TooLarge>("f.tl", (ref f, m) => new(f.Signed(m?.Size), f.Signed(m?.Limit))),
+        Reply<TooLarge>("f.tl", (ref f, m) => new(f.Signed(m?.Size), f.Signed(m?.Limit))
+        {
+            IsResult = f.Bool(m?.IsResult),
+            Outcome = f.Outcome(m?.Outcome),
+        }),
         Reply<InvalidRequest>("f.ir", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<LeadershipLost>("f.ll", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term))),
         Reply<LeaderGone>("f.lg", (ref f, m) => new(f.Server(m?.Leader), f.Index(m?.Term))),

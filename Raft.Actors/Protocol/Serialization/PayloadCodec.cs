@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Raft.Actors.Api.Json;
+using Raft.Actors.Common.Dispatch;
 using Raft.Settings;
 
 namespace Raft.Actors.Protocol.Serialization;
@@ -16,6 +17,7 @@ namespace Raft.Actors.Protocol.Serialization;
 internal sealed class PayloadCodec
 {
     private const string Package = "Raft.Hyperion";
+    private const int MaxBytesInTurn = 8 * 1024;
 
     private readonly ImmutableArray<(PayloadFormat Name, IObjectFormat Format)> _formats;
 
@@ -55,6 +57,9 @@ internal sealed class PayloadCodec
     /// <summary>The maximum size of an encoded object in bytes, enforced when writing.</summary>
     public int MaxBytes { get; }
 
+    /// <summary>The size of the largest payload that fits into a frame of Akka.Remote, in bytes.</summary>
+    public long MaxFramePayload { get; init; } = long.MaxValue;
+
     /// <summary>The types that this codec can deserialize.</summary>
     internal ImmutableArray<CarriedType> Types { get; }
 
@@ -64,7 +69,10 @@ internal sealed class PayloadCodec
     /// </exception>
     public static PayloadCodec Of(Config config) => new(
         ResolveTypes(config.GetStringList("raft.types", [])),
-        formats: [.. config.GetStringList("raft.object-formats", []).Select(FormatOf)]);
+        formats: [.. config.GetStringList("raft.object-formats", []).Select(FormatOf)])
+    {
+        MaxFramePayload = FrameSizeCheck.GetMaxFrameSize(config) - FrameSizeCheck.Overhead,
+    };
 
     /// <summary>Returns the capabilities of a process that uses this codec and the given library version.</summary>
     internal Capabilities GetCapabilities(string software) => new(
@@ -116,6 +124,17 @@ internal sealed class PayloadCodec
         return types.ToImmutable();
     }
 
+    /// <summary>Refuses a payload that Akka.Remote would drop without a response.</summary>
+    /// <exception cref="PayloadException">It is too large.</exception>
+    public void RequireFitsFrame(EncodedPayload payload)
+    {
+        if (payload.Length > MaxFramePayload)
+        {
+            throw new PayloadException(
+                $"it has {payload.Length} bytes, but only {MaxFramePayload} fit into Akka.Remote's maximum-frame-size");
+        }
+    }
+
     /// <summary>Returns whether JSON is the preferred format, and can write the instances of a class.</summary>
     public bool IsListed(Type actual) => _formats[0].Format is JsonFormat json && json.IsListed(actual);
 
@@ -163,9 +182,9 @@ internal sealed class PayloadCodec
     /// </summary>
     /// <returns>The payload, and the object that was decoded from it, if any.</returns>
     /// <exception cref="PayloadException">The value cannot be encoded, or would change; the message names the member.</exception>
-    public (EncodedPayload Payload, object? Copy) EncodeResult(object? value)
+    public (EncodedPayload Payload, object? Copy) EncodeResult(object? value, int? maxBytes = null)
     {
-        var (payload, copy, _) = EncodeVerified(value, isResult: true);
+        var (payload, copy, _) = EncodeVerified(value, isResult: true, maxBytes);
         return (payload, copy);
     }
 
@@ -186,7 +205,7 @@ internal sealed class PayloadCodec
         var (payload, copy, isFullyKnown) = EncodeVerified(value, isResult: false);
         if (copy is null)
         {
-            return (payload, payload.IsObject && value is not EncodedPayload ? Decode(payload) : null);
+            return (payload, payload.IsObject ? Decode(payload) : null);
         }
 
         if (!isFullyKnown)
@@ -204,7 +223,7 @@ internal sealed class PayloadCodec
     /// The data is malformed, contains a type that is not listed, or uses a property or enum member that this release lacks.
     /// </exception>
     public object? Decode(EncodedPayload payload) =>
-        Find(payload.Format) is JsonFormat json ? json.ReadRequest(payload.Bytes.Span) : DecodeResult(payload);
+        FindReader(payload) is JsonFormat json ? json.ReadRequest(payload.Bytes.Span) : DecodeResult(payload);
 
     /// <summary>
     /// Decodes a result. Unlike <see cref="Decode"/>, it accepts unlisted collections and tuples of the listed types, and
@@ -216,7 +235,7 @@ internal sealed class PayloadCodec
         PayloadFormat.Null => null,
         PayloadFormat.Bytes => payload.Bytes,
         PayloadFormat.Plain => PlainValues.Read(payload.Bytes.Span),
-        PayloadFormat.Json or PayloadFormat.Hyperion => Find(payload.Format)?.Read(payload.Bytes) ?? throw new PayloadException(
+        PayloadFormat.Json or PayloadFormat.Hyperion => FindReader(payload)?.Read(payload.Bytes) ?? throw new PayloadException(
             $"the object is serialized as {payload.Format}; add that format to raft.object-formats on every server and client"),
         _ => throw new PayloadException($"the payload format {(byte)payload.Format} is unknown"),
     };
@@ -237,7 +256,8 @@ internal sealed class PayloadCodec
     private static CarriedType AnyIn(PayloadFormat format) => new($"any type as {format}");
 
     /// <summary>Returns the payload, and the copy if this call read one back. Hyperion verifies its objects by itself.</summary>
-    private (EncodedPayload Payload, object? Copy, bool IsFullyKnown) EncodeVerified(object? value, bool isResult)
+    private (EncodedPayload Payload, object? Copy, bool IsFullyKnown) EncodeVerified(
+        object? value, bool isResult, int? maxBytes = null)
     {
         if (value is string text && !isResult && !JsonContract.IsWellFormed(text))
         {
@@ -249,8 +269,19 @@ internal sealed class PayloadCodec
             return (Encode(value), null, false);
         }
 
-        var (bytes, copy, isFullyKnown) = json.WriteVerified(value!, MaxBytes, isResult);
+        var (bytes, copy, isFullyKnown) = json.WriteVerified(value!, maxBytes ?? MaxBytes, isResult);
         return (new EncodedPayload(PayloadFormat.Json, bytes), copy, isFullyKnown);
+    }
+
+    private IObjectFormat? FindReader(EncodedPayload payload)
+    {
+        // A node may be waiting for this thread.
+        if (payload is { IsObject: true, Length: > MaxBytesInTurn })
+        {
+            Turn.Current?.ReleaseReady();
+        }
+
+        return Find(payload.Format);
     }
 
     private IObjectFormat? Find(PayloadFormat name)

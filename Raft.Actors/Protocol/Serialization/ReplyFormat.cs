@@ -23,22 +23,22 @@ internal static class ReplyFormat
     {
         writer.Index(message.Index);
         writer.Index(message.Term);
-        WriteResult(ref writer, message.Result, codec);
+        WriteResult(ref writer, message.Result, message.Encoded, codec);
     }
 
     public static object ReadApplied(ref WireReader reader, PayloadCodec codec)
     {
         var index = reader.Index();
         var term = reader.Index();
-        return ReadResult(ref reader, codec, out var result) is { } reason
+        return ReadResult(ref reader, codec, out var result, out var encoded) is { } reason
             ? new StateMachineFailed(index, reason, Outcome.Unknown)
-            : new Applied(index, term, result);
+            : new Applied(index, term, result) { Encoded = encoded };
     }
 
     public static void Write(ref WireWriter writer, ReadResult message, PayloadCodec codec)
     {
         writer.Index(message.Index);
-        WriteResult(ref writer, message.Result, codec);
+        WriteResult(ref writer, message.Result, message.Encoded, codec);
         writer.Duration(message.Staleness);
         writer.Signed(message.RevisionOffset);
         writer.Group(message.Source.Group);
@@ -47,14 +47,43 @@ internal static class ReplyFormat
     public static object ReadReadResult(ref WireReader reader, PayloadCodec codec)
     {
         var index = reader.Index();
-        return ReadResult(ref reader, codec, out var result) is { } reason
+        return ReadResult(ref reader, codec, out var result, out var encoded) is { } reason
             ? new StateMachineFailed(0, reason, Outcome.NotDone)
             : new ReadResult(index, result)
             {
+                Encoded = encoded,
                 Staleness = reader.Duration(),
                 RevisionOffset = reader.Signed(),
                 Source = new ChangeSource(reader.Group()),
             };
+    }
+
+    /// <summary>Returns whether a serialized response has a result that is an application's object.</summary>
+    public static bool HasObjectResult(ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> message)
+    {
+        var isApplied = manifest.SequenceEqual("r.a"u8);
+        if (!isApplied && !manifest.SequenceEqual("r.r"u8))
+        {
+            return false;
+        }
+
+        try
+        {
+            var reader = WireReader.FromSpan(message);
+            _ = reader.Byte();
+            _ = reader.Index();
+            if (isApplied)
+            {
+                _ = reader.Index();
+            }
+
+            return reader.Byte() == WithPayload && (PayloadFormat)reader.Byte() is PayloadFormat.Json or PayloadFormat.Hyperion;
+        }
+        catch (MalformedMessageException)
+        {
+            // Deserializing the response reports the error.
+            return false;
+        }
     }
 
     public static void Write(ref WireWriter writer, RaftStatus message)
@@ -116,6 +145,7 @@ internal static class ReplyFormat
         writer.OptionalText(message.ClockProblem);
         writer.Bool(message.NeedsRestart);
         writer.Duration(message.QueryDuration);
+        writer.Bool(message.HasQueryBacklog);
         writer.Index(message.LeaderPriority);
         WriteServers(ref writer, message.UnreachablePeers);
         WriteServers(ref writer, message.UnconfirmedPeers);
@@ -166,6 +196,7 @@ internal static class ReplyFormat
         ClockProblem = reader.OptionalText(),
         NeedsRestart = reader.Bool(),
         QueryDuration = reader.Duration(),
+        HasQueryBacklog = reader.Bool(),
         LeaderPriority = reader.Int(),
         UnreachablePeers = ReadServers(ref reader),
         UnconfirmedPeers = ReadServers(ref reader),
@@ -220,12 +251,13 @@ internal static class ReplyFormat
         return ImmutableCollectionsMarshal.AsImmutableArray(followers);
     }
 
-    private static void WriteResult(ref WireWriter writer, object? result, PayloadCodec codec)
+    private static void WriteResult(ref WireWriter writer, object? result, EncodedResult? encoded, PayloadCodec codec)
     {
         EncodedPayload payload;
         try
         {
-            payload = codec.EncodeResult(result).Payload;
+            payload = encoded?.PayloadOf(result) ?? codec.EncodeResult(result).Payload;
+            codec.RequireFitsFrame(payload);
         }
         catch (PayloadException failure)
         {
@@ -239,9 +271,10 @@ internal static class ReplyFormat
     }
 
     /// <summary>Reads a result. Returns the error if it could not be encoded or decoded, otherwise null.</summary>
-    private static string? ReadResult(ref WireReader reader, PayloadCodec codec, out object? result)
+    private static string? ReadResult(ref WireReader reader, PayloadCodec codec, out object? result, out EncodedResult? encoded)
     {
         result = null;
+        encoded = null;
         if (reader.Choice(WithoutPayload, "payload marker") == WithoutPayload)
         {
             return $"the server failed to serialize the result: {reader.Text()}";
@@ -249,7 +282,9 @@ internal static class ReplyFormat
 
         try
         {
-            result = codec.DecodeResult(reader.Payload());
+            var payload = reader.Payload();
+            result = codec.DecodeResult(payload);
+            encoded = payload.IsObject ? new EncodedResult(payload, result) : null;
             return null;
         }
         catch (PayloadException failure)

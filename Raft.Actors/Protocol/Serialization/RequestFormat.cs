@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Raft.Actors.Protocol.Serialization;
 
 /// <summary>Serializes client requests: a format version, then the fields.</summary>
@@ -15,15 +13,15 @@ internal static class RequestFormat
     private const byte WithPayload = 0;
     private const byte WithoutPayload = 1;
 
-    /// <summary>
-    /// Sets <see cref="Apply.IsRestricted"/> in a received, serialized command. The inbound filter knows the sender, but only the
-    /// state machine knows the command, and the bytes are all that Akka.Remote carries from one to the other.
-    /// </summary>
-    public static void MarkRestricted(ReadOnlySpan<byte> apply)
+    /// <summary>Returns whether a serialized command has <see cref="Apply.IsRestricted"/>.</summary>
+    public static bool IsRestricted(ReadOnlySpan<byte> apply) => apply is [_, 1, ..];
+
+    /// <summary>Sets <see cref="Apply.IsRestricted"/> in a serialized command.</summary>
+    public static void Restrict(Span<byte> apply)
     {
         if (apply is [_, _, ..])
         {
-            MemoryMarshal.GetReference(apply[1..]) = 1;
+            apply[1] = 1;
         }
     }
 
@@ -41,11 +39,8 @@ internal static class RequestFormat
         }
     }
 
-    /// <summary>
-    /// Reads a command. An object is decoded to validate it, but kept in encoded form so that the node need not encode it
-    /// again; <see cref="Apply.Command"/> is then an <see cref="EncodedPayload"/>.
-    /// </summary>
-    public static IRaftRequest ReadApply(ref WireReader reader, PayloadCodec codec)
+    /// <summary>Reads a command. An object stays an <see cref="EncodedPayload"/>, until a server has checked its size.</summary>
+    public static IRaftRequest ReadApply(ref WireReader reader)
     {
         var isRestricted = reader.Bool();
         var minimumVersion = reader.Int();
@@ -54,7 +49,6 @@ internal static class RequestFormat
             return unreadable;
         }
 
-        var decoded = codec.Decode(payload);
         object command = payload.Format == PayloadFormat.Bytes ? payload.Bytes : payload;
         return new Apply(string.Empty)
         {
@@ -66,7 +60,6 @@ internal static class RequestFormat
             IsRestricted = isRestricted,
             TraceParent = reader.TraceParent(),
             IsFromOutbox = reader.Bool(),
-            Decoded = payload is { IsObject: true, Length: <= DecodedCommand.MaxBytes } ? new(payload, decoded) : null,
         };
     }
 
@@ -90,9 +83,10 @@ internal static class RequestFormat
         var consistency = (ReadConsistency)reader.Choice((byte)ReadConsistency.Bounded, "read consistency");
         var maxStaleness = reader.Duration();
         var timeout = reader.Duration();
-        return codec.Decode(payload) is { } query
-            ? new Read(query, consistency) { MaxStaleness = maxStaleness, Timeout = timeout }
-            : new UnreadableRequest("the query is null");
+
+        // An object is decoded when the query runs, so that its cost counts toward the queries' share of time.
+        var query = payload.IsObject ? payload : codec.Decode(payload)!;
+        return new Read(query, consistency) { MaxStaleness = maxStaleness, Timeout = timeout };
     }
 
     private static bool WritePayload(ref WireWriter writer, object? value, PayloadCodec codec)
@@ -101,6 +95,7 @@ internal static class RequestFormat
         try
         {
             payload = codec.EncodeRequest(value);
+            codec.RequireFitsFrame(payload);
         }
         catch (PayloadException failure)
         {

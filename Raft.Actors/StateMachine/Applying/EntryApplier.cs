@@ -23,7 +23,7 @@ internal sealed class EntryApplier(
 {
     private static readonly Unavailable Outdated = new("the state changed between the command's evaluation and its commit");
 
-    private readonly CommandBatch _batch = new(replica.Decoder.CaptureResult);
+    private readonly CommandBatch _batch = new(result => replica.Decoder.CaptureResult(result, replica.Codec.MaxBytes));
     private readonly IRaftReply?[] _responses = new IRaftReply?[replica.Settings.StateMachineMaxBatchSize];
 
     // The entries of the batch, because the node may evict them from the log at any time.
@@ -439,9 +439,9 @@ internal sealed class EntryApplier(
 
     private bool TryApply(out TimeSpan elapsed)
     {
-        var startedAt = ReadClock();
+        var startedAt = replica.ReadApplyClock();
         var fault = _batch.ApplyTo(state.Machine);
-        elapsed = ReadClock() - startedAt;
+        elapsed = replica.ReadApplyClock() - startedAt;
         if (!_batch.Results.IsEmpty)
         {
             state.AddApplyTime(elapsed);
@@ -455,6 +455,4 @@ internal sealed class EntryApplier(
         replica.Control.Fail(fault);
         return false;
     }
-
-    private TimeSpan ReadClock() => replica.ApplyClock?.Invoke() ?? replica.Clock.HighResMonotonicClock;
 }

@@ -59,7 +59,7 @@ internal sealed record PreparationRequested(long RestoreId, IActorRef Client);
 /// <param name="Query">The query; null to request the revision at which a new watch starts.</param>
 /// <param name="Client">The actor that receives the result.</param>
 /// <param name="Since">When the read arrived at the node.</param>
-/// <param name="Deadline">When the read fails if it is still waiting for entries from the journal.</param>
+/// <param name="Deadline">When the read fails unless it has started.</param>
 /// <param name="Staleness">The upper bound on the result's age that is reported to the client.</param>
 internal readonly record struct ClientQuery(
     object? Query, IActorRef Client, TimeSpan Since, TimeSpan Deadline, TimeSpan? Staleness = null);

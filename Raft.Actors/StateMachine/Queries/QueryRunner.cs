@@ -1,3 +1,4 @@
+using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Serialization;
@@ -12,19 +13,32 @@ using Raft.Actors.Storage.Log;
 namespace Raft.Actors.StateMachine.Queries;
 
 /// <summary>
-/// Query handling. A query runs in order with the commands, or is started in that order and completed by a disk worker.
+/// Runs queries, each after the entries that were committed before it; a disk worker may complete it. Queries yield after a
+/// time slice, and commands may then take as long as the slice did, so that neither can starve the other.
 /// </summary>
 internal sealed class QueryRunner(ReplicaContext replica, StateCondition condition, AppliedState state)
 {
-    private const int MaxWaiting = 1024;
+    private static readonly TimeSpan TimeSlice = TimeSpan.FromMilliseconds(2);
 
     private readonly DataInspector _inspector = new(replica, state);
+    private readonly QueryQueue _queue = new();
+    private readonly LogRateLimiter _logLimiter = new();
     private readonly List<DiskWork> _startedQueries = [];
     private readonly List<(IActorRef Client, IRaftReply Response)> _queryResponses = [];
 
     // The queries that wait for the transaction that begins an epoch, and the applied index at which they last ran.
-    private readonly List<(ClientQuery Query, GroupIdentity Group)> _waiting = [];
+    private readonly List<QueuedQuery> _waiting = [];
     private long _waitingAt;
+
+    // The time that queries have taken in this slice, and since when some have been queued.
+    private TimeSpan _spent;
+    private TimeSpan _queuedSince;
+
+    // Until when other work goes first; null during a slice.
+    private TimeSpan? _yieldingUntil;
+    private bool _hasOtherWork;
+
+    private TimeSpan Now => replica.Clock.HighResMonotonicClock;
 
     /// <summary>
     /// Converts a query's exception to a failure. Damaged state is reported as <see cref="Unavailable"/>, so that the client
@@ -48,8 +62,10 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         return new StateMachineFailed(0, Exceptions.MakeReadable(exception).Message, Outcome.NotDone);
     }
 
-    public void RetryIfApplied()
+    /// <summary>Called after each message that is not for queries.</summary>
+    public void OnOtherWork()
     {
+        _hasOtherWork = true;
         if (_waiting.Count > 0 && _waitingAt != state.LastApplied)
         {
             RetryWaiting();
@@ -58,40 +74,86 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
 
     public void RetryWaiting()
     {
-        if (_waiting is [.., var last])
+        _waiting.ForEach(Enqueue);
+        _waiting.Clear();
+        RunQueued();
+    }
+
+    public void RefuseWaiting()
+    {
+        _waiting.ForEach(Enqueue);
+        while (_queue.Count > 0)
         {
-            var queries = new RunQueries([.. _waiting.Select(static waiting => waiting.Query)], last.Group);
-            _waiting.Clear();
-            OnQueries(queries);
+            _queue.Dequeue(Now).Request.Client.Tell(new Unavailable("its state machine has stopped"));
         }
     }
 
-    public void RefuseWaiting() =>
-        _waiting.ForEach(static waiting => waiting.Query.Client.Tell(new Unavailable("its state machine has stopped")));
-
-    public void OnQueries(RunQueries request)
+    public void OnQueries(RunQueries batch)
     {
-        var clock = replica.Clock;
-        var startedAt = clock.HighResMonotonicClock;
-        replica.Busy.QuerySince = startedAt;
-        foreach (var query in request.Queries)
+        foreach (var request in batch.Queries)
         {
-            if (RunOrStartQuery(query, request.Group, request.Log) is { } response)
+            var query = new QueuedQuery(request, batch.Group, state.LastApplied);
+            if ((_yieldingUntil is null && _queue.Count == 0) || !MayWait(request))
             {
-                _queryResponses.Add((query.Client, response));
+                Run(query, batch.Log);
             }
-
-            // Slow queries must not hold back the responses of a whole batch, or add up to look like a blocked one.
-            if (clock.HighResMonotonicClock >= startedAt + Turn.MaxDuration)
+            else
             {
-                SendQueryResponses();
-                startedAt = clock.HighResMonotonicClock;
-                replica.Busy.Since = startedAt;
-                replica.Busy.QuerySince = startedAt;
+                Enqueue(query);
             }
         }
 
-        replica.Busy.QuerySince = null;
+        RunQueued();
+    }
+
+    /// <summary>Begins the next slice, once the other work is done or has had its share.</summary>
+    public void OnContinue()
+    {
+        if (_hasOtherWork && replica.ReadApplyClock() < _yieldingUntil)
+        {
+            Yield();
+            return;
+        }
+
+        _yieldingUntil = null;
+        _spent = TimeSpan.Zero;
+        RunQueued();
+    }
+
+    // An unavailable state has not applied the query's entries. A new watch and an operator's query refer to the present log.
+    private bool MayWait(ClientQuery request) => !condition.IsUnavailable && request.Query is not null
+        && !(state.Router is not null && DataFormat.IsQuery(request.Query));
+
+    private void Enqueue(QueuedQuery query)
+    {
+        if (_queue.Count == 0)
+        {
+            _queuedSince = Now;
+        }
+
+        _queue.Enqueue(query, TypeNameOf(query.Request));
+    }
+
+    private string? TypeNameOf(ClientQuery request)
+    {
+        var query = state.Machine is IQueryEnvelope envelope ? envelope.Unwrap(request.Query) : request.Query;
+        return query is CapturedObject or EncodedPayload ? TypedPayloads.TypeNameIn(replica.Codec.Encode(query)) : null;
+    }
+
+    private void Yield()
+    {
+        _hasOtherWork = false;
+        replica.Self.Tell(ReplicaTick.ContinueQueries, replica.Self);
+    }
+
+    private void RunQueued()
+    {
+        while (_yieldingUntil is null && _queue.Count > 0)
+        {
+            Run(_queue.Dequeue(Now), log: null);
+        }
+
+        replica.Queries.IsDelaying = _queue.Count > 0 && Now - _queuedSince > replica.Settings.HeartbeatInterval;
         SendQueryResponses();
         if (_startedQueries.Count > 0)
         {
@@ -99,16 +161,65 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         }
     }
 
-    private DiskWork CreateQueryWork(Func<object?> work, ReadResult response, IActorRef client)
+    private void Run(QueuedQuery query, LogView? log)
+    {
+        replica.Queries.Remove();
+        var request = query.Request;
+        var now = Now;
+        if (request.Deadline < now)
+        {
+            Expire(request, now);
+            return;
+        }
+
+        var startedAt = replica.ReadApplyClock();
+        replica.Busy.Since = now;
+        replica.Busy.QuerySince = now;
+        if (RunOrStartQuery(query, log) is { } response)
+        {
+            _queryResponses.Add((request.Client, response));
+        }
+
+        replica.Busy.QuerySince = null;
+        var endedAt = replica.ReadApplyClock();
+        _spent += endedAt - startedAt;
+        if (_spent >= TimeSlice && _yieldingUntil is null)
+        {
+            _yieldingUntil = endedAt + _spent;
+            Yield();
+        }
+    }
+
+    private void Expire(ClientQuery request, TimeSpan now)
+    {
+        _queryResponses.Add((request.Client, new ReadTimedOut(now - request.Since)));
+        if (replica.Queries.IsDelaying && _logLimiter.ShouldLog(now, out var suppressed))
+        {
+            replica.Log.Warning(
+                "{Server} dropped a query ({Type}) that waited too long, with {Count} others queued; make queries faster, for "
+                + "example with an index, or send fewer{Suppressed}",
+                replica.Settings.PersistenceId, LogText.Sanitize(TypeNameOf(request) ?? PayloadName.Of(request.Query)),
+                _queue.Count, LogRateLimiter.FormatSuppressed(suppressed));
+        }
+    }
+
+    private DiskWork CreateQueryWork(Func<object?> work, ReadResult response, ClientQuery request)
     {
         var self = replica.Self;
-        return new DiskWork(Run, client, IsQuery: true);
+        var clock = replica.Clock;
+        return new DiskWork(Complete, request.Client, IsQuery: true);
 
-        object Run()
+        object Complete()
         {
+            var now = clock.HighResMonotonicClock;
+            if (request.Deadline < now)
+            {
+                return new ReadTimedOut(now - request.Since);
+            }
+
             try
             {
-                return response with { Result = replica.Decoder.CopyResult(work()) };
+                return replica.Decoder.WithResult(response, work());
             }
             catch (Exception exception)
             {
@@ -125,16 +236,17 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         _queryResponses.Clear();
     }
 
-    private ReadResult ResponseTo(ClientQuery request, GroupIdentity group, object? result) => new(state.LastApplied, result)
+    private ReadResult ResponseTo(ClientQuery request, GroupIdentity group) => new(state.LastApplied, null)
     {
         Staleness = request.Staleness,
         RevisionOffset = state.Sessions.RevisionOffset,
         Source = new ChangeSource(group),
     };
 
-    private IRaftReply? RunOrStartQuery(ClientQuery request, GroupIdentity group, LogView? log)
+    private IRaftReply? RunOrStartQuery(QueuedQuery queued, LogView? log)
     {
-        if (condition.IsUnavailable)
+        var (request, group, readIndex) = queued;
+        if (condition.IsUnavailable || state.LastApplied < readIndex)
         {
             return new Unavailable(condition.Isolation?.Reason ?? "it is waiting for its state to be restored");
         }
@@ -149,28 +261,41 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             return new ChangesRead(state.Revision + 1, []) { Source = new ChangeSource(group) };
         }
 
+        object query;
+        try
+        {
+            query = replica.Decoder.DecodeQuery(request.Query);
+        }
+        catch (PayloadException cause)
+        {
+            return new InvalidRequest($"{LogText.Sanitize(cause.Message)} (on server {replica.Settings.ServerId})");
+        }
+
         try
         {
             if (state.Router is not null && DataFormat.ReadQuery(request.Query) is { } data)
             {
-                return _inspector.Run(data, log!, ResponseTo(request, group, null), request.Client);
+                return _inspector.Run(data, log!, ResponseTo(request, group), request.Client);
             }
 
-            var query = replica.Decoder.DecodeQuery(request.Query);
-            if (state.Disk?.BeginQuery(query) is not { } work)
+            if (state.Disk?.BeginQuery(query) is { } work)
             {
-                var response = ResponseTo(request, group, replica.Decoder.CopyResult(state.Machine.Query(query)));
-                return (state.Machine as IRevisionSource)?.GetRevision(query) is { } revision
-                    ? response with { RevisionOffset = revision - response.Index }
-                    : response;
+                _startedQueries.Add(CreateQueryWork(work, ResponseTo(request, group), request));
+                return null;
             }
 
-            _startedQueries.Add(CreateQueryWork(work, ResponseTo(request, group, null), request.Client));
-            return null;
+            var result = state.Machine.Query(query);
+            var response = ResponseTo(request, group);
+            if ((state.Machine as IRevisionSource)?.GetRevision(query) is { } revision)
+            {
+                response = response with { RevisionOffset = revision - response.Index };
+            }
+
+            return replica.Decoder.WithResult(response, result);
         }
         catch (EpochDueException due)
         {
-            return TryWait(request, group) ? null : new Unavailable(due.Message);
+            return TryWait(queued) ? null : new Unavailable(due.Message);
         }
         catch (Exception exception)
         {
@@ -178,20 +303,22 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         }
     }
 
-    private bool TryWait(ClientQuery request, GroupIdentity group)
+    private bool TryWait(QueuedQuery query)
     {
-        if (request.Deadline <= replica.Clock.HighResMonotonicClock || _waiting.Count >= MaxWaiting)
+        // The last retry before the deadline responds with the cause, which a timeout would not name.
+        var interval = replica.Settings.HeartbeatInterval;
+        if (query.Request.Deadline <= Now + (2 * interval))
         {
             return false;
         }
 
         if (_waiting.Count == 0)
         {
-            var interval = replica.Settings.HeartbeatInterval;
             replica.Timers.StartSingleTimer(ReplicaTick.RetryQueries, ReplicaTick.RetryQueries, interval);
         }
 
-        _waiting.Add((request, group));
+        replica.Queries.Add();
+        _waiting.Add(query);
         _waitingAt = state.LastApplied;
         return true;
     }

@@ -1,3 +1,4 @@
+using System.Text;
 using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.StateMachine.Replica;
@@ -5,7 +6,9 @@ namespace Raft.Actors.StateMachine.Replica;
 /// <summary>
 /// Decodes commands, queries and results for the state machine and its clients. They never share a mutable object.
 /// </summary>
-internal sealed class PayloadDecoder(PayloadCodec codec)
+/// <param name="codec">The server's codec.</param>
+/// <param name="maxResultBytes">The size limit of a result. It also holds for local callers, so that tests meet it too.</param>
+internal sealed class PayloadDecoder(PayloadCodec codec, int maxResultBytes)
 {
     /// <summary>Decodes the command in a log entry.</summary>
     /// <param name="entry">An entry of kind <see cref="EntryKind.Command"/>.</param>
@@ -33,7 +36,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
     public object DecodeQuery(object query) => query switch
     {
         EncodedPayload encoded => codec.Decode(encoded) ?? throw new PayloadException("a query must not be null"),
-        CapturedObject captured => DecodeQuery(captured.Payload),
+        CapturedObject captured => codec.EncodeReadable(captured).Copy ?? DecodeQuery(captured.Payload),
         byte[] bytes => new ReadOnlyMemory<byte>(bytes),
         _ => query,
     };
@@ -43,7 +46,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
     /// receiver must not be able to change.
     /// </summary>
     /// <returns>A copy, a <see cref="CapturedObject"/>, or the <see cref="PayloadException"/> that prevents both.</returns>
-    public object? CaptureResult(object? result)
+    public object? CaptureResult(object? result, int maxBytes)
     {
         if (result is CommandRejected or CommandFailed || !PayloadCodec.IsLiveObject(result))
         {
@@ -52,7 +55,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
 
         try
         {
-            var (payload, copy) = codec.EncodeResult(result);
+            var (payload, copy) = codec.EncodeResult(result, maxBytes);
             return new CapturedObject(payload, copy);
         }
         catch (PayloadException failure)
@@ -61,9 +64,19 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
         }
     }
 
-    /// <summary>Returns a copy of a query's result.</summary>
+    /// <summary>Completes the response to a query with a copy of its result, or returns <see cref="TooLarge"/>.</summary>
     /// <exception cref="PayloadException">The result cannot be serialized.</exception>
-    public object? CopyResult(object? result) => DecodeResult(CaptureResult(result));
+    public IRaftReply WithResult(ReadResult response, object? result)
+    {
+        var captured = CaptureResult(result, maxResultBytes);
+        if (CheckSize(captured) is { } tooLarge)
+        {
+            return tooLarge;
+        }
+
+        var copy = DecodeResult(captured);
+        return response with { Result = copy, Encoded = KeepEncoded(captured, copy) };
+    }
 
     /// <summary>Prepares a response for the client by decoding its captured or retained result.</summary>
     /// <param name="response">The response.</param>
@@ -71,13 +84,27 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
     /// <returns>The decoded response, or a failure with the outcome <see cref="Outcome.Done"/>.</returns>
     public IRaftReply DecodeResponse(IRaftReply response, LogEntry entry)
     {
+        if (response is not Applied applied)
+        {
+            return response;
+        }
+
+        if (CheckSize(applied.Result) is { } tooLarge)
+        {
+            return tooLarge with { Outcome = Outcome.Done };
+        }
+
+        if (applied.Result is not (CapturedObject or EncodedPayload or PayloadException))
+        {
+            return applied;
+        }
+
         try
         {
-            return response is Applied { Result: CapturedObject or EncodedPayload or PayloadException } applied
-                ? applied with { Result = DecodeResult(applied.Result) }
-                : response;
+            var copy = DecodeResult(applied.Result);
+            return applied with { Result = copy, Encoded = KeepEncoded(applied.Result, copy) };
         }
-        catch (PayloadException) when (((Applied)response).Index < entry.Index)
+        catch (PayloadException) when (applied.Index < entry.Index)
         {
             return new ResultNotRetained(entry.Session!.SessionId, entry.Session.Sequence, Outcome.Done);
         }
@@ -85,6 +112,20 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
         {
             return new StateMachineFailed(entry.Index, failure.Message, Outcome.Done);
         }
+    }
+
+    private EncodedResult? KeepEncoded(object? captured, object? copy) =>
+        captured is CapturedObject or EncodedPayload ? new EncodedResult(codec.Encode(captured), copy) : null;
+
+    private TooLarge? CheckSize(object? captured)
+    {
+        var size = captured switch
+        {
+            PayloadException failure => failure.Size ?? 0,
+            string text => Encoding.UTF8.GetByteCount(text),
+            _ => RequestRules.SizeOf(captured),
+        };
+        return size > maxResultBytes ? new TooLarge(size, maxResultBytes) { IsResult = true } : null;
     }
 
     private object? DecodeResult(object? captured) => captured switch

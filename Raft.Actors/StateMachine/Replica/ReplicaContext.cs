@@ -39,6 +39,9 @@ internal record ReplicaEnvironment(
     /// <summary>The wall time that the servers agree on, while this one leads.</summary>
     public GroupClock GroupClock { get; init; } = new();
 
+    /// <summary>The queries that the node has sent.</summary>
+    public QueryBacklog Queries { get; init; } = new();
+
     /// <summary>The memory that the rows of this process share.</summary>
     public RowMemory RowMemory { get; init; } = new(long.MaxValue);
 
@@ -56,7 +59,7 @@ internal sealed record ReplicaContext : ReplicaEnvironment
         Timers = timers;
         Control = control;
         Workers = new DiskWorkers(actor);
-        Decoder = new PayloadDecoder(Codec);
+        Decoder = new PayloadDecoder(Codec, (int)Math.Min(Settings.Admission.MaxResponseBytes, MaxEntryBytes));
         Random = new Random(Snapshots.Seed);
     }
 
@@ -79,6 +82,9 @@ internal sealed record ReplicaContext : ReplicaEnvironment
     public IScheduler Clock => Actor.System.Scheduler;
 
     public ILoggingAdapter Log => Actor.GetLogger();
+
+    /// <summary>Reads the clock that times the application's commands and queries.</summary>
+    public TimeSpan ReadApplyClock() => ApplyClock?.Invoke() ?? Clock.HighResMonotonicClock;
 }
 
 /// <summary>
@@ -110,6 +116,7 @@ internal enum ReplicaTick
     Scrub,
     ExpireQueries,
     RetryQueries,
+    ContinueQueries,
     Evaluate,
     Upkeep,
     CheckHandlers,

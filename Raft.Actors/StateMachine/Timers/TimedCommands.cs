@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Workers;
 
@@ -151,7 +152,7 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
             commands = _claims.Plan(commands);
         }
 
-        if (commands is [.., var last])
+        if (commands is [.., var last] && TryEncode(commands))
         {
             var replyTo = new WrappingRef(replica.Self, "timers", response => new TimedCommandEnded(last, response));
             CommandDue.SendAll(replica.Node, commands, replyTo);
@@ -160,6 +161,22 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
 
         // The leader may be overloaded, or may be transferring its leadership.
         Wait(RetryInterval);
+    }
+
+    private bool TryEncode(List<Apply> commands)
+    {
+        var encoder = new RequestEncoder(replica.Codec, replica.Settings.Admission.MaxCommandBytes);
+        for (var i = 0; i < commands.Count; i++)
+        {
+            commands[i] = (Apply)encoder.Encode(commands[i], out var refusal);
+            if (refusal is not null)
+            {
+                ReportFailure(refusal.Message);
+                return false;
+            }
+        }
+
+        return true;
     }
 
     private void Wait(TimeSpan time) => replica.Timers.StartSingleTimer(ReplicaTick.CommandDue, ReplicaTick.CommandDue, time);

@@ -19,6 +19,8 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
     /// <inheritdoc />
     public override ActorPath Path => remote.Path;
 
+    public bool IsConnected => Connection() is not null;
+
     /// <summary>Writes a message for any actor of this reference's system. Returns false if no connection accepts it.</summary>
     /// <param name="recipient">The encoded recipient field.</param>
     /// <param name="message">The message.</param>

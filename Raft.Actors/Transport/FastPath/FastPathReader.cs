@@ -11,6 +11,8 @@ namespace Raft.Actors.Transport.FastPath;
 /// </summary>
 internal sealed class FastPathReader
 {
+    private const int MaxInlineResultBytes = 64 * 1024;
+
     private readonly ExtendedActorSystem _system;
     private readonly ActorCache _recipients;
     private readonly ActorCache _senders;
@@ -36,7 +38,7 @@ internal sealed class FastPathReader
         {
             [(byte)'p', (byte)'.', ..] => true,
             [(byte)'q', (byte)'.', ..] => ResponsePaths.FindId(parts.Sender) >= 0,
-            [(byte)'r' or (byte)'f', (byte)'.', ..] => responseId >= 0,
+            [(byte)'r' or (byte)'f', (byte)'.', ..] => responseId >= 0 && !IsSlowToDecode(parts),
             _ => false,
         };
         if (!isEligible || !frame.Span.Overlaps(parts.Message, out var offset) || !HasSerializer())
@@ -55,6 +57,10 @@ internal sealed class FastPathReader
         recipient.Tell(message, FindSender(parts.Sender));
         return true;
     }
+
+    // The leader's heartbeats arrive on the same connection, and must not wait while megabytes of objects are decoded.
+    private static bool IsSlowToDecode(in PeerFrame parts) =>
+        parts.Message.Length > MaxInlineResultBytes && ReplyFormat.HasObjectResult(parts.Manifest, parts.Message);
 
     private IActorRef? FindSender(ReadOnlySpan<byte> path)
     {

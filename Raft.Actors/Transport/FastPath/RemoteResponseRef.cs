@@ -27,10 +27,14 @@ internal sealed class RemoteResponseRef(byte[] path, FastPathActorRef client, IA
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender)
     {
-        if (message is not IRaftReply
-            || !client.TrySend(EnvelopeWriter.EncodeActorField(EnvelopeWriter.Recipient, path), message, sender))
+        if (message is IRaftReply
+            && client.TrySend(EnvelopeWriter.EncodeActorField(EnvelopeWriter.Recipient, path), message, sender))
         {
-            Remote.Tell(message, sender);
+            return;
         }
+
+        // The client reads more slowly than its queries produce results, which Akka.Remote would buffer without a limit.
+        var isCongested = message is ReadResult && client.IsConnected;
+        Remote.Tell(isCongested ? new Overloaded(1, PendingRead.RetryAfter) : message, sender);
     }
 }

@@ -126,7 +126,8 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
                 return;
             }
 
-            if (!connection._filter.Allows(frame.Payload.Span, connection.RemoteAddress, connection._peer, out var parts))
+            var payload = frame.Payload;
+            if (!connection._filter.Allows(ref payload, connection.RemoteAddress, connection._peer, out var parts))
             {
                 return;
             }
@@ -136,9 +137,9 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
                 connection.MarkAsLinkingServers();
             }
 
-            if (!(connection.HasFastPath && connection._hasResponded && _fastPath.Deliver(frame.Payload.Memory, parts)))
+            if (!(connection.HasFastPath && connection._hasResponded && _fastPath.Deliver(payload.Memory, parts)))
             {
-                reader.Notify(ev);
+                reader.Notify(new InboundPayload(payload));
             }
         }
     }

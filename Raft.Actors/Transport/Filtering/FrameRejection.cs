@@ -38,6 +38,9 @@ internal enum FrameRejectionKind
 
     /// <summary>A request that the role of the client's certificate does not allow.</summary>
     Forbidden,
+
+    /// <summary>A command without <see cref="Apply.IsRestricted"/>, from a client that is not an operator.</summary>
+    Unrestricted,
 }
 
 /// <summary>Describes why a frame was rejected.</summary>
@@ -68,6 +71,7 @@ internal readonly record struct FrameRejection(FrameRejectionKind Kind, int Seri
         FrameRejectionKind.NotAServer =>
             $"it is the {Text}, which only servers may send, but the sender's certificate is {Holder}",
         FrameRejectionKind.Forbidden => $"{Text}, but the certificate is {Holder}; see raft.tls.roles on the servers",
+        FrameRejectionKind.Unrestricted => "it is a command that could not be restricted to the role of its sender",
         FrameRejectionKind.Address => $"it is a handshake, and the sender's certificate {Text}",
         FrameRejectionKind.Message =>
             $"serializer {Serializer} is allowed, but its message '{Text}' is not; {AllowHint(Serializer)}",

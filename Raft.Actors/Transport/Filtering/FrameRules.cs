@@ -1,4 +1,6 @@
 using System.Text;
+using Google.Protobuf;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.Frames;
 using Raft.Actors.Transport.Identity;
 
@@ -77,6 +79,25 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
         }
 
         return identityRules?.CheckHandshake(peer, host, port);
+    }
+
+    /// <summary>
+    /// Checks a frame, and replaces the command of a client that is not an operator by a restricted copy. Only the state machine
+    /// knows which commands need that role, and the bytes are all that Akka.Remote carries there. The copy is checked like any
+    /// frame, so a command that is not restricted never passes.
+    /// </summary>
+    public FrameRejection? RestrictAndCheck(scoped ref ByteString frame, CertificateIdentity? peer, out PeerFrame parts)
+    {
+        var rejection = Check(frame.Span, peer, out parts);
+        if (rejection?.Kind != FrameRejectionKind.Unrestricted || !frame.Span.Overlaps(parts.Message, out var offset))
+        {
+            return rejection;
+        }
+
+        var copy = frame.ToByteArray();
+        RequestFormat.Restrict(copy.AsSpan(offset, parts.Message.Length));
+        frame = UnsafeByteOperations.UnsafeWrap(copy);
+        return Check(frame.Span, peer, out parts);
     }
 
     private FrameRejection? CheckContainer(ReadOnlySpan<byte> container, CertificateIdentity? peer, out PeerFrame parts)
@@ -201,9 +222,9 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
         {
             parts = found with { Recipient = to, Sender = from };
         }
-        else if (refusal?.Kind == FrameRejectionKind.Forbidden)
+        else if (refusal?.Kind is FrameRejectionKind.Forbidden or FrameRejectionKind.Unrestricted)
         {
-            parts = new PeerFrame { Sender = from };
+            parts = new PeerFrame { Sender = from, Message = found.Message };
         }
 
         return refusal;

@@ -111,9 +111,9 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
                 Holder: $"{holder}, which has the role {NameOf(role)}");
         }
 
-        if (request == typeof(Apply) && Mode == IdentityMode.On)
+        if (request == typeof(Apply) && Mode == IdentityMode.On && !RequestFormat.IsRestricted(message))
         {
-            RequestFormat.MarkRestricted(message);
+            return new FrameRejection(FrameRejectionKind.Unrestricted);
         }
 
         return null;

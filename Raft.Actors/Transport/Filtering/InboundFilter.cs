@@ -2,6 +2,7 @@ using System.Text;
 using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport;
+using Google.Protobuf;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Transport.FastPath;
@@ -81,10 +82,10 @@ internal sealed class InboundFilter
         ? null
         : (connection as SocketConnection)?.Peer as CertificateIdentity ?? CertificateIdentity.Anonymous;
 
-    /// <summary>Returns whether a frame is allowed. A rejected frame is dropped, and the connection stays open.</summary>
-    public bool Allows(ReadOnlySpan<byte> frame, Address from, CertificateIdentity? peer, out PeerFrame parts)
+    /// <summary>Returns whether a frame, which it may replace, is allowed. A rejection leaves the connection open.</summary>
+    public bool Allows(scoped ref ByteString frame, Address from, CertificateIdentity? peer, out PeerFrame parts)
     {
-        if (_rules.Check(frame, peer, out parts) is not { } refusal)
+        if (_rules.RestrictAndCheck(ref frame, peer, out parts) is not { } refusal)
         {
             return true;
         }

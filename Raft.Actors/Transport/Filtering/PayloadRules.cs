@@ -124,7 +124,10 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
         // manifest, which Akka.NET would resolve as a type name.
         if (serializer == AkkaSerializers.Selection && position == PayloadPosition.Message && manifest.IsEmpty)
         {
-            return CheckSelection(message, peer);
+            // The fast path must not get the inner message, because it cannot resolve a selection.
+            var rejection = CheckSelection(message, peer, out var inner);
+            parts = rejection?.Kind == FrameRejectionKind.Unrestricted ? inner : default;
+            return rejection;
         }
 
         if (settings.Serializers.Contains(serializer) && serializer != AkkaSerializers.Selection)
@@ -187,8 +190,9 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
             && Check(correlation, PayloadPosition.Correlation, peer: null, out _) is null;
     }
 
-    private FrameRejection? CheckSelection(ReadOnlySpan<byte> message, CertificateIdentity? peer)
+    private FrameRejection? CheckSelection(ReadOnlySpan<byte> message, CertificateIdentity? peer, out PeerFrame parts)
     {
+        parts = default;
         var reader = new ProtobufReader(message);
         ReadOnlySpan<byte> payload = default;
         Span<char> path = stackalloc char[MaxPathBytes];
@@ -230,7 +234,7 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
 
         var selected = path[..length];
         return settings.Serializers.Contains(AkkaSerializers.Selection) || (isPlain && IsAllowedPath(selected))
-            ? Check(payload, PayloadPosition.Selected, peer, out _)
+            ? Check(payload, PayloadPosition.Selected, peer, out parts)
             : new FrameRejection(
                 FrameRejectionKind.Selection,
                 AkkaSerializers.Selection,

@@ -67,7 +67,7 @@ internal sealed record SocketSettings
                 : throw new ConfigurationException(
                     $"{TlsSettings.Tcp}.maximum-frame-size = {maxFrame}: must be at least {SmallestFrame}"),
             LittleEndian = config.GetString("byte-order", "little-endian") != "big-endian",
-            MaxQueuedBytes = Math.Max(4L * maxFrame, GetPositiveSize(config, "write-buffer-high-water-mark") ?? DefaultQueue),
+            MaxQueuedBytes = Math.Max(2L * maxFrame, GetPositiveSize(config, "write-buffer-high-water-mark") ?? DefaultQueue),
             SendBuffer = GetPositiveSize(config, "send-buffer-size"),
             ReceiveBuffer = GetPositiveSize(config, "receive-buffer-size"),
             ConnectTimeout = config.GetTimeSpan("connection-timeout", TimeSpan.FromSeconds(15)),

@@ -78,7 +78,7 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task Leader_applies_the_deserialized_copy_of_a_remote_command_only_once()
+    public async Task Leader_deserializes_a_remote_command_once_each_time_that_it_arrives()
     {
         var (system, raft) = await StartWithNumberedAsync();
         var sent = new Apply(new Numbered(1));
@@ -88,8 +88,8 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
 
         var first = await raft.Ask<Applied>(received, Timeout);
 
-        // The only new instance is the copy of the result.
-        Assert.Equal(before + 1, Numbered.Instances);
+        // One instance is the command, and one the copy of its result.
+        Assert.Equal(before + 2, Numbered.Instances);
 
         var second = await raft.Ask<Applied>(received, Timeout);
         Assert.Equal([sent.Command, sent.Command], [first.Result, second.Result]);

@@ -47,6 +47,15 @@ public sealed class LogLineTests
     }
 
     [Fact]
+    public void Shortened_error_of_remoting_keeps_its_cause()
+    {
+        var cause = new IOException("failed to write", new InvalidDataException("the payload has 200000 bytes"));
+        var log = new Error(cause, "remoting", typeof(LogLineTests), "Association error");
+
+        Assert.Equal("Association error: the payload has 200000 bytes", RemoteWarnings.Shorten(log, 0).Message);
+    }
+
+    [Fact]
     public void Certificate_validation_failure_is_logged_with_its_reason()
     {
         var log = new Warning(

@@ -16,6 +16,7 @@ internal static class FailureResponse
     /// <summary>Returns the HTTP status code for a failure.</summary>
     public static int Status(RaftFailure failure) => failure switch
     {
+        TooLarge { IsResult: true } => StatusCodes.Status500InternalServerError,
         TooLarge => StatusCodes.Status413PayloadTooLarge,
         QuotaExceeded or DiskFull or OutboxFull => StatusCodes.Status507InsufficientStorage,
         InvalidRequest => StatusCodes.Status400BadRequest,

@@ -79,14 +79,13 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
         JournalDisks.Of(world.System).Attach(incarnation, Disk);
         world.RecordEvent(incarnation, "starts");
         var identities = SeededRandom.Stream(world.Seed, $"{incarnation.Name} identities");
-        var applyTime = TimeSpan.Zero;
         var supervisor = world.System.ActorOf(
             RaftSupervisor.Props(environment with
             {
                 Observer = node => incarnation.Node = node,
                 Software = "simulated",
                 FixedBuild = environment.FixedBuild ?? "simulated",
-                ApplyClock = () => applyTime += SimulatedApplyTime,
+                ApplyClock = () => incarnation.ApplyTime += SimulatedApplyTime,
                 SkippedTime = () => world.Skipped,
                 NewIdentity = () => new UInt128(identities.NextBits(), identities.NextBits()),
             }),

@@ -40,6 +40,9 @@ internal sealed class Incarnation
     /// <summary>The virtual time until which the state machine's mailbox does not run, as in a slow command.</summary>
     public long BlockedUntil { get; set; }
 
+    /// <summary>The clock that times the state machine's commands and queries.</summary>
+    public TimeSpan ApplyTime { get; set; }
+
     /// <summary>
     /// The virtual time until which the network delivers no message to the incarnation. Messages wait in the network, and
     /// arrive afterwards in any order.
@@ -62,4 +65,13 @@ internal sealed class Incarnation
     public IActorRef? Discovery { get; set; }
 
     public override string ToString() => Name;
+
+    /// <summary>Lets the state machine's current call take time, after its earlier ones. Returns when the call begins.</summary>
+    public TimeSpan Work(TimeSpan now, TimeSpan duration)
+    {
+        var start = Math.Max(BlockedUntil, now.Ticks);
+        BlockedUntil = start + duration.Ticks;
+        ApplyTime += duration;
+        return new TimeSpan(start);
+    }
 }

@@ -31,7 +31,7 @@ internal sealed class MessageTarget : IFuzzTarget
             _ => golden.Manifest,
         };
         var bytes = ByteMutator.Mutate(golden.Bytes, GoldenMessages.Any(random).Bytes, random);
-        AllocationLimit.Enforce(bytes.Length, manifest, () => TryRead(bytes, manifest));
+        CostLimit.Enforce(bytes.Length, manifest, () => TryRead(bytes, manifest));
         return Task.CompletedTask;
     }
 

@@ -6,7 +6,7 @@ namespace Raft.Fuzz.Targets;
 internal static class PayloadSamples
 {
     /// <summary>The types on the codec's allowlist.</summary>
-    public static readonly Type[] AllowedTypes = [typeof(Deposit), typeof(Everything), typeof(Node), typeof(Point)];
+    public static readonly Type[] AllowedTypes = [typeof(Deposit), typeof(Everything), typeof(Node), typeof(Point), typeof(Grid)];
 
     /// <summary>One sample of each shape.</summary>
     public static readonly object[] Objects =
@@ -24,6 +24,7 @@ internal static class PayloadSamples
         new Deposit("a", 7, Colour.Green),
         new[] { new Deposit("a", 7, Colour.Red), new Deposit("b", 8, Colour.Green) },
         new Point(1, -2),
+        new Grid([.. Enumerable.Repeat<List<int>>([1, 2], 2)]),
         new Node(new Node(new Node(null, 3), new Deposit("b", 1, Colour.Red)), "text"),
         new Everything(
             "text", 9, -1, 5, 'x', 2.5, 3.5m, DateTime.UnixEpoch, DateTimeOffset.UnixEpoch, Guid.Empty, TimeSpan.FromDays(1),
@@ -43,6 +44,9 @@ internal enum Colour : byte
 internal sealed record Deposit(string Account, long Amount, Colour Colour);
 
 internal readonly record struct Point(int X, int Y);
+
+/// <summary>Its rows may be one shared list.</summary>
+internal sealed record Grid(List<List<int>> Rows);
 
 /// <summary>A recursive type that can hold any object.</summary>
 internal sealed record Node(Node? Next, object? Held);

@@ -54,7 +54,7 @@ internal sealed class PayloadTarget : IFuzzTarget
         _samples =
         [
             .. PayloadSamples.Objects.Where(sample => format == PayloadFormat.Hyperion || sample is not Node)
-                .Select(_codec.Encode)
+                .Select(sample => sample is Grid ? _codec.EncodeRequest(sample) : _codec.Encode(sample))
                 .Where(payload => payload.Format == format)
                 .Select(static payload => payload.Bytes.ToArray()),
         ];
@@ -74,13 +74,11 @@ internal sealed class PayloadTarget : IFuzzTarget
     /// <inheritdoc />
     public Task TryAsync(Random random)
     {
-        var bytes = Any(random);
-        bytes = random.Next(4) == 0 ? ReplaceTypeName(bytes, random) : bytes;
-        bytes = random.Next(8) == 0 ? bytes : ByteMutator.Mutate(bytes, Any(random), random);
+        var bytes = CreateInput(random);
         _loaded = null;
-        object? read = null;
-        AllocationLimit.Enforce(bytes.Length, "a payload", () => read = Read(bytes));
-        Walk(read, 0);
+
+        // A handler traverses what was read, so a small input must not stand for a large value either.
+        CostLimit.Enforce(bytes.Length, "a payload", () => Walk(Read(bytes), 0));
         return _loaded is { } assembly
             ? throw new FuzzFindingException($"payload {Convert.ToHexString(bytes)}: .NET loaded {assembly}")
             : Task.CompletedTask;
@@ -88,6 +86,18 @@ internal sealed class PayloadTarget : IFuzzTarget
 
     /// <inheritdoc />
     public Task CheckAsync() => Task.CompletedTask;
+
+    private byte[] CreateInput(Random random)
+    {
+        var bytes = Any(random);
+        if (_format == PayloadFormat.Json && random.Next(20) == 0)
+        {
+            return JsonInflater.Inflate(bytes, random);
+        }
+
+        bytes = random.Next(4) == 0 ? ReplaceTypeName(bytes, random) : bytes;
+        return random.Next(8) == 0 ? bytes : ByteMutator.Mutate(bytes, Any(random), random);
+    }
 
     private byte[] Any(Random random) => _samples[random.Next(_samples.Length)];
 

@@ -62,7 +62,7 @@ internal sealed class RowTarget : IFuzzTarget
         byte[]? written = null;
         try
         {
-            AllocationLimit.Enforce(bytes.Length, kind, () => written = rewrite(bytes));
+            CostLimit.Enforce(bytes.Length, kind, () => written = rewrite(bytes));
         }
         catch (Exception rejection) when (rejection is MalformedMessageException or InvalidDataException)
         {

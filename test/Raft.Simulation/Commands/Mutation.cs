@@ -521,6 +521,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForKeys("transactions ignore the quota", "if (RefusalOf(commands.Sum(",
             "if (commands.Length < 0 && RefusalOf(commands.Sum("),
         ForKeys("quota omitted from snapshots", "_quota, _minVersion", "KeyValueQuota.DefaultBytes, _minVersion"),
+        .. Queries,
         .. Outbox,
         .. TypedTimers,
         ForTyped("typed watch: the feed misses a restore", "StateMachine/Replica/AppliedState.cs",

@@ -126,6 +126,11 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         await CheckLeaderStaysAsync(Services[0].Root);
         var availability = new AvailabilityRules(Services[0]);
         await availability.CheckResetAsync();
+        if (Services.OfType<LedgerService>().FirstOrDefault() is { } queried)
+        {
+            await queried.Bursts.CheckAsync();
+        }
+
         await availability.CheckBlockedServerAsync();
         if (Services is [LedgerService { IsPartitioned: false } ledger])
         {

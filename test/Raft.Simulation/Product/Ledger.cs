@@ -59,7 +59,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
     {
         replica?.Group.OnServed(replica, "a query");
         replica?.MayHitDamage(0.3);
-        return JsonSerializer.Serialize(PageOf((string)query));
+        return JsonSerializer.Serialize(PageOf(service.Bursts.Run(replica, (string)query)));
     }
 
     public IStateMachineSnapshot TakeSnapshot()

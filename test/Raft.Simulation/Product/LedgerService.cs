@@ -30,6 +30,8 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
 
     public SenderOrder Order { get; } = new(cluster);
 
+    public QueryBursts Bursts => field ??= new(this);
+
     public bool HasTimer => Keys.Exists(key => GroupOf(key).Leader is not { } leader || PageOn(leader, key)?.HasTimer != false);
 
     /// <summary>Returns whether a replica's state has a divergence that does not count as right.</summary>
@@ -74,6 +76,19 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
         var applied = await client.ApplyAsync(FormattableString.Invariant($"{key.Name} {write}"));
         return PageOf(applied.Result).List;
     });
+
+    public RaftClient ClientOf(KeyHistory key) => Partitions?.For(key.Name) ?? Admin;
+
+    /// <summary>Reads a key by the given query, and checks the result if there is one.</summary>
+    public async Task ReadAsync(KeyHistory key, string query, ReadConsistency consistency, TimeSpan timeout)
+    {
+        var start = Cluster.Now;
+        var read = ClientOf(key).ReadAsync(query, consistency, timeout: timeout);
+        if (await CountAsync(read))
+        {
+            key.Observe(Decode((await read).Result!), start, "a read");
+        }
+    }
 
     protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => kind switch
     {

@@ -19,6 +19,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("cut", IsFault: true, ClusterFaults.CutAsync),
         new("connection reset", IsFault: true, ClusterFaults.ResetConnectionsAsync),
         new("slow machine", IsFault: true, ClusterFaults.BlockStateMachinesAsync),
+        new("slow queries", IsFault: true, QueryBursts.SendAsync),
         new("clock step", IsFault: true, ClusterFaults.StepClockAsync),
         new("group outage", IsFault: true, ClusterFaults.CutGroupAsync),
         new("bad disk", IsFault: true, ClusterFaults.BreakDiskAsync),

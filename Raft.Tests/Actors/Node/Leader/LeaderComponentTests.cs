@@ -104,14 +104,6 @@ public sealed class LeaderComponentTests
     }
 
     [Fact]
-    public void Unserializable_query_is_rejected_even_from_a_local_sender()
-    {
-        _leader.Handle(new Read(new Version()));
-        Effects.TakeSingle<InvalidRequest>();
-        Assert.Equal(0, _leader.Reads.Count);
-    }
-
-    [Fact]
     public void Command_latency_statistics_cover_the_latest_hundred_commands()
     {
         for (var time = 200; time > 0; time--)

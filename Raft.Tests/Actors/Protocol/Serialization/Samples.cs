@@ -134,7 +134,7 @@ internal static class Samples
         ("ApplyBarrier", new ApplyBarrier()),
         ("VerifyLeader", new VerifyLeader()),
         ("Read", new Read(new ReadOnlyMemory<byte>(Bytes("get z")))),
-        ("Read/object", new Read(new Deposit("b", -1), ReadConsistency.Stale)),
+        ("Read/object", new Read(Codec.Encode(new Deposit("b", -1)), ReadConsistency.Stale)),
         ("Read/bounded",
             new Read(new ReadOnlyMemory<byte>(Bytes("get z")), ReadConsistency.Bounded)
             {
@@ -198,6 +198,7 @@ internal static class Samples
         ("NotLeader/none", new NotLeader(default, null)),
         ("EnqueueTimedOut", new EnqueueTimedOut(TimeSpan.FromMilliseconds(250))),
         ("Overloaded", new Overloaded(16384, TimeSpan.FromMilliseconds(10))),
+        ("TooLarge/result", new TooLarge(9, 8) { IsResult = true, Outcome = Outcome.Done }),
         ("TooLarge", new TooLarge(200_000, 98_304)),
         ("InvalidRequest", new InvalidRequest("the type 'X' is not listed \u2713")),
         ("LeaderGone", new LeaderGone(new ServerId("n2"), 300)),
@@ -429,6 +430,7 @@ internal static class Samples
             Lagging = "it is slow",
             NeedsRestart = true,
             QueryDuration = TimeSpan.FromSeconds(4),
+            HasQueryBacklog = true,
             LeaderPriority = 2,
             UnreachablePeers = [new ServerId("n2")],
             UnconfirmedPeers = [new ServerId("n3")],

@@ -75,7 +75,7 @@ public sealed class VersionTests
         var sent = new Apply(new byte[] { 1 }) { MinimumVersion = 3 };
         var bytes = Serializer.ToBinary(sent);
 
-        RequestFormat.MarkRestricted(bytes);
+        RequestFormat.Restrict(bytes);
 
         Assert.Equal(Serializer.ToBinary(sent with { IsRestricted = true }), bytes);
         Assert.True(Serializer.Read(bytes, "q.a") is Apply { IsRestricted: true, MinimumVersion: 3 });

@@ -9,7 +9,7 @@ public sealed class PayloadDecoderTests
     private static readonly PayloadCodec Codec = new([]);
     private static readonly EncodedPayload Unreadable = new(PayloadFormat.Hyperion, new byte[] { 255, 1, 2, 3 });
 
-    private readonly PayloadDecoder _decoder = new(Codec);
+    private readonly PayloadDecoder _decoder = new(Codec, maxResultBytes: 1000);
 
     [Fact]
     public void Byte_command_is_passed_through_unchanged()

@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using Akka.Configuration;
+using Google.Protobuf;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.Filtering;
 using Raft.Actors.Transport.Identity;
@@ -77,10 +78,35 @@ public sealed class IdentityRulesTests : IDisposable
         {
             var manifest = Serializer.Manifest(message);
             var frame = Frame(RaftMessageSerializer.FixedIdentifier, manifest, Serializer.ToBinary(message));
-            var refusal = rules.Check(frame, holder);
+            var received = ByteString.CopyFrom(frame);
+            var refusal = rules.RestrictAndCheck(ref received, holder, out _);
             var isAllowed = allowed?.Split(' ').Contains(manifest) ?? message is IRaftRequest and not DiscoveryVoteRequest;
             Assert.Equal((name, isAllowed), (name, refusal is null));
             Assert.True(refusal is not { IsIdentityViolation: false });
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Command_of_a_writer_passes_only_as_a_restricted_copy(bool isSelection)
+    {
+        var holder = Holder("raft://bank/client/app");
+        var received = FrameOf(isRestricted: false);
+        var passed = received;
+
+        Assert.Null(Rules().RestrictAndCheck(ref passed, holder, out var parts));
+
+        Assert.Equal(FrameOf(isRestricted: true), passed);
+        Assert.Equal(isSelection, parts.Message.IsEmpty);
+        Assert.Equal(FrameRejectionKind.Unrestricted, Rules().Check(received.Span, holder)?.Kind);
+
+        ByteString FrameOf(bool isRestricted)
+        {
+            var command = Serializer.ToBinary(new Apply("set") { IsRestricted = isRestricted });
+            var direct = Payload(RaftMessageSerializer.FixedIdentifier, "q.a", command);
+            var selected = Payload(AkkaSerializers.Selection, string.Empty, Selection(direct, (2, "user"), (2, "raft-bank")));
+            return ByteString.CopyFrom(Frame(Envelope(isSelection ? selected : direct)));
         }
     }
 

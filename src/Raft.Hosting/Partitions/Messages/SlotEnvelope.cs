@@ -32,8 +32,11 @@ internal static class SlotEnvelope
 
     public static byte[] WrapQuery(int slot, EncodedPayload query) => Wrap(slot, [(byte)query.Format, .. query.Bytes.Span]);
 
+    public static EncodedPayload PayloadOfQuery(ReadOnlyMemory<byte> bytes) =>
+        new((PayloadFormat)bytes.Span[Length], bytes[(Length + 1)..]);
+
     public static object QueryOf(ReadOnlyMemory<byte> bytes, PayloadCodec codec) =>
-        codec.Decode(new EncodedPayload((PayloadFormat)bytes.Span[Length], bytes[(Length + 1)..]))
+        codec.Decode(PayloadOfQuery(bytes))
         ?? throw new InvalidDataException("the query is null");
 
     public static object? WrapResult(object? result) =>

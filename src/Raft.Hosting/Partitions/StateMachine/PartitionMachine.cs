@@ -9,7 +9,7 @@ namespace Raft.Partitions.StateMachine;
 /// </summary>
 internal sealed partial class PartitionMachine
     : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ITypedSource, IRestoreObserver, IStateMachineWrapper,
-        IDiskReserveRule, IQuotaReporter, IOperatorRule, ICommandFilter, IRevisionSource, IStagingStateMachine
+        IDiskReserveRule, IQuotaReporter, IOperatorRule, ICommandFilter, IQueryEnvelope, IRevisionSource, IStagingStateMachine
 {
     private readonly Func<IStateMachine> _factory;
     private readonly PayloadCodec _codec;
@@ -129,6 +129,11 @@ internal sealed partial class PartitionMachine
     string? ICommandFilter.GetRejection(object command, ReadOnlySpan<byte> extensions) => SlotEnvelope.SlotOf(extensions) is null
         ? null
         : ((ICommandFilter)_blank).GetRejection(command, extensions[SlotEnvelope.Length..]);
+
+    EncodedPayload? IQueryEnvelope.Unwrap(object? query) =>
+        SlotEnvelope.BytesOf(query) is { Length: > SlotEnvelope.Length } bytes && SlotEnvelope.SlotOf(bytes.Span) is not null
+            ? SlotEnvelope.PayloadOfQuery(bytes)
+            : null;
 
     long? IRevisionSource.GetRevision(object query) =>
         SlotEnvelope.BytesOf(query) is { } bytes && SlotEnvelope.SlotOf(bytes.Span) is { } slot && Serves(slot)
