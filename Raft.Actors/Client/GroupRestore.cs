@@ -70,10 +70,11 @@ internal sealed class GroupRestore(
         _upload is { } upload ? SendAsync(new RestoreBlock(upload.RestoreId, _content.Bytes, new byte[1])) : Task.CompletedTask;
 
     /// <summary>Replaces the group's state.</summary>
-    public async Task<SnapshotRestored> CompleteAsync()
+    /// <param name="isForeign"><inheritdoc cref="Epoch.IsForeign" path="/summary"/></param>
+    public async Task<SnapshotRestored> CompleteAsync(bool isForeign = false)
     {
-        var restored = await client
-            .RequestAsync<SnapshotRestored>(new CompleteRestore(_upload!.RestoreId), SlowStepFactor * timeout, cancellationToken)
+        var complete = new CompleteRestore(_upload!.RestoreId) { IsForeign = isForeign };
+        var restored = await client.RequestAsync<SnapshotRestored>(complete, SlowStepFactor * timeout, cancellationToken)
             .ConfigureAwait(false);
         _upload = null;
         return restored;

@@ -1,7 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Transport;
 using Raft.Actors.Transport.FastPath;
 using Raft.Actors.Transport.Peers;
 

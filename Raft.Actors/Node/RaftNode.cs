@@ -14,7 +14,6 @@ using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Segments;
-using Raft.Actors.Transport;
 using Raft.Settings;
 
 namespace Raft.Actors.Node;

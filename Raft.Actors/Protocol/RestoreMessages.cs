@@ -55,6 +55,9 @@ internal sealed record CompleteRestore(long RestoreId) : RestoreRequest
     /// in the log entry.
     /// </summary>
     internal bool IsChecked { get; init; }
+
+    /// <inheritdoc cref="Epoch.IsForeign"/>
+    internal bool IsForeign { get; init; }
 }
 
 /// <summary>Discards an upload, unless it has been completed. The request is idempotent.</summary>

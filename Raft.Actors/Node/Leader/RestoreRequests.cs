@@ -26,7 +26,7 @@ internal sealed class RestoreRequests(
 
     private static readonly TimeSpan CompactionRetryDelay = TimeSpan.FromMilliseconds(200);
 
-    private readonly List<(long RestoreId, IActorRef Client)> _awaitingCheck = [];
+    private readonly List<(CompleteRestore Request, IActorRef Client)> _awaitingCheck = [];
 
     // Repeated uploads can exceed their own limit, and then count toward the log's. They may fill only half of it, because a full
     // log would refuse the application's commands too.
@@ -78,12 +78,12 @@ internal sealed class RestoreRequests(
             case CompleteRestore complete:
                 // Completing a restore with unreadable content would stop every state machine, so validate it first.
                 // Validation is slow, and duplicate requests share one run.
-                if (!_awaitingCheck.Exists(waiting => waiting.RestoreId == complete.RestoreId))
+                if (!_awaitingCheck.Exists(waiting => waiting.Request.RestoreId == complete.RestoreId))
                 {
                     machine.Tell(new CheckReplacement(complete.RestoreId));
                 }
 
-                _awaitingCheck.Add((complete.RestoreId, sender));
+                _awaitingCheck.Add((complete, sender));
                 break;
         }
     }
@@ -93,11 +93,11 @@ internal sealed class RestoreRequests(
     /// <param name="admission">The leader's admission control; null if this server is no longer the leader.</param>
     public void OnReplacementChecked(ReplacementChecked result, AdmissionController? admission)
     {
-        var waiting = _awaitingCheck.FindAll(waiting => waiting.RestoreId == result.RestoreId);
-        _awaitingCheck.RemoveAll(waiting => waiting.RestoreId == result.RestoreId);
+        var waiting = _awaitingCheck.FindAll(waiting => waiting.Request.RestoreId == result.RestoreId);
+        _awaitingCheck.RemoveAll(waiting => waiting.Request.RestoreId == result.RestoreId);
         var response = result.Response
             ?? FindLeadershipFailure(admission);
-        foreach (var (restoreId, client) in waiting)
+        foreach (var (request, client) in waiting)
         {
             if (response is not null)
             {
@@ -105,7 +105,7 @@ internal sealed class RestoreRequests(
             }
             else
             {
-                var complete = new CompleteRestore(restoreId) { IsChecked = result.IsValidated };
+                var complete = request with { IsChecked = result.IsValidated };
                 ProposeStep(admission!, EntryKind.CompleteRestore, complete, client);
             }
         }

@@ -3,7 +3,7 @@ namespace Raft.Actors.Protocol.Serialization;
 /// <summary>Serializes the steps of a manual snapshot restore: requests, log entry data and replies.</summary>
 internal static class RestoreFormat
 {
-    private const byte EntryVersion = 2;
+    private const byte EntryVersion = 3;
 
     public static void Write(ref WireWriter writer, BeginRestore message)
     {
@@ -25,9 +25,13 @@ internal static class RestoreFormat
 
     public static RestoreBlock ReadBlock(ref WireReader reader) => new(reader.Index(), reader.Index(), reader.Bytes());
 
-    public static void Write(ref WireWriter writer, CompleteRestore message) => writer.Index(message.RestoreId);
+    public static void Write(ref WireWriter writer, CompleteRestore message)
+    {
+        writer.Index(message.RestoreId);
+        writer.Bool(message.IsForeign);
+    }
 
-    public static CompleteRestore ReadComplete(ref WireReader reader) => new(reader.Index());
+    public static CompleteRestore ReadComplete(ref WireReader reader) => new(reader.Index()) { IsForeign = reader.Bool() };
 
     public static void Write(ref WireWriter writer, SnapshotRestored message)
     {

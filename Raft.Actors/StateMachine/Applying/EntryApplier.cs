@@ -330,7 +330,8 @@ internal sealed class EntryApplier(
             if (response is SnapshotRestored restored && restored.Index == entry.Index)
             {
                 state.Sessions.SkipTo(backupTime);
-                state.StartEpoch(entry, EpochCause.Restore);
+                var step = (CompleteRestore)RestoreFormat.Decode(entry.Kind, entry.Data);
+                state.StartEpoch(entry, EpochCause.Restore, step.IsForeign);
             }
 
             return true;

@@ -206,9 +206,9 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         replica.Changes?.Restored(Revision);
     }
 
-    public void StartEpoch(LogEntry entry, EpochCause cause)
+    public void StartEpoch(LogEntry entry, EpochCause cause, bool isForeign = false)
     {
-        var epoch = Sessions.StartEpoch(entry, cause);
+        var epoch = Sessions.StartEpoch(entry, cause) with { IsForeign = isForeign };
 
         // The feed comes first, because a state machine may pass the epoch on to it as a restore.
         replica.Changes?.StartEpoch(epoch);

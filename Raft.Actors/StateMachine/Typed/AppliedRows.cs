@@ -64,7 +64,7 @@ internal sealed class AppliedRows
         if (epoch.Cause == EpochCause.Restore)
         {
             known = Math.Max(known, _numberBeforeLoad);
-            Apply(_controlBeforeLoad.AfterRestore(Control, Header).ToRow().ToWrite());
+            Apply(_controlBeforeLoad.AfterRestore(Control, Header, epoch).ToRow().ToWrite());
         }
 
         var number = Math.Max(epoch.ContinueAfter(known), epoch.Revision);

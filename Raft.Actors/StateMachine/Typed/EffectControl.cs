@@ -43,9 +43,10 @@ internal readonly record struct EffectControl(string? Origin, EffectKinds Paused
     /// Returns this row after a backup has replaced its state. Another group's data may be a copy beside the original, which
     /// still sends the same messages. Only an operator knows, so everything waits.
     /// </summary>
-    public EffectControl AfterRestore(EffectControl backup, StateHeader backupHeader)
+    public EffectControl AfterRestore(EffectControl backup, StateHeader backupHeader, Epoch epoch)
     {
-        var isForeign = backupHeader.IsInitialized && (Origin is null || Origin != backup.Origin);
+        // An empty slot has no origin, and a snapshot that is restored without its archive has nothing else.
+        var isForeign = epoch.IsForeign || (backupHeader.IsInitialized && (Origin is null || Origin != backup.Origin));
         var paused = isForeign ? EffectKinds.All : Paused | backup.Paused;
         return new EffectControl(Origin, paused, isForeign || IsCopy || backup.IsCopy, backupHeader.LastNumber);
     }

@@ -278,10 +278,9 @@ public sealed class BackupClient
                 var identity = await target.GetIdentityAsync(run.CancellationToken).ConfigureAwait(false);
                 var isForeign = identity != group.Identity;
                 var isPausedAsCopy = isForeign && target.IsTyped();
-                if (isPausedAsCopy && target is PartitionedBackup partitioned)
+                if (isForeign)
                 {
-                    var parts = plan.Parts;
-                    plan = plan with { BeginAsync = () => partitioned.PauseAsync(parts, run) };
+                    run.ForeignGroups.Add(group.Name);
                 }
 
                 plans.Add((group with { IsForeign = isForeign, IsPausedAsCopy = isPausedAsCopy }, plan));

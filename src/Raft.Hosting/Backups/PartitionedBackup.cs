@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol.Serialization;
 using Raft.Partitions;
 using Raft.Partitions.Messages;
 
@@ -15,8 +14,6 @@ namespace Raft.Backups;
 internal sealed class PartitionedBackup(ActorSystem system, string name, Func<PartitionClient> client)
     : GroupBackup(name, BackupGroupKind.Partitioned)
 {
-    private const int MaxPausesInFlight = 64;
-
     public override RaftClient Client => client().MapGroup;
 
     public override PartitionClient Partitions => client();
@@ -64,20 +61,6 @@ internal sealed class PartitionedBackup(ActorSystem system, string name, Func<Pa
             ConfirmAsync = () => RequireNoMoveAfterAsync(plan.ConfirmAsync(), map, run),
             CompleteAsync = archive => RequireNoMoveAfterAsync(plan.CompleteAsync(archive), map, run),
         };
-    }
-
-    /// <summary>
-    /// Pauses the timers and the outbox before the restore of another group's backup. A slot with data would pause itself, but
-    /// an empty one cannot tell where it comes from.
-    /// </summary>
-    public async Task PauseAsync(ImmutableArray<BackupPart> parts, RestoreRun run)
-    {
-        var pause = EffectChangeFormat.WritePause(EffectKinds.All, isPaused: true);
-        foreach (var slots in parts.Select(part => client().ForSlot(part.Slot!.Value)).Chunk(MaxPausesInFlight))
-        {
-            await Task.WhenAll(slots.Select(slot => slot.ApplyAsync(pause, run.Options.RetryTimeout, run.CancellationToken)))
-                .ConfigureAwait(false);
-        }
     }
 
     private static int OwnerOf(BackupPart part, PartitionMap map) => map.Owners[part.Slot!.Value];

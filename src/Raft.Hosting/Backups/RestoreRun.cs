@@ -29,6 +29,9 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
 
     public RestoreChecks Checks { get; } = new(options.RetryTimeout, token);
 
+    /// <summary>The names of the groups for which <see cref="BackupGroup.IsForeign"/> holds.</summary>
+    public HashSet<string> ForeignGroups { get; } = [];
+
     /// <inheritdoc cref="BackupProgress.Activity" />
     public string Activity { get; set; } = string.Empty;
 
@@ -62,12 +65,14 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
 
         _uploads.AddRange(uploads.Values);
         await ForAllAsync(upload => upload.CheckAsync(source.StateMachine)).ConfigureAwait(false);
-        return new RestorePlan(source.Parts, PrepareAsync, _ => ForAllAsync(static upload => upload.CompleteAsync()))
+        return new RestorePlan(source.Parts, PrepareAsync, _ => ForAllAsync(CompleteAsync))
         {
             ConfirmAsync = () => ForAllAsync(static upload => upload.RenewAsync()),
         };
 
         Task ForAllAsync(Func<GroupRestore, Task> step) => Task.WhenAll(uploads.Values.Select(step));
+
+        Task CompleteAsync(GroupRestore upload) => upload.CompleteAsync(ForeignGroups.Contains(source.Name));
 
         async Task PrepareAsync(ArchiveReader archive)
         {

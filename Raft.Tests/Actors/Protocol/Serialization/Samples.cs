@@ -220,7 +220,7 @@ internal static class Samples
         ("SnapshotNotTaken/redundant", new SnapshotNotTaken("nothing is new") { IsRedundant = true }),
         ("BeginRestore", new BeginRestore(65_541, 0xE306_9283)),
         ("RestoreBlock", new RestoreBlock(127, 65_536, Bytes("piece"))),
-        ("CompleteRestore", new CompleteRestore(127)),
+        ("CompleteRestore", new CompleteRestore(127) { IsForeign = true }),
         ("CancelRestore", new CancelRestore(127)),
         ("RestoreCancelled", new RestoreCancelled()),
         ("CheckRestore", new CheckRestore(65_541, "Bank")),
