@@ -93,7 +93,7 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
 
         var second = await raft.Ask<Applied>(received, Timeout);
         Assert.Equal([sent.Command, sent.Command], [first.Result, second.Result]);
-        Assert.Equal(before + 3, Numbered.Instances);
+        Assert.Equal(before + 4, Numbered.Instances);
     }
 
     [Fact]
