@@ -260,8 +260,8 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
             _ => target?.Actor ?? NodeOf(incarnation),
         };
 
-        // Real peers always address the supervisor. That extra step matters only while it repairs the journal.
-        if (message is Heartbeat && to.Disk.IsJournalDamaged)
+        // Real peers always address the supervisor. That extra step matters only for requests, and while it repairs the journal.
+        if (message is ForwardedRequest || (message is Heartbeat && to.Disk.IsJournalDamaged))
         {
             receiver = SupervisorOf(incarnation);
         }

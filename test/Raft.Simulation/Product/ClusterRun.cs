@@ -124,13 +124,13 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         }
 
         await CheckLeaderStaysAsync(Services[0].Root);
-        var availability = new AvailabilityRules(Services[0]);
-        await availability.CheckResetAsync();
         if (Services.OfType<LedgerService>().FirstOrDefault() is { } queried)
         {
             await queried.Bursts.CheckAsync();
         }
 
+        var availability = new AvailabilityRules(Services[0]);
+        await availability.CheckResetAsync();
         await availability.CheckBlockedServerAsync();
         if (Services is [LedgerService { IsPartitioned: false } ledger])
         {
