@@ -18,6 +18,9 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes)
 
     private readonly LogRateLimiter _logLimiter = new();
 
+    /// <summary>The number of calls that have not returned.</summary>
+    public int Running { get; private set; }
+
     /// <summary>Logs the start of an attempt, because a handler that kills its process leaves no other trace.</summary>
     public void Claim(Candidate candidate)
     {
@@ -52,6 +55,7 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes)
             Recalled = candidate.Recalling.Token,
         };
         candidate.State = CandidateState.Running;
+        Running++;
         candidate.Cancellation = new CancellationTokenSource();
         replica.Timers.StartSingleTimer(candidate, new AttemptTimedOut(candidate), delivery.Timeout);
 
@@ -75,6 +79,7 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes)
 
     public void OnEnded(Candidate candidate, Exception? failure)
     {
+        Running--;
         if (failure is null)
         {
             candidate.Bulkhead.OnDelivered(candidate);

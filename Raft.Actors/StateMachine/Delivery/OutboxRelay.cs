@@ -1,3 +1,4 @@
+using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Outbox;
@@ -128,6 +129,9 @@ internal sealed class OutboxRelay
         _hadHeadStart.Clear();
         _outboxes.Refresh([], isFirst: false);
         VisitAll();
+
+        // Concurrency that anything else still held would be lost to all later terms.
+        Invariant.Require(_bulkheads.Values.Sum(static bulkhead => bulkhead.Running) == _runner.Running);
     }
 
     private List<Candidate> GetRunning() => [.. _candidates.Values.Where(static one => one.State == CandidateState.Running)];

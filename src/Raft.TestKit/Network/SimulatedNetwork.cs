@@ -47,6 +47,9 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
 
     public NetworkFaults Faults { get; set; } = new();
 
+    /// <summary>Returns the time by which a message is late, in addition to its link's delay; null delays none.</summary>
+    public Func<object, TimeSpan>? Lateness { get; set; }
+
     /// <summary>
     /// If set, the only server that can win an election: the vote and pre-vote requests of all other servers are dropped.
     /// </summary>
@@ -121,6 +124,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     public void HealAll()
     {
         OnceSent = null;
+        Lateness = null;
         _cuts.Clear();
         _drops.Clear();
         _delays.Clear();
@@ -220,7 +224,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         for (var copy = 0; copy < copies; copy++)
         {
             world.Schedule(
-                DrawDelay() + _delays.GetValueOrDefault((from.Id, to.Id)),
+                DrawDelay() + _delays.GetValueOrDefault((from.Id, to.Id)) + (Lateness?.Invoke(message) ?? TimeSpan.Zero),
                 null,
                 () => Deliver(from, incarnation, to, target, envelope, sender, isClientTraffic));
         }

@@ -11,6 +11,7 @@ internal sealed partial record FaultKind
         Recurring("power failure", static from => new PowerFailure([.. from.Servers.Select(_ => from.Downtime())])),
         Recurring("leader crash", static from => new LeaderCrash(from.Downtime())),
         Recurring("leader cut off", DrawLeaderCutOff),
+        Recurring("late transfer", static from => new LateTransfer(from.Seconds(0.5, 3))),
         Recurring("shutdown", static from => new ShutDown(from.Victim(), from.Seconds(0.001, 2))),
         Recurring("partition", DrawPartition),
         Recurring("one-way cuts", DrawOneWayCuts),

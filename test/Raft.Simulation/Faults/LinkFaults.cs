@@ -44,6 +44,30 @@ internal sealed record LeaderCutOff(ImmutableArray<ServerId> StillReachLeader, T
     }
 }
 
+/// <summary>Lets a leadership transfer take effect after the leader has abandoned it, and just as it is cut off.</summary>
+internal sealed record LateTransfer(TimeSpan By) : Fault
+{
+    protected override string Description => $"a leadership transfer is {FormatDuration(By)} late";
+
+    public override void Inject(Nemesis nemesis)
+    {
+        if (nemesis.Group.Leader is not { } leader)
+        {
+            return;
+        }
+
+        var network = nemesis.Group.Network;
+        network.Lateness = message => message is TimeoutNow ? By : TimeSpan.Zero;
+        network.Tell(leader.Incarnation!, new TransferLeadership(default), ActorRefs.Nobody);
+        nemesis.ScheduleAfter(By, () =>
+        {
+            network.Lateness = null;
+            var others = nemesis.Group.Servers.Where(server => server != leader);
+            nemesis.Cut([.. others.Select(other => (other.Id, leader.Id))], TimeSpan.FromSeconds(1));
+        });
+    }
+}
+
 /// <summary>Drops, duplicates and delays random messages.</summary>
 internal sealed record NetworkNoise(
     double LossRate, double DuplicationRate, double LongDelayRate, TimeSpan LongDelay, TimeSpan For) : Fault

@@ -25,6 +25,9 @@ internal sealed record ClusterPlan(
 
     public long LogCacheBytes { get; init; } = new JournalSettings().CacheBytes;
 
+    /// <summary>The size of the history of changes. A small one is compacted while its watchers are down.</summary>
+    public long WatchBytes { get; init; } = new WatchSettings().MaxBytes;
+
     /// <summary>The settings of discovery through DNS, as in the Helm chart; null if the servers are listed.</summary>
     public DiscoverySettings? Discovery { get; init; }
 
@@ -106,6 +109,7 @@ internal sealed record ClusterPlan(
             HasLeaderLeases = deployment.Chance(0.3),
             FragileServers = random.Pick(1, 1, servers - 1),
             LogCacheBytes = random.Pick(500, 20_000, 64 << 20),
+            WatchBytes = random.Pick(1000, 5000, 4 << 20),
         };
     }
 

@@ -141,26 +141,39 @@ internal abstract class Desk<TFolder> : StateMachine<Drawer<TFolder>>
     private Reminders RemindersOf(string key, CommandContext context) =>
         new(_service, State.Folders[key].Timers, context, reminder => NewRing(key, reminder.Write, reminder.Run));
 
-    /// <summary>Returns whether the change violates the unique index.</summary>
+    /// <summary>Changes a card once or several times, and returns whether the outcome violates the unique index.</summary>
     private bool ChangeCard((string Key, int Number) id)
+    {
+        var seatBefore = State.Cards.GetValueOrDefault(id)?.Seat;
+        var usedSeats = State.Cards.Where(other => other.Key != id).Select(static other => other.Value.Seat).ToArray();
+        ReplaceCard(id, usedSeats, mayCollide: false);
+        while (Random.Chance(0.15))
+        {
+            // Reading an index saves the changed rows in the middle of the transaction.
+            CompareIndexWithTable();
+            ReplaceCard(id, usedSeats, mayCollide: false);
+        }
+
+        // The final checks expect every write to succeed.
+        if (!_service.Cluster.IsHealed && Random.Chance(0.1))
+        {
+            ReplaceCard(id, usedSeats, mayCollide: true);
+        }
+
+        return _release > 0 && State.Cards.GetValueOrDefault(id)?.Seat is { } seat && seat != seatBefore
+            && usedSeats.Contains(seat);
+    }
+
+    private void ReplaceCard((string Key, int Number) id, int[] usedSeats, bool mayCollide)
     {
         if (Random.Chance(0.2))
         {
             State.Cards.Remove(id);
-            return false;
+            return;
         }
 
-        var card = new Card(Random.Next(Colors), Random.Next(Seats), _service.Padding);
-        var takesUsedSeat = _release > 0 && State.Cards.GetValueOrDefault(id)?.Seat != card.Seat
-            && State.Cards.Values.Any(other => other.Seat == card.Seat);
-        if (takesUsedSeat && _service.Cluster.IsHealed)
-        {
-            // The final checks expect every write to succeed.
-            return false;
-        }
-
-        State.Cards[id] = card;
-        return takesUsedSeat;
+        int[] seats = mayCollide && usedSeats.Length > 0 ? usedSeats : [.. Enumerable.Range(0, Seats).Except(usedSeats)];
+        State.Cards[id] = new Card(Random.Next(Colors), Random.Pick(seats), _service.Padding);
     }
 
     private void CompareIndexWithTable()

@@ -1,6 +1,7 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Typed;
+using Raft.Partitions.Messages;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
@@ -12,6 +13,10 @@ namespace Raft.Simulation.Product;
 internal sealed class EffectOperator(TypedService service)
 {
     private readonly SeededRandom _random = SeededRandom.Stream(service.Cluster.World.Seed, "operator of effects");
+
+    // The resumes that may still take effect.
+    private int _openResumes;
+    private bool _isBusy;
 
     public HashSet<string> DroppedTimers { get; } = [];
 
@@ -41,17 +46,48 @@ internal sealed class EffectOperator(TypedService service)
         }
     }
 
-    public Task SendAsync(Replica leader, KeyHistory key, byte[] command) =>
+    public Task<object?> PauseAsync(Replica leader, KeyHistory key, EffectKinds kinds) =>
+        SendAsync(leader, key, EffectChangeFormat.WritePause(kinds, isPaused: true));
+
+    /// <summary>Pauses everything, as a careful operator does before a restore, and checks that the pause outlasts it.</summary>
+    public async Task WhilePausedAsync(Func<Task> action)
+    {
+        var key = service.Keys[0];
+        _isBusy = true;
+        var isPaused = _openResumes == 0 && service.DataGroups.Count > 0 && service.GroupOf(key).Leader is { } leader
+            && await PauseAsync(leader, key, EffectKinds.All) is Applied applied && !SlotEnvelope.IsRefusal(applied.Result);
+        await action();
+        if (isPaused && service.GroupOf(key).Leader is { IsIntact: true } current
+            && await TypedSteps.AskAsync(current, new ApplyBarrier()) is Applied
+            && service.FindMachine(current, key)?.Rows.Control.Paused is { } paused && paused != EffectKinds.All)
+        {
+            Cluster.Report($"a pause has ended without a resume; {paused} of {key.Name}");
+        }
+
+        _isBusy = false;
+    }
+
+    private async Task ResumeAsync(Replica leader, KeyHistory key, EffectKinds kind)
+    {
+        if (await SendAsync(leader, key, EffectChangeFormat.WritePause(kind, isPaused: false))
+            is Applied or RaftFailure { Outcome: Outcome.NotDone })
+        {
+            _openResumes--;
+        }
+    }
+
+    private Task<object?> SendAsync(Replica leader, KeyHistory key, byte[] command) =>
         TypedSteps.AskAsync(leader, new Apply(command) { Extensions = service.ExtensionsOf(key) });
 
     private void Attend(Replica leader, KeyHistory key, AppliedRows rows)
     {
         var kind = _random.Pick(EffectKinds.Timers, EffectKinds.Outbox);
-        if (rows.Control.Paused.HasFlag(kind))
+        if (!_isBusy && rows.Control.Paused.HasFlag(kind))
         {
             Cluster.Coverage.Count(rows.Control.IsCopy ? "copy resumed" : "effects resumed", $"{kind} of {key.Name}");
             Resumed.Add((service.Deployment, kind));
-            Cluster.Spawn(() => SendAsync(leader, key, EffectChangeFormat.WritePause(kind, isPaused: false)));
+            _openResumes++;
+            Cluster.Spawn(() => ResumeAsync(leader, key, kind));
         }
 
         // A retry would let a poison kill again.

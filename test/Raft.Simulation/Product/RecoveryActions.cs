@@ -16,7 +16,10 @@ internal static class RecoveryActions
             return;
         }
 
-        await ExclusivelyAsync(run, service, async () =>
+        var pausing = run.Random.Chance(0.4) ? (service as TypedService)?.Operator : null;
+        await ExclusivelyAsync(run, service, () => pausing?.WhilePausedAsync(ReplaceAsync) ?? ReplaceAsync());
+
+        async Task ReplaceAsync()
         {
             var rewind = BeginRewind(service, service.Keys, key => archive.Lists[key]);
             var outcome = await TryRestoreAsync(service, archive, new RestoreOptions());
@@ -32,7 +35,7 @@ internal static class RecoveryActions
             }
 
             await EndRestoreAsync(service, rewind, archive);
-        });
+        }
     }
 
     /// <summary>Restores a damaged archive, another state machine's, or one that the state machine cannot read.</summary>

@@ -304,6 +304,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
                 ApplyOnFollower = cluster.Plan.ApplyOnFollower,
                 Reads = environment.Settings.Reads with { Lease = cluster.Plan.HasLeaderLeases },
                 Journal = environment.Settings.Journal with { CacheBytes = cluster.Plan.LogCacheBytes },
+                Watch = environment.Settings.Watch with { MaxBytes = cluster.Plan.WatchBytes },
             },
             Files = replica.Files,
             StateDirectory = static () => "simulated",

@@ -84,6 +84,11 @@ internal sealed class TransactionRules(TypedService service)
         }
 
         Cluster.Coverage.Add(transaction.IsBackfill ? "backfill step" : "transaction");
+        if (transaction.IsBackfill)
+        {
+            Cluster.Spawn(() => TypedSteps.InterruptBackfillAsync(service, replica));
+        }
+
         Require(transaction is not { Name: "Ring", Writes: [] }, "a timer that failed was not postponed");
         Array.ForEach(transaction.Writes, write => Inspect(write, machine));
         if (transaction.Failure is { } failure)

@@ -33,7 +33,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     public SeededRandom HandlerRandom { get; } = SeededRandom.Stream(cluster.World.Seed, "handlers");
 
     /// <summary>Makes the rows of some seeds so large that a backfill takes several steps.</summary>
-    public string Padding { get; } = new('x', SeededRandom.Stream(cluster.World.Seed, "padding").Pick(0, 0, 1000));
+    public string Padding { get; } = new('x', SeededRandom.Stream(cluster.World.Seed, "padding").Pick(0, 1000, 2500));
 
     /// <summary>The release that is deployed, or being deployed.</summary>
     public int Release { get; set; } = DrawFirstRelease(cluster);

@@ -106,6 +106,33 @@ internal static class TypedSteps
         }
     }
 
+    /// <summary>Sends writes between two steps of a backfill, and may let a leader with another release continue it.</summary>
+    public static async Task InterruptBackfillAsync(TypedService service, Replica leader)
+    {
+        var random = service.HandlerRandom;
+        if (service.Cluster.IsHealed || service.IsClosed || service.DataGroups.Count == 0 || random.Chance(0.5)
+            || service.Keys.Find(key => service.GroupOf(key) == leader.Group) is not { } key)
+        {
+            return;
+        }
+
+        var calls = new List<Task> { AppendAsync(), AppendAsync() };
+        var release = service.Releases[leader.Id];
+        if (random.Chance(0.3) && leader.Group.Voters.Find(one => service.Releases[one.Id] != release) is { } successor)
+        {
+            service.Cluster.Coverage.Count("backfill interrupted");
+            calls.Add(AskAsync(leader, new TransferLeadership(successor.Id)));
+        }
+
+        await Task.WhenAll(calls);
+
+        Task AppendAsync() => service.Cluster.TryAsync(service.AppendAsync(key, async write =>
+        {
+            var apply = new Apply(new AppendWrite(key.Name, write)) { Extensions = service.ExtensionsOf(key) };
+            return ToReceipt(await AskAsync(leader, apply), isRepeated: false);
+        }));
+    }
+
     /// <summary>Pauses timers, deliveries or both, until the <see cref="EffectOperator"/> resumes them.</summary>
     public static async Task PauseEffectsAsync(StepRun run)
     {
@@ -113,7 +140,11 @@ internal static class TypedSteps
         {
             var kinds = run.Random.Pick(EffectKinds.Timers, EffectKinds.Outbox, EffectKinds.All);
             run.Begin($"{kinds} of {key.Name}");
-            await service.Operator.SendAsync(leader, key, EffectChangeFormat.WritePause(kinds, isPaused: true));
+
+            // Timers and messages then become due while the pause is evaluated, but not applied.
+            var commitsAt = run.Cluster.Now + TimeSpan.FromSeconds(run.Random.Pick(0, 1.5));
+            leader.Group.Voters.ForEach(voter => voter.Disk.Stall(commitsAt.Ticks));
+            await service.Operator.PauseAsync(leader, key, kinds);
         }
     }
 

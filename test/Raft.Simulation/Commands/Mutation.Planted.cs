@@ -1,0 +1,57 @@
+using Raft.Simulation.Seeds;
+
+namespace Raft.Simulation.Commands;
+
+/// <summary>The bugs that were planted by someone who had seen only the product's code.</summary>
+internal sealed partial record Mutation
+{
+    private static IEnumerable<Mutation> Planted =>
+    [
+        ForTyped("planted: backfill keeps its cursor when the plan changes", "StateMachine/Tables/CatalogEntry.cs",
+            "BackfillFrom = [] };", "BackfillFrom = BackfillFrom ?? [] };", "release"),
+        ForTyped("planted: row saved twice forgets its first save", "StateMachine/Tables/OpenTable.cs",
+            "row.Stored = next;", "row.Stored ??= next;"),
+        ForTyped("planted: updates skip the unique check while the index is built", "StateMachine/Tables/OpenIndexes.cs",
+            "index.FindKey(Definition.Rows.Read(old)).AsSpan().SequenceEqual(key)",
+            "index.FindKey(Definition.Rows.Read(old)) is not null", "release"),
+        ForTyped("planted: range starting at a pending deletion returns the deleted row", "StateMachine/Rows/RowOverlay.cs",
+            "stored = below.Seek(write.KeySpan, onward);", "stored = below.Seek(write.KeySpan, mode);"),
+        ForTyped("planted: backfill leaves old index entries behind", "StateMachine/Tables/OpenTable.cs",
+            "Indexes.Update(row.KeySpan, stored, next);", "Indexes.Update(row.KeySpan, before: null, next);", "release"),
+        ForTyped("planted: recurring timer stays in log time after a failed run", "StateMachine/Typed/CommandContext.cs",
+            "Due = next, IsWallClock = true, ScheduledAt = next", "Due = next, ScheduledAt = next"),
+        ForTyped("planted: timer proposed before a pause still fires", "StateMachine/Typed/CommandRun.cs",
+            "EffectControl.Read(_input.Rows).Paused.HasFlag(EffectKinds.Timers)",
+            "_machine.Rows.Control.Paused.HasFlag(EffectKinds.Timers)", "pause effects"),
+        ForTyped("planted: discarded claim leaks its concurrency slot", "StateMachine/Delivery/OutboxRelay.cs",
+            "case CandidateState.Claiming or CandidateState.Running:", "case CandidateState.Running:"),
+        ForTyped("planted: ordering key does not wait for its attempt across terms", "StateMachine/Delivery/OutboxRelay.cs",
+            "return isServed && _candidates.Remove(current.Key);", "return _candidates.Remove(current.Key);"),
+        new("planted: lease is trusted again after an abandoned transfer", "Node/Leader/LeaderReads.cs",
+            "&& !leadership.HasSentTimeoutNow", "&& !(leadership.HasSentTimeoutNow && leadershipTransfer.IsInProgress)"),
+        new("planted: truncation keeps a configuration at its first index", "Node/Membership/ConfigurationHistory.cs",
+            "appended.Index >= index", "appended.Index > index"),
+        new("planted: follower read joins the read index request in flight", "Replication/FollowerReads.cs",
+            "_awaitingReadIndex.Enqueue((_sentSequence + 1, read));",
+            "_awaitingReadIndex.Enqueue((_acknowledgedSequence + 1, read));"),
+        new("planted: compaction deletes a segment with one live event",
+            "Storage/Segments/SegmentedLog.cs",
+            "_segments[0].LastSequenceNr <= DeletedTo)",
+            "_segments[0].LastSequenceNr <= DeletedTo + 1)") { Kind = SimulationKind.Storage },
+        new("planted: snapshot chunks are not synced", "Storage/Chunks/ChunkFolder.cs",
+            "Write, isDurable: true", "Write, isDurable: false") { Kind = SimulationKind.Storage },
+        ForProduct("planted: session loaded from a snapshot forgets its highest sequence",
+            "StateMachine/Sessions/ClientSession.cs",
+            "session._highestBegun = Math.Max(session._highestBegun, sequence);",
+            "session._highestBegun = Math.Min(session._highestBegun, sequence);"),
+        ForProduct("planted: client forgets an earlier unknown outcome", "Client/ClientCall.cs",
+            "_hasUnknownOutcome |= failure", "_hasUnknownOutcome = failure"),
+        ForProduct("planted: watch at the last evicted revision is not told of compaction",
+            "StateMachine/Watching/ChangeFeed.cs",
+            "_compactedIndex = _changes[_first].Index;", "_compactedIndex = _changes[_first].Index - 1;"),
+        ForTyped("planted: restore lifts an operator's pause", "StateMachine/Typed/EffectControl.cs",
+            "Paused | backup.Paused", "backup.Paused", "restore"),
+        ForProduct("planted: health verdict looks only at the weakest group", "Servers/Health/ClusterHealth.cs",
+            "return Troubled is null ? Healthy : Degraded;", "return Weakest.Problem is null ? Healthy : Degraded;"),
+    ];
+}
