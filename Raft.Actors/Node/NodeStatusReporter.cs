@@ -16,48 +16,52 @@ internal sealed class NodeStatusReporter(
 
     /// <summary>Builds the server's status.</summary>
     /// <param name="leader">The leader role; null if this server is not the leader.</param>
-    public RaftStatus Status(LeaderRole? leader) => new(
-        state.Settings.Group,
-        state.Self,
-        state.Role,
-        state.Term,
-        state.VotedFor,
-        state.Leader.Id,
-        state.LeaderAddress,
-        state.CommitIndex,
-        machine.LastApplied,
-        state.Log.FirstIndex,
-        state.Log.LastIndex,
-        state.Log.LastTerm,
-        state.Journal.DurableIndex,
-        state.Configuration,
-        proposals.InFlight,
-        leader is null ? state.Leader.TimeSinceContact(state.Now) : null,
-        leader is null ? [] : [.. leader.Monitor.Statuses()])
+    public RaftStatus Status(LeaderRole? leader)
     {
-        Snapshot = retained.Newest?.Content is { } snapshot
-            ? new SnapshotStatus(snapshot.Index, snapshot.Term, snapshot.Bytes)
-            : SnapshotStatus.None,
-        Restore = machine.ManualRestore,
-        Identity = state.Identity.Group,
-        Journal = state.Identity.Journal,
-        NotServing = serving.NotServingReason ?? machine.StallReason,
-        Lagging = serving.LagReason,
-        ClockProblem = leader?.Clocks.Problem,
-        NeedsRestart = machine.IsBlockedAlone(state.Settings.MaxBlocked),
-        QueryDuration = machine.QueryDuration,
-        HasQueryBacklog = machine.Queries.IsDelaying && !machine.IsBlockedAlone(state.Settings.MaxLag),
-        LeaderPriority = state.Settings.LeaderPriority,
-        UnreachablePeers = links.Unreachable,
-        UnconfirmedPeers = links.Unconfirmed,
-        Software = LocalCapabilities.Software,
-        Failure = machine.StoppedAt?.AsFailure,
-        CommandTimes = leader is null ? null : proposals.Latencies.Times,
-        IsQuiescent = leader?.Quiescence.IsQuiescent ?? state.Leader.IsQuiescent,
-        IsDiskFull = state.Disk.Shortage is not null,
-        Build = state.Identity.Build,
-        Integrity = Integrity,
-    };
+        var (unreachable, unconfirmed) = links.FindSilent();
+        return new RaftStatus(
+            state.Settings.Group,
+            state.Self,
+            state.Role,
+            state.Term,
+            state.VotedFor,
+            state.Leader.Id,
+            state.LeaderAddress,
+            state.CommitIndex,
+            machine.LastApplied,
+            state.Log.FirstIndex,
+            state.Log.LastIndex,
+            state.Log.LastTerm,
+            state.Journal.DurableIndex,
+            state.Configuration,
+            proposals.InFlight,
+            leader is null ? state.Leader.TimeSinceContact(state.Now) : null,
+            leader is null ? [] : [.. leader.Monitor.Statuses()])
+        {
+            Snapshot = retained.Newest?.Content is { } snapshot
+                ? new SnapshotStatus(snapshot.Index, snapshot.Term, snapshot.Bytes)
+                : SnapshotStatus.None,
+            Restore = machine.ManualRestore,
+            Identity = state.Identity.Group,
+            Journal = state.Identity.Journal,
+            NotServing = serving.NotServingReason ?? machine.StallReason,
+            Lagging = serving.LagReason,
+            ClockProblem = leader?.Clocks.Problem,
+            NeedsRestart = machine.IsBlockedAlone(state.Settings.MaxBlocked),
+            QueryDuration = machine.QueryDuration,
+            HasQueryBacklog = machine.Queries.IsDelaying && !machine.IsBlockedAlone(state.Settings.MaxLag),
+            LeaderPriority = state.Settings.LeaderPriority,
+            UnreachablePeers = unreachable,
+            UnconfirmedPeers = unconfirmed,
+            Software = LocalCapabilities.Software,
+            Failure = machine.StoppedAt?.AsFailure,
+            CommandTimes = leader is null ? null : proposals.Latencies.Times,
+            IsQuiescent = leader?.Quiescence.IsQuiescent ?? state.Leader.IsQuiescent,
+            IsDiskFull = state.Disk.Shortage is not null,
+            Build = state.Identity.Build,
+            Integrity = Integrity,
+        };
+    }
 
     /// <summary>Builds a report of the group's configuration and of what this server knows about each member.</summary>
     public ConfigurationInfo ConfigurationInfo(LeaderRole? leader) =>

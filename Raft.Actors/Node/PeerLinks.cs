@@ -13,13 +13,8 @@ internal sealed class PeerLinks(NodeState state, Campaign campaign)
 
     // The send time of the first probe that each voter has not responded to.
     private readonly Dictionary<ServerId, TimeSpan> _silentSince = [];
+    private readonly HashSet<ServerId> _responded = [];
     private TimeSpan? _probedAt;
-
-    /// <summary>The voters that have not responded for a heartbeat timeout.</summary>
-    public ImmutableArray<ServerId> Unreachable => FindSilent(isOverdue: true);
-
-    /// <summary>The voters whose response may still arrive in time.</summary>
-    public ImmutableArray<ServerId> Unconfirmed => FindSilent(isOverdue: false);
 
     private bool IsFollowing => state.Role == RaftRole.Follower && !state.Leader.Id.IsNone;
 
@@ -46,6 +41,7 @@ internal sealed class PeerLinks(NodeState state, Campaign campaign)
         }
 
         _probedAt = state.Now;
+        _responded.Clear();
         var peers = state.Configuration.Voters.Remove(state.Self).Remove(state.Leader.Id);
         _silentSince.Keys.Except(peers).ToList().ForEach(removed => _silentSince.Remove(removed));
         foreach (var peer in peers)
@@ -57,17 +53,38 @@ internal sealed class PeerLinks(NodeState state, Campaign campaign)
             "rehearsal", to => new RequestPreVote(state.HeaderTo(to), LastLogIndex: 0, LastLogTerm: 0), state.Leader.Id);
     }
 
-    public void OnResponse(ServerId peer) => _silentSince.Remove(peer);
-
-    private ImmutableArray<ServerId> FindSilent(bool isOverdue)
+    public void OnResponse(ServerId peer)
     {
-        if (_silentSince.Count == 0 || !IsFollowing)
+        _silentSince.Remove(peer);
+        _responded.Add(peer);
+    }
+
+    /// <summary>
+    /// Lists the voters that have not responded for a heartbeat timeout, and those about which nothing is known yet. A voter is
+    /// in neither list only if it has responded.
+    /// </summary>
+    public (ImmutableArray<ServerId> Unreachable, ImmutableArray<ServerId> Unconfirmed) FindSilent()
+    {
+        if (!IsFollowing)
         {
-            return [];
+            return ([], []);
         }
 
         var overdueBefore = state.Now - state.Settings.HeartbeatTimeout;
-        return state.Configuration.Voters.RemoveAll(
-            voter => !_silentSince.TryGetValue(voter, out var since) || (since < overdueBefore) != isOverdue);
+        ImmutableArray<ServerId> unreachable = [];
+        ImmutableArray<ServerId> unconfirmed = [];
+        foreach (var voter in state.Configuration.Voters)
+        {
+            if (_silentSince.TryGetValue(voter, out var since) && since < overdueBefore)
+            {
+                unreachable = unreachable.Add(voter);
+            }
+            else if (voter != state.Self && voter != state.Leader.Id && !_responded.Contains(voter))
+            {
+                unconfirmed = unconfirmed.Add(voter);
+            }
+        }
+
+        return (unreachable, unconfirmed);
     }
 }

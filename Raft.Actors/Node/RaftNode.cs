@@ -116,7 +116,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _campaign = new Campaign(state, effects);
         _links = new PeerLinks(state, _campaign);
         _appendHandler = new AppendEntriesHandler(
-            state, effects, _machine, serving, _retainedSnapshots, _snapshots, _quiescence, () => _links.Unreachable.Length);
+            state, effects, _machine, serving, _retainedSnapshots, _snapshots, _quiescence,
+            () => _links.FindSilent().Unreachable.Length);
         _recovery = new JournalRecovery(state, effects, _retainedSnapshots, _compaction);
         _peerValidator = new PeerValidator(state, effects);
         _reports = new NodeStatusReporter(state, _machine, serving, _retainedSnapshots, _proposals, _links);

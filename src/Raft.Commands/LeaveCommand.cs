@@ -84,14 +84,24 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
     private async Task<(string Id, string? Outage)> WaitUntilSpareAsync()
     {
         var outage = new Stopwatch();
+        var wasSpare = false;
         while (true)
         {
             var cluster = await server.GetJsonAsync("/cluster", cancellationToken);
             var names = cluster["neededBy"]!.AsArray().Select(static name => (string?)name).ToList();
             var groups = cluster["groups"]!.AsArray().Where(group => names.Contains((string?)group!["name"])).ToList();
-            if (groups.Count == 0)
+            if (groups.Count == 0 && wasSpare)
             {
                 return ($"{cluster["server"]}", null);
+            }
+
+            // The servers respond at different moments, and what they know of their links is up to a heartbeat timeout old.
+            wasSpare = groups.Count == 0;
+            if (wasSpare)
+            {
+                outage.Reset();
+                await Task.Delay(Interval, cancellationToken);
+                continue;
             }
 
             if (groups.Exists(static group => (bool)group!["hasQuorum"]!))

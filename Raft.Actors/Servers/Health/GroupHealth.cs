@@ -57,6 +57,9 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     /// <summary>Whether it stands for all partitions of a group whose map cannot be read.</summary>
     public bool IsUnlisted { get; init; }
 
+    /// <summary>Whether no server has responded, not even the one that asked.</summary>
+    public bool IsSilent { get; init; }
+
     /// <summary>The remedy for a lost quorum, if it depends on the other groups.</summary>
     public string? Recovery { get; init; }
 
@@ -96,17 +99,25 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             }
 
             // The leader may be the first to fail.
-            return Math.Clamp(VotesOfBestSuccessor + 1 - Quorum.SizeOf(Voters), 0, spare);
+            var votes = CountVotesOfBestSuccessor([.. HealthyFollowers], static status => status.UnreachablePeers);
+            return Math.Clamp(votes + 1 - Quorum.SizeOf(Voters), 0, spare);
         }
     }
 
     private IEnumerable<MemberHealth> HealthyFollowers => Members.Where(static member => member.State == MemberState.Follower);
 
-    /// <summary>The most votes that a healthy follower could collect from the healthy followers that it reaches.</summary>
-    private int VotesOfBestSuccessor => HealthyFollowers
-        .Select(candidate => HealthyFollowers.Count(voter => !candidate.Status!.UnreachablePeers.Contains(voter.Server.Id)))
-        .DefaultIfEmpty()
-        .Max();
+    /// <summary>Whether the followers could replace the leader if only their links were known to work.</summary>
+    private bool LacksLinksForElection
+    {
+        get
+        {
+            var voters = Members.Where(member => member.Server.Id != Leader!.ServerId
+                && member is { Server.Suffrage: Suffrage.Voter, State: < MemberState.Lagging }).ToList();
+            var votes = CountVotesOfBestSuccessor(
+                voters, static status => status.UnreachablePeers.Concat(status.UnconfirmedPeers));
+            return votes < Quorum.SizeOf(Voters) && votes < voters.Count;
+        }
+    }
 
     /// <summary>Describes a broken link between two healthy followers; null if there is none.</summary>
     private string? BrokenLink => HealthyFollowers
@@ -177,7 +188,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             var own = statuses.FirstOrDefault(status => status.ServerId == server.Id);
             return new MemberHealth(server, StateOf(server, own, leader), own);
         });
-        return new GroupHealth(name, leader, [.. members]);
+        return new GroupHealth(name, leader, [.. members]) { IsSilent = statuses.Count == 0 };
     }
 
     /// <summary>Asks the members for their statuses, starting with one server. It needs no quorum.</summary>
@@ -204,7 +215,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             {
                 // The followers of a quiescent group probe their links only when they are asked for their status.
                 await delayAsync(LinkRoundInterval);
-                next = [.. health.HealthyFollowers.Select(static member => member.Server.Address)];
+                var responsive = health.Members.Where(static member => member.Status is not null);
+                next = [.. responsive.Select(static member => member.Server.Address)];
             }
 
             if (next.Count == 0)
@@ -220,7 +232,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     /// <summary>Returns whether stopping a server could cost the quorum, although waiting could avoid that.</summary>
     public bool Needs(ServerId server) => HasQuorum
         ? Needs(server, failedFrom: MemberState.Full) || Needs(server, failedFrom: MemberState.Lagging)
-            || (server == Leader!.ServerId && BrokenLink is not null && Tolerance == 0)
+            || (server == Leader!.ServerId && LacksLinksForElection)
         : MayNeedAfterStall(server);
 
     // During an election, or while another voter stalls for a moment, it is unknown which voters the next quorum has.
@@ -228,7 +240,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     {
         if (Members.FirstOrDefault(member => member.Server.Id == server) is not { Server.Suffrage: Suffrage.Voter } own)
         {
-            return false;
+            return IsSilent || IsUnlisted;
         }
 
         // A command that has stopped all state machines is fixed by restarting them, and a lost majority does not return.
@@ -246,6 +258,16 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         return working.Length == Quorum.SizeOf(Voters)
             && Members.Any(member => member.State >= failedFrom)
             && working.Any(member => member.Server.Id == server);
+    }
+
+    /// <summary>Returns the most votes that one of these voters could collect. A link counts if neither end doubts it.</summary>
+    private static int CountVotesOfBestSuccessor(List<MemberHealth> voters, Func<RaftStatus, IEnumerable<ServerId>> doubtsOf)
+    {
+        return voters.Select(candidate => voters.Count(voter => Reaches(candidate, voter) && Reaches(voter, candidate)))
+            .DefaultIfEmpty()
+            .Max();
+
+        bool Reaches(MemberHealth from, MemberHealth to) => !doubtsOf(from.Status!).Contains(to.Server.Id);
     }
 
     private static RaftStatus? Newest(IEnumerable<RaftStatus> statuses) =>
@@ -293,7 +315,10 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         }
 
         var keepsUp = leader.Followers.Any(follower => follower.ServerId == server.Id && follower.Problem is null);
-        if (!keepsUp || server.AwaitsPromotion)
+
+        // The leader's view may be seconds old. A server that has lost the leader meanwhile reports nothing about its links.
+        var follows = own.LeaderId == leader.ServerId && own.Term == leader.Term;
+        if (!keepsUp || !follows || server.AwaitsPromotion)
         {
             return MemberState.Lagging;
         }
