@@ -10,9 +10,14 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed class Campaign(NodeState state, NodeEffects effects)
 {
+    // A vote waits for the write in flight, and then for its own.
+    private const int WritesPerVote = 2;
+    private const int MaxDoublings = 16;
+
     private readonly ResponseEndpoint _responseEndpoint = new(state, effects);
     private readonly ElectionTimer _timer = new(state.Random);
     private Ballot _ballot = new([]);
+    private long? _awaitedWrite;
 
     /// <summary>Whether the node has started an election or a pre-vote since it was last started.</summary>
     public bool HasStarted { get; private set; }
@@ -59,12 +64,38 @@ internal sealed class Campaign(NodeState state, NodeEffects effects)
     public void End() => _responseEndpoint.Close();
 
     /// <summary>Starts the election timer with a randomized timeout of at least <paramref name="timeout"/>.</summary>
-    public void StartElectionTimer(TimeSpan timeout) => ScheduleTick(_timer.Start(state.Now, timeout));
+    public void StartElectionTimer(TimeSpan timeout)
+    {
+        _awaitedWrite = null;
+        ScheduleTick(_timer.Start(state.Now, timeout));
+    }
 
     /// <summary>
-    /// Resets the election deadline after contact with the leader, or after granting a vote (dissertation 3.4).
+    /// Gives an election time to end, after this server has voted in it or learned of it. The candidate and then its voters
+    /// write to their disks, which may take longer than the election timeout. So the timer starts only once this server's own
+    /// write is durable, and allows for the writes of the others.
     /// </summary>
-    public void ResetElectionTimer() => _timer.Extend(state.Now);
+    public void AwaitElection()
+    {
+        var write = state.Journal.AwaitedWrite;
+        _awaitedWrite = write;
+        _timer.Extend(state.Now + (WritesPerVote * state.Settings.Journal.StallTimeout));
+        state.Journal.WhenDurable(() => OnVoteDurable(write), key: this);
+    }
+
+    /// <summary>
+    /// Resets the election deadline after contact with the leader (dissertation 3.4).
+    /// </summary>
+    public void ResetElectionTimer()
+    {
+        _timer.Extend(state.Now);
+        if (_awaitedWrite is not null)
+        {
+            // The next tick may be scheduled for the later deadline of the election.
+            _awaitedWrite = null;
+            ScheduleTick(_timer.Timeout);
+        }
+    }
 
     /// <summary>
     /// Restarts the election timer after quiescence, counting from when the leader was last known to be alive.
@@ -89,6 +120,31 @@ internal sealed class Campaign(NodeState state, NodeEffects effects)
         }
 
         return remaining <= TimeSpan.Zero;
+    }
+
+    private void OnVoteDurable(long write)
+    {
+        if (_awaitedWrite == write)
+        {
+            _timer.Extend(state.Now, WritesPerVote * EstimateWriteTime());
+            ScheduleTick(_timer.Timeout);
+        }
+    }
+
+    /// <summary>
+    /// Estimates how long the other voters need for a write. The first election after a leader assumes disks like this one, so
+    /// that fast disks retry promptly. Each election that fails doubles the estimate.
+    /// </summary>
+    private TimeSpan EstimateWriteTime()
+    {
+        var estimate = state.WriteTimes.Last;
+        var failedElections = state.Term - Math.Max(state.Leader.LastTerm, state.Log.LastTerm) - 1;
+        if (failedElections > 0)
+        {
+            estimate += state.Settings.ElectionTimeout * (1 << (int)Math.Min(failedElections - 1, MaxDoublings));
+        }
+
+        return state.LimitWriteTime(estimate);
     }
 
     private void ScheduleTick(TimeSpan wait) => effects.Timers.StartSingleTimer(NodeTick.Election, NodeTick.Election, wait);

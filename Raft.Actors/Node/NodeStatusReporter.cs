@@ -46,6 +46,8 @@ internal sealed class NodeStatusReporter(
             Journal = state.Identity.Journal,
             NotServing = serving.NotServingReason ?? machine.StallReason,
             Lagging = serving.LagReason,
+            Slow = serving.SlowDiskReason ?? leader?.TransferInitiator.SlowReason,
+            Pace = machine.Pace,
             ClockProblem = leader?.Clocks.Problem,
             NeedsRestart = machine.IsBlockedAlone(state.Settings.MaxBlocked),
             QueryDuration = machine.QueryDuration,

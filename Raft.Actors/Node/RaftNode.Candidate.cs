@@ -12,6 +12,7 @@ internal sealed partial class RaftNode
         _state.SetTermAndVote(_state.Term + 1, votedFor: _state.Self);
         _campaign.Start(_state.Configuration.Voters);
         _campaign.StartElectionTimer(_state.Settings.ElectionTimeout);
+        _campaign.AwaitElection();
         BecomeRole(RaftRole.Candidate, Candidate);
 
         // The term and the vote must be durable before the server counts its own vote or requests the other servers' votes.

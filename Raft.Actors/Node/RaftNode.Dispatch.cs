@@ -149,7 +149,7 @@ internal sealed partial class RaftNode
                 OnTimeoutNow(timeout);
                 return true;
             case NodeTick.Transfer:
-                _leadershipTransfer.OnTimeout();
+                _leadershipTransfer.OnTick();
                 return true;
             case NodeTick.Retry:
                 _faults.OnRetry();

@@ -34,12 +34,17 @@ internal sealed partial class RaftNode
     /// </summary>
     private void StepDownTo(long term)
     {
-        if (term > _state.Term)
+        var isLaterTerm = term > _state.Term;
+        if (isLaterTerm)
         {
             _state.SetTermAndVote(term, votedFor: default);
         }
 
         BecomeFollower(default);
+        if (isLaterTerm)
+        {
+            _campaign.AwaitElection();
+        }
     }
 
     private bool Follower(object message)

@@ -42,6 +42,8 @@ internal sealed partial class RaftNode
             return;
         }
 
+        var now = _state.Now;
+        _state.WriteTimes.Record(_state.Journal.WriteAge(now), now);
         _state.Journal.Complete();
         _leader?.OnLogDurable(_state.Journal.DurableIndex);
         BeginWrite();

@@ -62,6 +62,12 @@ internal sealed partial class RaftNode
         if (FindReasonToRefuse(request.Header, request.LastLogTerm, request.LastLogIndex) is { } refused)
         {
             RefuseVote(request.Header, refused);
+            if (refused == LogIsBehind)
+            {
+                // This server may be the only one that can win, so it must campaign before that candidate does again.
+                _campaign.ResetElectionTimer();
+            }
+
             return;
         }
 
@@ -71,7 +77,7 @@ internal sealed partial class RaftNode
         }
 
         // Granting a vote resets the election timer, which gives the candidate time to win (dissertation 3.4).
-        _campaign.ResetElectionTimer();
+        _campaign.AwaitElection();
         var header = _state.HeaderTo(candidate);
         var sender = Sender;
         _state.Journal.WhenDurable(() => sender.Tell(new VoteResponse(header, Granted: true), Self));

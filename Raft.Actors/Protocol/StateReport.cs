@@ -18,4 +18,7 @@ internal sealed record StateReport(long LastApplied, long StoppedAt)
 
     /// <summary>The follower's wall clock when it responded, in milliseconds since the Unix epoch.</summary>
     public long WallClock { get; init; }
+
+    /// <summary>How long the follower needs for its work.</summary>
+    public Pace Pace { get; init; }
 }

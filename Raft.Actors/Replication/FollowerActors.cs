@@ -54,6 +54,15 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// </summary>
     public StateReport? State { get; private set; }
 
+    /// <summary>
+    /// How long the follower needs for its work. Its command time does not expire during this term, or commands that are slow on
+    /// all servers would cause another leadership transfer each time.
+    /// </summary>
+    public Pace Pace { get; private set; }
+
+    /// <summary>The write time that the replicator was last notified of.</summary>
+    public TimeSpan NotifiedWriteTime { get; set; }
+
     /// <summary>The follower's integrity report, as of <see cref="State"/>; null if it has sent none.</summary>
     public ReplicaReport? Report { get; private set; }
 
@@ -97,6 +106,8 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
         Capabilities = acknowledged.Capabilities;
         NotServing = acknowledged.NotServing;
         State = acknowledged.State;
+        var reported = State?.Pace ?? default;
+        Pace = reported.Command > TimeSpan.Zero ? reported : Pace with { Write = reported.Write };
         CanQuiesce = acknowledged.CanQuiesce;
         Report = acknowledged.Report;
         LowDisk = acknowledged.LowDisk;

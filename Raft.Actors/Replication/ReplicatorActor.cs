@@ -34,6 +34,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private long _commitIndexSent;
     private TimeSpan _lastSentAt;
     private TimeSpan _lastAdvancedAt;
+    private TimeSpan _writeTime;
     private int _consecutiveFailures;
     private bool _isBackingOff;
     private bool _probeIsDue = true;
@@ -80,6 +81,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 break;
             case EntriesRead read:
                 OnEntriesRead(read);
+                break;
+            case WriteTimeChanged changed:
+                _writeTime = changed.WriteTime;
                 break;
             case FinishAt finish:
                 _finishAt = finish.Index;
@@ -372,6 +376,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         // On a slow link, a message waits for those before it. Sending it again would only lengthen the queue.
         var waitingSince = sentAt > _lastAdvancedAt ? sentAt : _lastAdvancedAt;
         var remaining = waitingSince + _settings.ResponseTimeout - Now;
+
+        // The follower responds after its write in flight, and the write of these entries.
+        remaining += 2 * _writeTime;
         if (remaining > TimeSpan.Zero)
         {
             Timers.StartSingleTimer(Tick.ResponseDeadline, Tick.ResponseDeadline, remaining);

@@ -86,6 +86,15 @@ public sealed record RaftStatus(
     public string? Lagging { get; init; }
 
     /// <summary>
+    /// The reason why the server is slow; null if it is not. Its journal writes take more than a quarter of
+    /// <c>raft.journal.stall-timeout</c>, or it leads although another voter is much faster. This does not affect readiness.
+    /// </summary>
+    public string? Slow { get; init; }
+
+    /// <summary>How long the server needs for its work.</summary>
+    internal Pace Pace { get; init; }
+
+    /// <summary>
     /// On a leader, describes a server whose wall clock is more than <c>raft.health.max-clock-skew</c> from the others'. Null if
     /// there is none, and on all other servers.
     /// </summary>

@@ -52,6 +52,9 @@ public sealed record JournalSettings
     /// </remarks>
     public TimeSpan StallTimeout { get; init; }
 
+    /// <summary>The duration of a write above which the disk is reported as slow.</summary>
+    internal TimeSpan SlowWriteTime => StallTimeout / 4;
+
     internal void Validate()
     {
         RaftSettings.CheckPositive(CacheBytes, "raft.journal.cache-bytes");

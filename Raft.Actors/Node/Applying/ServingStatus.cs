@@ -19,6 +19,19 @@ internal sealed class ServingStatus(NodeState state, GroupBootstrapper bootstrap
         ?? machine.UnavailableReason
         ?? (machine.IsBlockedBySkip ? "it waits to learn whether an unapplied entry is skipped" : null);
 
+    /// <summary>Describes a journal whose writes are slow; otherwise null.</summary>
+    public string? SlowDiskReason
+    {
+        get
+        {
+            // An election has too few writes for a sustained measurement.
+            var time = state.Leader.Id.IsNone ? state.LatestWriteTime : state.WriteTime;
+            return time > state.Settings.Journal.SlowWriteTime
+                ? $"its disk needs {(long)time.TotalMilliseconds} ms for a journal write"
+                : null;
+        }
+    }
+
     /// <summary>The reason why the server does not keep up, although it may serve; null if it keeps up.</summary>
     public string? LagReason
     {

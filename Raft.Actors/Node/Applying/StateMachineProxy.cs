@@ -184,6 +184,9 @@ internal sealed class StateMachineProxy(
     /// <summary>Measures whether this replica keeps up with the others.</summary>
     public ApplyLag Lag { get; } = new(state);
 
+    /// <summary>How long this server needs for its work.</summary>
+    public Pace Pace => new(state.WriteTime, Busy.Commands.GetSustained(state.Now));
+
     /// <summary>Whether committed entries of the log with which the node started have yet to be applied.</summary>
     public bool IsReplaying => LastApplied < Math.Min(_replayEnd, state.CommitIndex);
 

@@ -148,6 +148,12 @@ internal sealed class AppendEntriesHandler(
         }
 
         var commitIndex = Math.Min(append.LeaderCommit, match.MatchIndex);
+        if (state.WriteTimes.Last > state.Settings.Journal.SlowWriteTime)
+        {
+            // Durable entries would wait for two more writes, and the server would lag behind a leader with the same disk.
+            state.CommitUpTo(Math.Min(commitIndex, state.Journal.DurableIndex));
+        }
+
         var write = state.Journal.AwaitedWrite;
         if (write > 0 && _latestAcknowledgement?.TryMerge(write, effects.Sender, append, match.MatchIndex, commitIndex) == true)
         {
@@ -233,6 +239,7 @@ internal sealed class AppendEntriesHandler(
                 LeaderPriority = state.Settings.LeaderPriority,
                 UnreachablePeers = countUnreachablePeers(),
                 WallClock = state.WallClock().ToUnixTimeMilliseconds(),
+                Pace = machine.Pace,
             },
             CanQuiesce = quiescence.CanQuiesce,
             ReportRevision = report?.Revision,

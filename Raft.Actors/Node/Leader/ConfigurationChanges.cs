@@ -294,7 +294,8 @@ internal sealed class ConfigurationChanges(
     private void BeginCatchUp(PendingChange change)
     {
         var timeout = (change.Request as AddVoter)?.CatchUpTimeout ?? state.Settings.Membership.CatchUpTimeout;
-        change.CatchUp = new CatchUp(state.Log.LastIndex, state.Now, state.Settings.ElectionTimeout, timeout);
+        var lastRound = state.Settings.ElectionTimeout + (2 * followers.GetQuorumWriteTime());
+        change.CatchUp = new CatchUp(state.Log.LastIndex, state.Now, lastRound, timeout);
         _change = change;
     }
 

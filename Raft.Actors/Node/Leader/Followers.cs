@@ -58,6 +58,27 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
     public bool HasRecentContact(ServerId server) =>
         Find(server)?.LastResponseAt is { } lastContact && state.Now - lastContact <= state.Settings.LeaderLeaseTimeout;
 
+    /// <summary>Returns the time within which a majority of the voters completes a journal write.</summary>
+    public TimeSpan GetQuorumWriteTime()
+    {
+        var times = state.Configuration.Voters.Select(voter => Find(voter)?.Pace.Write ?? state.WriteTime);
+        return state.LimitWriteTime(times.Order().ElementAt(state.Configuration.QuorumSize - 1));
+    }
+
+    /// <summary>Notifies the replicators of slow disks, so that they do not take a late response for a lost one.</summary>
+    public void PublishWriteTimes()
+    {
+        foreach (var follower in Members)
+        {
+            var time = state.LimitWriteTime(follower.Pace.Write);
+            if ((time - follower.NotifiedWriteTime).Duration() > state.Settings.Replication.ResponseTimeout / 4)
+            {
+                follower.NotifiedWriteTime = time;
+                effects.Tell(follower.Replicator, new WriteTimeChanged(time));
+            }
+        }
+    }
+
     /// <summary>Starts the actors for members that do not have any yet.</summary>
     public void Start()
     {

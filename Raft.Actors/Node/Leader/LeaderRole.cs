@@ -376,6 +376,7 @@ internal sealed class LeaderRole
             MaintainMembership();
             Admission.ProbeIfEvaluationStalls();
             CompareApplied();
+            Followers.PublishWriteTimes();
             Clocks.Compare();
             Drain.OnTick();
             TransferInitiator.OnTick();

@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Leader;
 /// <summary>
 /// Selects the target of a leadership transfer, and sends it <see cref="TimeoutNow"/> (dissertation 3.10). A transfer happens
 /// at an operator's request, on graceful shutdown, after the leader has demoted or removed itself, when the leader has no
-/// usable state or lags while another voter is healthy, and when a healthy voter has a higher priority.
+/// usable state or lags while another voter is healthy, and when a healthy voter has a higher priority or is much faster.
 /// </summary>
 internal sealed class LeadershipTransferInitiator(
     NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
@@ -21,10 +21,22 @@ internal sealed class LeadershipTransferInitiator(
 
     private bool _hasSentSinceTick;
     private TimeSpan _nextAttemptAt;
+    private TimeSpan? _slowSince;
 
     /// <summary>Whether a later tick may start a transfer although no request arrives, so the group must not quiesce.</summary>
     public bool MayTransferSoon =>
-        drain.IsActive || machine.QueryDuration > state.Settings.HeartbeatInterval || followers.Members.Any(IsPreferred);
+        drain.IsActive || machine.QueryDuration > state.Settings.HeartbeatInterval || followers.Members.Any(IsPreferred)
+        || _slowSince is not null;
+
+    /// <summary>Describes this leader if it has been much slower than a healthy voter for a while; otherwise null.</summary>
+    public string? SlowReason => state.Now - _slowSince > state.Settings.MaxLag
+        ? $"it needs {(long)OwnPace.Command.TotalMilliseconds} ms for a command and {(long)OwnPace.Write.TotalMilliseconds} ms "
+            + "for a journal write, and another voter may lead much faster"
+        : null;
+
+    // A command time from an earlier term may be outdated.
+    private Pace OwnPace =>
+        machine.Busy.Commands.MeasuredAt > leadership.StartedAt ? machine.Pace : machine.Pace with { Command = TimeSpan.Zero };
 
     /// <summary>Handles an operator's request to transfer leadership.</summary>
     public void OnTransferRequest(TransferLeadership request)
@@ -87,12 +99,13 @@ internal sealed class LeadershipTransferInitiator(
         candidates.Where(IsCandidate).MaxBy(RankOf)?.Server.Id ?? default;
 
     // The most important criterion comes first. A follower that has stored everything may still need minutes to apply it.
-    private (bool, bool, bool, bool, bool, int, long, long) RankOf(FollowerActors follower) => (
+    private (bool, bool, bool, bool, bool, bool, int, long, long) RankOf(FollowerActors follower) => (
         IsHealthy(follower),
         IsUndamaged(follower),
         follower.State?.Lagging is null,
         follower.Progress?.State == ProgressState.Replicate,
         ReachesQuorum(follower, isLeaderStaying: false),
+        !IsMuchSlower(follower),
         follower.State?.LeaderPriority ?? 0,
         follower.State?.LastApplied ?? 0,
         follower.Progress?.MatchIndex ?? 0);
@@ -107,7 +120,15 @@ internal sealed class LeadershipTransferInitiator(
         && IsUndamaged(follower) && follower.LowDisk is null && ReachesQuorum(follower, isLeaderStaying: true);
 
     private bool IsPreferred(FollowerActors follower) =>
-        follower.HealthySince is not null && follower.State?.LeaderPriority > state.Settings.LeaderPriority;
+        follower.HealthySince is not null && follower.State?.LeaderPriority > state.Settings.LeaderPriority
+        && !IsMuchSlower(follower);
+
+    private bool IsMuchSlower(FollowerActors follower) => follower.State?.Pace.IsMuchSlowerThan(machine.Pace) == true;
+
+    // Only a leader runs a typed state machine's handlers. A voter that has not led counts as fast, and so gets one try.
+    private bool IsMuchFaster(FollowerActors follower) =>
+        follower.HealthySince is not null && OwnPace.IsMuchSlowerThan(follower.Pace) && !IsMuchSlower(follower)
+        && follower.State?.LeaderPriority > 0;
 
     private bool ReachesQuorum(FollowerActors follower, bool isLeaderStaying)
     {
@@ -121,7 +142,9 @@ internal sealed class LeadershipTransferInitiator(
     public void TransferTo(ServerId to, IActorRef? client)
     {
         effects.Logger.Info("{Server} started transferring leadership of term {Term} to {Target}", state.Name, state.Term, to);
-        leadershipTransfer.Begin(to, client);
+        var targetWriteTime = followers.Find(to)?.Pace.Write ?? TimeSpan.Zero;
+        var quorumWriteTime = followers.GetQuorumWriteTime();
+        leadershipTransfer.Begin(to, client, targetWriteTime > quorumWriteTime ? targetWriteTime : quorumWriteTime);
         foreach (var waiting in proposals.TakeWaiting())
         {
             effects.Tell(waiting, leadershipTransfer.RejectionForNewRequests());
@@ -173,6 +196,7 @@ internal sealed class LeadershipTransferInitiator(
         }
 
         TransferToHealthyIfDue();
+        TransferToFasterIfDue();
         if (machine.StoppedAt is not { } fault || leadershipTransfer.IsInProgress)
         {
             return;
@@ -239,6 +263,25 @@ internal sealed class LeadershipTransferInitiator(
             effects.Logger.Info("{Server} yielded to {Target}, which has a higher raft.leader-priority", state.Name, preferred);
             leadershipTransfer.OnPreferenceFollowed();
             Attempt(preferred);
+        }
+    }
+
+    /// <summary>
+    /// Transfers leadership to a voter that has been much faster for a while. Callers that await their commands keep a slow
+    /// leader's backlog short, so it never lags.
+    /// </summary>
+    private void TransferToFasterIfDue()
+    {
+        var faster = SelectTargetFrom(followers.Members.Where(IsMuchFaster));
+        _slowSince = faster.IsNone ? null : _slowSince ?? state.Now;
+        var isDue = state.Now - _slowSince >= leadershipTransfer.SlownessDelay && state.Now >= _nextAttemptAt;
+        if (isDue && !leadershipTransfer.IsInProgress && drain.TryFinish())
+        {
+            effects.Logger.Warning(
+                "{Server} yielded to {Target}: {Reason} (docs/operations/troubleshooting.md, Slow or blocked server)",
+                state.Name, faster, SlowReason);
+            leadershipTransfer.OnPreferenceFollowed();
+            Attempt(faster);
         }
     }
 

@@ -14,9 +14,14 @@ internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects eff
     private const int MaxDoublings = 7;
     private const int PromptTransfersOfLastResort = 3;
 
+    // The target catches up in two writes, and stores its vote in one. The voters need two more.
+    private const int WritesPerTransfer = 5;
+
     private static readonly TimeSpan RecurrenceWindow = TimeSpan.FromMinutes(10);
 
     private LeadershipTransfer? _current;
+    private TimeSpan _startedAt;
+    private TimeSpan _writeTime;
     private int _recentPreferences;
     private TimeSpan _recentUntil;
 
@@ -36,6 +41,9 @@ internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects eff
             return (StableTimeouts << RecentPreferences) * state.Settings.ElectionTimeout;
         }
     }
+
+    /// <summary>How long this leader must have been much slower than a voter before it yields. It doubles likewise.</summary>
+    public TimeSpan SlownessDelay => (2 << RecentPreferences) * state.Settings.MaxLag;
 
     // A server that shuts down stays until its successor has committed an entry. It is the follower that is sure to be up to
     // date, and the work of stopping would delay a successor on the same machine.
@@ -62,7 +70,7 @@ internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects eff
     /// <summary>Records that the node is shutting down. Returns false if a shutdown was already requested.</summary>
     public bool TryBeginShutdown() => !IsShutdownRequested && (IsShutdownRequested = true);
 
-    /// <summary>Records a transfer to a voter with a higher priority.</summary>
+    /// <summary>Records a transfer to a voter that has a higher priority, or is much faster.</summary>
     public void OnPreferenceFollowed()
     {
         _recentPreferences = Math.Min(RecentPreferences + 1, MaxDoublings);
@@ -71,11 +79,16 @@ internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects eff
     }
 
     /// <summary>Starts tracking a transfer of this term's leadership, and starts its timeout.</summary>
-    public void Begin(ServerId to, IActorRef? client)
+    /// <param name="to">The target.</param>
+    /// <param name="client">The client that receives the result, if any.</param>
+    /// <param name="writeTime">The time for a journal write on the servers that the transfer waits for.</param>
+    public void Begin(ServerId to, IActorRef? client, TimeSpan writeTime = default)
     {
         // If this server was re-elected, a transfer from an earlier term may still be pending.
         OnTimeout();
         _current = new LeadershipTransfer(to, client, state.Term);
+        _startedAt = state.Now;
+        _writeTime = writeTime;
         effects.Timers.StartSingleTimer(NodeTick.Transfer, NodeTick.Transfer, state.Settings.ElectionTimeout);
     }
 
@@ -92,6 +105,26 @@ internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects eff
         {
             Complete(new LeadershipTransferred(state.Leader.Id, state.Term));
         }
+    }
+
+    /// <summary>Fails the pending transfer, unless slow disks explain its duration. A shutdown does not wait for those.</summary>
+    public void OnTick()
+    {
+        // In a group that was idle, only this server's write of the new term reveals that the disks are slow.
+        if (!IsInProgress && state.LatestWriteTime > _writeTime)
+        {
+            _writeTime = state.LatestWriteTime;
+        }
+
+        var timeout = state.Settings.ElectionTimeout + (WritesPerTransfer * state.LimitWriteTime(_writeTime));
+        var remaining = _startedAt + timeout - state.Now;
+        if (remaining > state.Settings.HeartbeatInterval && !IsShutdownRequested)
+        {
+            effects.Timers.StartSingleTimer(NodeTick.Transfer, NodeTick.Transfer, state.Settings.HeartbeatInterval);
+            return;
+        }
+
+        OnTimeout();
     }
 
     /// <summary>Fails the pending transfer because it has timed out.</summary>

@@ -11,6 +11,9 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
     /// <summary>The current leader; none if it is unknown.</summary>
     public ServerId Id { get; private set; }
 
+    /// <summary>The latest term in which this incarnation has known a leader; 0 if there is none.</summary>
+    public long LastTerm => _lastTermLeader.Term;
+
     /// <summary>The address that the leader's messages came from; null if it is unknown.</summary>
     public string? ObservedAddress { get; private set; }
 

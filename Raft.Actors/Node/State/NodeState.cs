@@ -89,6 +89,15 @@ internal sealed class NodeState
     /// <summary>The changes that are not durable yet, and the callbacks that wait for them.</summary>
     public JournalQueue Journal { get; }
 
+    /// <summary>The durations of the journal's latest writes.</summary>
+    public WriteTimes WriteTimes { get; } = new();
+
+    /// <summary>The time that a journal write currently takes; zero if it is unknown.</summary>
+    public TimeSpan WriteTime => WriteTimes.GetSustained(Now);
+
+    /// <summary>The duration of the last journal write, or the age of the one in flight if that is longer.</summary>
+    public TimeSpan LatestWriteTime => new(Math.Max(WriteTimes.Last.Ticks, Journal.WriteAge(Now).Ticks));
+
     /// <summary>The free space and the reserve of this server's disk.</summary>
     public DiskReserve Disk { get; }
 
@@ -138,6 +147,9 @@ internal sealed class NodeState
 
     /// <summary>Whether the log has reached half of its size limit.</summary>
     public bool IsLogHalfFull => LimitedLogBytes >= Settings.Snapshots.EffectiveMaxLogBytes / 2;
+
+    /// <summary>Limits the time that a timeout allows for one journal write. A slower disk counts as failed.</summary>
+    public TimeSpan LimitWriteTime(TimeSpan time) => new(Math.Min(time.Ticks, Settings.Journal.StallTimeout.Ticks));
 
     /// <summary>Returns whether the in-memory log has reached a multiple of its size limit.</summary>
     public bool HasLogReachedLimitTimes(int factor) =>

@@ -45,6 +45,7 @@ internal static class HeartbeatFormat
             writer.Index(state.LeaderPriority);
             writer.Index(state.UnreachablePeers);
             writer.Signed(state.WallClock);
+            WritePace(ref writer, state.Pace);
         }
 
         writer.Bool(message.CanQuiesce);
@@ -75,6 +76,14 @@ internal static class HeartbeatFormat
         LowDisk = reader.Bool() ? new DiskSpace(reader.Index(), reader.Index()) : null,
     };
 
+    public static void WritePace(ref WireWriter writer, Pace pace)
+    {
+        writer.Index(pace.Write.Ticks);
+        writer.Index(pace.Command.Ticks);
+    }
+
+    public static Pace ReadPace(ref WireReader reader) => new(new TimeSpan(reader.Index()), new TimeSpan(reader.Index()));
+
     private static void WriteRevision(ref WireWriter writer, ulong? revision)
     {
         writer.Bool(revision is not null);
@@ -95,5 +104,6 @@ internal static class HeartbeatFormat
         LeaderPriority = reader.Int(),
         UnreachablePeers = reader.Int(),
         WallClock = reader.Signed(),
+        Pace = ReadPace(ref reader),
     };
 }

@@ -142,6 +142,8 @@ internal static class ReplyFormat
         writer.Journal(message.Journal);
         writer.OptionalText(message.NotServing);
         writer.OptionalText(message.Lagging);
+        writer.OptionalText(message.Slow);
+        HeartbeatFormat.WritePace(ref writer, message.Pace);
         writer.OptionalText(message.ClockProblem);
         writer.Bool(message.NeedsRestart);
         writer.Duration(message.QueryDuration);
@@ -193,6 +195,8 @@ internal static class ReplyFormat
         Journal = reader.Journal(),
         NotServing = reader.OptionalText(),
         Lagging = reader.OptionalText(),
+        Slow = reader.OptionalText(),
+        Pace = HeartbeatFormat.ReadPace(ref reader),
         ClockProblem = reader.OptionalText(),
         NeedsRestart = reader.Bool(),
         QueryDuration = reader.Duration(),

@@ -131,6 +131,11 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     private IEnumerable<string> Transfers => (Leader?.Followers ?? []).Where(static follower => follower.Transfer is not null)
         .Select(static follower => $". {Label(follower.ServerId)} has received {ProgressText.Describe(follower.Transfer!)}");
 
+    /// <summary>Describes the members that are slow; null if there are none.</summary>
+    private string? SlowMembers => Members.RemoveAll(static member => member.Status?.Slow is null) is [_, ..] slow
+        ? string.Join("; ", slow.Select(static member => $"{member.Label} is slow: {member.Status!.Slow}"))
+        : null;
+
     private bool HasUnconfirmedLinks => HealthyFollowers.Any(
         from => HealthyFollowers.Any(to => from.Status!.UnconfirmedPeers.Contains(to.Server.Id)));
 
@@ -165,12 +170,12 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             {
                 return Members.Where(static member => member.Status!.Integrity.Problem is not null)
                     .Select(static member => $"{member.Label} reports: {member.Status!.Integrity.Problem}")
-                    .FirstOrDefault() ?? BrokenLink ?? Leader?.ClockProblem;
+                    .FirstOrDefault() ?? BrokenLink ?? SlowMembers ?? Leader?.ClockProblem;
             }
 
             var states = string.Join(", ", failed.Select(static member => $"{member.Label} is {NameOf(member.State)}"));
-            var clock = Leader?.ClockProblem is { } problem ? $". Also, {problem}" : null;
-            return $"{states}. {Advise(failed.MaxBy(static member => member.State)!)}{string.Concat(Transfers)}{clock}";
+            var also = (SlowMembers ?? Leader?.ClockProblem) is { } problem ? $". Also, {problem}" : null;
+            return $"{states}. {Advise(failed.MaxBy(static member => member.State)!)}{string.Concat(Transfers)}{also}";
         }
     }
 
@@ -338,6 +343,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         MemberState.Faulted => $"{member.Label} is not serving: {member.Status!.NotServing}",
         MemberState.Lagging when member.Status!.Lagging is { } reason =>
             $"Wait until {member.Label} has caught up: {reason}",
+        _ when member.Status?.Slow is not null => $"Check the disk of {member.Label}",
         _ => $"Wait until {member.Label} has caught up; if it does not, check its disk and its network",
     };
 
@@ -372,9 +378,10 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
         if (CountVoters(static state => state is not (MemberState.Empty or MemberState.Unreachable)) >= Quorum.SizeOf(Voters))
         {
+            var suspect = SlowMembers is null ? "the network between them" : "their disks";
             return Members.FirstOrDefault(static member => member.State == MemberState.Faulted) is { } faulted
                 ? AdviceFor(faulted)
-                : "A majority has its data. Wait for the election; if it does not end, check the network between them";
+                : $"A majority has its data. Wait for the election; if it does not end, check {suspect}";
         }
 
         var remedy = Recovery ?? (NewestSurvivors is [var survivor, ..] ? $"recover from {Label(survivor)}" : "restore a backup");

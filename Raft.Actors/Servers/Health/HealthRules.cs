@@ -30,11 +30,11 @@ internal static class HealthRules
         _ => null,
     };
 
-    /// <summary>Reports that the server lags and, on a leader, the followers that are not healthy.</summary>
+    /// <summary>Reports that the server lags or is slow and, on a leader, the followers that are not healthy.</summary>
     public static string? FindReplicationProblem(RaftStatus status)
     {
         var problems = status.Followers.Select(static follower => (follower.ServerId, follower.Problem))
-            .Prepend((status.ServerId, Problem: status.Lagging))
+            .Prepend((status.ServerId, Problem: status.Lagging ?? status.Slow))
             .Where(static member => member.Problem is not null)
             .Select(static member => $"{member.ServerId}: {member.Problem}")
             .ToList();

@@ -59,6 +59,11 @@ internal sealed class EntryApplier(
             CompleteBatch(committed, lastIndex, ref nextReply);
             state.ScheduleCommit();
             replica.Metrics.RecordApplied(elapsed, commands);
+            if (state.Router is null)
+            {
+                replica.Busy.Commands.Record(elapsed, commands, replica.Clock.HighResMonotonicClock);
+            }
+
             replica.Metrics.LogTimeOffset = state.Sessions.Timestamp - state.Sessions.Time;
             timedCommands.Schedule();
         }

@@ -219,6 +219,7 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
 
         _running = (run, slot);
         var startedAt = _clock.HighResMonotonicClock;
+        var simulatedStart = replica.ApplyClock?.Invoke();
         var handler = watch.Enter();
         Evaluation evaluation;
         bool isInTime;
@@ -234,6 +235,9 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
         replica.Metrics.RecordCommand(run.Name, startedAt);
         if (isInTime)
         {
+            var now = _clock.HighResMonotonicClock;
+            var elapsed = (replica.ApplyClock?.Invoke() - simulatedStart) ?? (now - startedAt);
+            replica.Busy.Commands.Record(elapsed, commands: 1, now);
             Complete(slot, evaluation);
         }
 

@@ -13,6 +13,9 @@ internal sealed class BusyMarker
     private long _batchEnd;
     private volatile bool _isEvaluating;
 
+    /// <summary>The time that commands take.</summary>
+    public CommandMeter Commands { get; } = new();
+
     /// <summary>Whether the handlers of commands are running. They have a time limit of their own.</summary>
     public bool IsEvaluating
     {

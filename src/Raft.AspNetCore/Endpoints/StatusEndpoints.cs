@@ -144,6 +144,7 @@ internal sealed class StatusEndpoints(
                 : new { status.Snapshot.Index, status.Snapshot.Term, status.Snapshot.Size },
             status.NotServing,
             status.Lagging,
+            status.Slow,
             status.LeaderPriority,
             UnreachablePeers = status.UnreachablePeers.Select(static peer => peer.Value),
             status.Software,

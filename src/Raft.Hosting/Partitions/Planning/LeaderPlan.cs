@@ -60,6 +60,7 @@ internal sealed class LeaderPlan
             ? []
             : _map.Find(leader.Partition)!.Wanted
                 .Where(server => server != leader.Server && _serverLoads.ContainsKey(server))
+                .Where(server => IsDraining(leader.Server) || !_survey.IsSlowerThanLeader(leader.Partition, server))
                 .Where(server => _survey.CouldLead(leader.Partition, server));
 
     private IEnumerable<(Leadership Leader, string To)> StepsFrom(string server) =>

@@ -86,6 +86,10 @@ internal sealed class Survey(TimeSpan startedAt)
         && _lastRound.GetValueOrDefault((partition, server)) is { NotServing: null, Lagging: null } status
         && status.LastApplied >= leadership.CommittedBefore;
 
+    /// <summary>Whether a replica is so much slower than its leader that it would give the leadership back.</summary>
+    public bool IsSlowerThanLeader(int partition, string server) => LeaderOf(partition) is { } leadership
+        && _lastRound.GetValueOrDefault((partition, server))?.Pace.IsMuchSlowerThan(leadership.Status.Pace) == true;
+
     /// <summary>
     /// Records an attempt to transfer a partition's leadership. A failed transfer stalls commands too, so it delays the next
     /// one just as a successful transfer does.
