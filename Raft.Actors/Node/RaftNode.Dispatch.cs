@@ -54,7 +54,7 @@ internal sealed partial class RaftNode
             var invalidTerm = TermLimits.GetInvalidReason(discovered.Recoveries.Term, _state.Term, hasEntries: true);
             if (!IsAwaitingStateMachine && invalidTerm is null)
             {
-                TryExcludeAbandoned(discovered.Server, discovered.Group, discovered.Recoveries);
+                OnRecoveryDiscovered(discovered);
             }
 
             return;

@@ -36,6 +36,16 @@ internal sealed partial class RaftNode
         return true;
     }
 
+    private void OnRecoveryDiscovered(RecoveryDiscovered discovered)
+    {
+        var (server, group, recoveries) = discovered;
+        if (!TryExcludeAbandoned(server, group, recoveries) && group == _state.Identity.Group && recoveries.Term > _state.Term)
+        {
+            // This log has nothing to lose yet, but it may be an idle map whose partitions still accept writes.
+            StepDownTo(recoveries.Term);
+        }
+    }
+
     private void Exclude(string reason)
     {
         _state.Safety.RecordViolation(reason);

@@ -36,14 +36,15 @@ internal static class OtherHistory
     }
 
     /// <summary>
-    /// Returns a recovery that has abandoned this server's entries, or null. Once the recovered group has replaced its survivor,
+    /// Returns a recovery that this server has missed, or null. Once the recovered group has replaced its survivor,
     /// the two histories share no member and exchange no peer message, so only discovery can stop the old one.
     /// </summary>
     public static RecoveryDiscovered? FindRecovery(RaftStatus status, ImmutableArray<DiscoveredServer> discovered)
     {
         var own = status.Configuration;
         return discovered.Where(server => server.Configuration.Identity == own.Identity
-                && server.Configuration.Recoveries.Abandons(own.Recoveries, status.LastLogTerm, status.LastLogIndex))
+                && (server.Configuration.Recoveries.Term > status.Term
+                    || server.Configuration.Recoveries.Abandons(own.Recoveries, status.LastLogTerm, status.LastLogIndex)))
             .Select(static server => new RecoveryDiscovered(
                 server.Id, server.Configuration.Identity, server.Configuration.Recoveries))
             .FirstOrDefault();

@@ -25,11 +25,12 @@ public sealed class OtherHistoryTests
     }
 
     [Theory]
-    [InlineData(100, false)]
-    [InlineData(101, true)]
-    public void Node_is_told_of_a_discovered_recovery_only_if_that_has_abandoned_its_entries(long lastIndex, bool isTold)
+    [InlineData(5, 100, true)]
+    [InlineData(RecoveryTerm, 100, false)]
+    [InlineData(RecoveryTerm, 101, true)]
+    public void Node_is_told_of_a_recovery_that_is_new_or_has_abandoned_its_entries(long term, long lastIndex, bool isTold)
     {
-        var status = Statuses.Of("n2", RaftRole.Leader, 5, Two) with
+        var status = Statuses.Of("n2", RaftRole.Leader, term, Two) with
         {
             Configuration = Before,
             LastLogTerm = 5,

@@ -1,5 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Logging;
+using Raft.Actors.Protocol;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 
@@ -12,23 +13,33 @@ namespace Raft.Partitions.Serving;
 internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
     private readonly LogRateLimiter _errors = new();
+    private bool _hasMissedRecovery;
 
     private enum Step
     {
         Reconcile,
         Wait,
+        CheckHistory,
 
         /// <summary>Ends a request that runs beside the reconciliation loop.</summary>
         None,
     }
 
-    protected override void PreStart() => Refresh(Step.Reconcile);
+    protected override void PreStart()
+    {
+        Timers.StartPeriodicTimer(Step.CheckHistory, Step.CheckHistory, TimeSpan.Zero, environment.Settings.Interval);
+        Refresh(Step.Reconcile);
+    }
 
     protected override void OnReceive(object message)
     {
         if (message is Step.Reconcile)
         {
             Refresh(Step.Reconcile);
+        }
+        else if (message is Step.CheckHistory)
+        {
+            AskOnce(Partition.MapId, environment.Address, new GetStatus(), Step.CheckHistory);
         }
         else
         {
@@ -42,6 +53,9 @@ internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapAc
         {
             case (Step.Reconcile, _):
                 Reconcile();
+                break;
+            case (Step.CheckHistory, RaftStatus status):
+                CheckHistory(status);
                 break;
             case (Step.Wait, _):
                 ScheduleReconcile();
@@ -62,6 +76,30 @@ internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapAc
         }
     }
 
+    /// <summary>
+    /// Stops all replicas while this server's map belongs to an abandoned history. The partitions have no discovery of their own,
+    /// and clients with a cached map would keep writing to them.
+    /// </summary>
+    private void CheckHistory(RaftStatus map)
+    {
+        _hasMissedRecovery = map.LastLogIndex > 0 && TermLimits.IsRecoveryBetween(map.LastLogTerm, map.Term);
+        if (!_hasMissedRecovery)
+        {
+            return;
+        }
+
+        foreach (var id in environment.Replicas.Started)
+        {
+            if (Try("stop", id, () => environment.Replicas.Stop(id)))
+            {
+                Log.Warning(
+                    "{Server} stopped its replica of {Group}: the partition map was recovered by force without this server "
+                    + "(docs/operations/troubleshooting.md, Two histories)",
+                    environment.Self, Partition.GroupOf(Name, id));
+            }
+        }
+    }
+
     private void Reconcile()
     {
         foreach (var id in environment.Replicas.Started.Where(id => Map.IsRecovered || IsSuperseded(id)))
@@ -69,7 +107,7 @@ internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapAc
             Try("stop", id, () => environment.Replicas.Stop(id));
         }
 
-        if (Map.FindServer(environment.Self) is not { } self)
+        if (_hasMissedRecovery || Map.FindServer(environment.Self) is not { } self)
         {
             ScheduleReconcile();
             return;
