@@ -7,7 +7,11 @@ namespace Raft.Actors.Servers.Discovery;
 /// <summary>What a discovery round has found that the node cannot know. Each part is null if there is no such problem.</summary>
 /// <param name="MissedRemoval">The evidence that this server was removed without being notified.</param>
 /// <param name="OtherHistory">The evidence that the group has another history.</param>
-internal sealed record DiscoveryReport(string? MissedRemoval, string? OtherHistory);
+internal sealed record DiscoveryReport(string? MissedRemoval, string? OtherHistory)
+{
+    /// <summary>Describes the listed servers that a group of one has never added.</summary>
+    public string? Nonmembers { get; init; }
+}
 
 /// <summary>The dependencies of a <see cref="DiscoveryActor"/>.</summary>
 /// <param name="Settings">The server's settings.</param>
@@ -162,10 +166,17 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         _environment.Resolver.Update(discovered, _configuration?.Configuration ?? Configuration.Empty);
         if (IsStatusFresh && _status is { } status)
         {
+            var nonmembers = status.Role == RaftRole.Leader && Settings.JoinAs == JoinPolicy.None
+                ? ListedServers.FindNonmembers(_environment.Settings.InitialConfiguration, status.Configuration)
+                : null;
             var report = new DiscoveryReport(
-                MissedRemoval.FindEvidence(status, discovered), OtherHistory.Find(status, discovered));
+                MissedRemoval.FindEvidence(status, discovered), OtherHistory.Find(status, discovered))
+            {
+                // The list of a larger group is outdated after each removal, and the deploy that updates it waits for health.
+                Nonmembers = status.Configuration.Servers.Length == 1 ? nonmembers : null,
+            };
             _environment.Report?.Invoke(report);
-            Warn(report.OtherHistory ?? report.MissedRemoval ?? LostMajority.FindRemedy(status, discovered));
+            Warn(report.OtherHistory ?? report.MissedRemoval ?? LostMajority.FindRemedy(status, discovered) ?? nonmembers);
             if (OtherHistory.FindRecovery(status, discovered) is { } recovery)
             {
                 _environment.Raft.Tell(recovery, Self);

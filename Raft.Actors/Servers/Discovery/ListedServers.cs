@@ -25,6 +25,22 @@ internal sealed class ListedServers(string self, Configuration listed)
         StableFor = TimeSpan.Zero,
     };
 
+    /// <summary>
+    /// Describes the servers that the settings list beyond all of a group's members; null if there are none. An operator may
+    /// expect a longer list to add them.
+    /// </summary>
+    public static string? FindNonmembers(Configuration listed, Configuration actual)
+    {
+        var missing = listed.Servers.Select(static server => server.Id).Where(id => !actual.Contains(id)).ToList();
+        if (missing.Count == 0 || actual.IsEmpty || !actual.Servers.All(member => listed.Contains(member.Id)))
+        {
+            return null;
+        }
+
+        return $"nothing is replicated to {string.Join(", ", missing)}: raft.servers only bootstraps a group, and adds no "
+            + "members later. Run 'raftctl member add' for each, or shorten the list";
+    }
+
     /// <summary>Returns the addresses to query.</summary>
     /// <param name="status">The node's status; null if it is not available yet.</param>
     /// <param name="discovered">The servers that have responded recently.</param>

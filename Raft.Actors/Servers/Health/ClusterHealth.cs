@@ -75,7 +75,13 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         {
             var health = await GroupHealth.SurveyAsync(
                 name, self, contacts, address => AskAsync(name, address), delay => Task.Delay(delay, cancellationToken));
-            return health with { IsPartition = name != group, OtherHistory = process?.ReportOf(name)?.OtherHistory };
+            var report = process?.ReportOf(name);
+            return health with
+            {
+                IsPartition = name != group,
+                OtherHistory = report?.OtherHistory,
+                Nonmembers = health.Members.Length == 1 ? report?.Nonmembers : null,
+            };
         }
 
         async Task<RaftStatus?> AskAsync(string name, string address)

@@ -66,6 +66,9 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     /// <summary>What discovery has found of another history of the group; null if there is none.</summary>
     public string? OtherHistory { get; init; }
 
+    /// <summary>Describes the servers that are listed in the settings, but were never added; null if there are none.</summary>
+    public string? Nonmembers { get; init; }
+
     /// <summary>The status of the server that asked, if it is out of service and does not know that it is no member.</summary>
     public RaftStatus? Outsider { get; init; }
 
@@ -170,7 +173,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             {
                 return Members.Where(static member => member.Status!.Integrity.Problem is not null)
                     .Select(static member => $"{member.Label} reports: {member.Status!.Integrity.Problem}")
-                    .FirstOrDefault() ?? BrokenLink ?? SlowMembers ?? Leader?.ClockProblem;
+                    .FirstOrDefault() ?? Nonmembers ?? BrokenLink ?? SlowMembers ?? Leader?.ClockProblem;
             }
 
             var states = string.Join(", ", failed.Select(static member => $"{member.Label} is {NameOf(member.State)}"));
