@@ -60,6 +60,9 @@ internal sealed class SimulatedDisk
 
     public DiskFaults Faults { get; set; } = new();
 
+    /// <summary>The time that each journal write takes in addition.</summary>
+    public TimeSpan SyncTime { get; set; }
+
     /// <summary>The virtual time until which no journal write completes.</summary>
     public long StalledUntil { get; set; }
 
@@ -203,7 +206,7 @@ internal sealed class SimulatedDisk
         Incarnation incarnation, ImmutableArray<IPersistentRepresentation> events, SimulatedWriteOutcome outcome)
     {
         var start = Math.Max(Math.Max(_world.Now, _busyUntil), StalledUntil);
-        var duration = _random.Between(Faults.WriteTime / 5, Faults.WriteTime * 2);
+        var duration = SyncTime + _random.Between(Faults.WriteTime / 5, Faults.WriteTime * 2);
         if (_random.Chance(Faults.SlowWriteRate))
         {
             duration += _random.Between(TimeSpan.Zero, Faults.SlowWriteTime);

@@ -15,6 +15,9 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
 
     public ServerId Id => id;
 
+    /// <summary>The time that each handler or batch counts as in addition.</summary>
+    public TimeSpan CommandTime { get; set; }
+
     /// <summary>The currently mounted disk.</summary>
     public SimulatedDisk Disk => _disks[^1];
 
@@ -85,7 +88,7 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
                 Observer = node => incarnation.Node = node,
                 Software = "simulated",
                 FixedBuild = environment.FixedBuild ?? "simulated",
-                ApplyClock = () => incarnation.ApplyTime += SimulatedApplyTime,
+                ApplyClock = () => incarnation.ApplyTime += SimulatedApplyTime + CommandTime,
                 SkippedTime = () => world.Skipped,
                 NewIdentity = () => new UInt128(identities.NextBits(), identities.NextBits()),
             }),

@@ -525,6 +525,9 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. Planted,
         .. Outbox,
         .. TypedTimers,
+        .. SlowServers,
+        .. VerdictInputs,
+        .. JournalReads,
         ForTyped("typed watch: the feed misses a restore", "StateMachine/Replica/AppliedState.cs",
             "        replica.Changes?.Restored(Revision);\n", string.Empty),
         ForPartitions("typed watch: a slot's feed misses a move", "StateMachine/SlotFeeds.cs", "feed.Restored(revision);", "")

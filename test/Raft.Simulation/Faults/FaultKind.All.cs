@@ -67,6 +67,9 @@ internal sealed partial record FaultKind
                 .Draw(from, duration)
             : []),
         Recurring("full disks", FullDisks.Draw),
+        // Generated only in a few seeds, because a group with slow disks commits little.
+        new FaultKind("slow disks", static (from, duration) =>
+            from.Random.Chance(0.3) ? Recurring("slow disks", SlowDisks.Draw).Draw(from, duration) : []),
         // The key-value store is a state in memory.
         new FaultKind("quota", static (from, duration) =>
             from.Swarm.IsDurable ? [] : Recurring("quota", QuotaPressure.Draw).Draw(from, duration)),

@@ -108,6 +108,7 @@ internal sealed class Nemesis
 
             server.Disk.Stall(0);
             server.Disk.FailingUntil = 0;
+            server.Disk.SyncTime = TimeSpan.Zero;
             server.Disk.Faults = new DiskFaults();
             if (server.Incarnation is { } incarnation)
             {

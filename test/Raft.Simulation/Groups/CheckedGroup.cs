@@ -28,6 +28,7 @@ internal sealed class CheckedGroup
     private readonly Configuration _configuration;
     private readonly SeededRandom _random;
     private readonly PayloadCodec _codec;
+    private readonly JournalReadRules _journalReads;
     private readonly bool _arePeersAuthenticated;
 
     public CheckedGroup(SimulatedWorld world, Swarm swarm)
@@ -56,6 +57,7 @@ internal sealed class CheckedGroup
         }
 
         Rules = new RaftRules(world, Servers, swarm.Settings);
+        _journalReads = new JournalReadRules(world, swarm.Settings, Rules.Report);
         world.Stepped = OnStepped;
     }
 
@@ -500,7 +502,9 @@ internal sealed class CheckedGroup
     {
         if (path.EndsWith("/node", StringComparison.Ordinal) && incarnation.Node is { } node)
         {
-            Rules.CheckStep(Servers.Find(server => server.Incarnation == incarnation)!, incarnation, node);
+            var stepped = Servers.Find(server => server.Incarnation == incarnation)!;
+            Rules.CheckStep(stepped, incarnation, node);
+            _journalReads.CheckStep(stepped, node);
         }
     }
 }

@@ -1,3 +1,5 @@
+using Raft.Simulation.Faults;
+
 namespace Raft.Simulation.Product;
 
 /// <summary>The faults that a cluster must survive without losing anything. Most strike all groups of a server.</summary>
@@ -115,6 +117,15 @@ internal static class ClusterFaults
         }
 
         await run.Cluster.DelayAsync(duration);
+    }
+
+    public static async Task SlowDownDisksAsync(StepRun run)
+    {
+        run.Begin();
+        var times = SlowDisks.DrawSyncTimes(run.Random, run.Cluster.Servers, SlownessRules.MaxSyncTime);
+        var disks = SlownessRules.SlowDown(run.Cluster.Groups, times);
+        await run.WaitAsync();
+        disks.ForEach(static disk => disk.SyncTime = TimeSpan.Zero);
     }
 
     public static async Task FillDisksAsync(StepRun run)

@@ -124,6 +124,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         }
 
         await CheckLeaderStaysAsync(Services[0].Root);
+        await new VerdictRules(Services[0]).CheckInputsAsync();
         if (Services.OfType<LedgerService>().FirstOrDefault() is { } queried)
         {
             await queried.Bursts.CheckAsync();
@@ -141,6 +142,14 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         if (_random.Chance(0.3))
         {
             await CheckWithoutOneServerAsync(bound);
+        }
+        else if (_random.Chance(0.5))
+        {
+            var slowness = new SlownessRules(Services[0]);
+            await RequireAsync(bound, FindUnhealthy);
+            await slowness.CheckLeaderAsync();
+            await RequireAsync(bound, FindUnhealthy);
+            await slowness.CheckDisksAsync(SlowDisks.DrawSyncTimes(_random, cluster.Servers, SlownessRules.MaxSyncTime));
         }
     }
 

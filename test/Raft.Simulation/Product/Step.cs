@@ -23,6 +23,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("clock step", IsFault: true, ClusterFaults.StepClockAsync),
         new("group outage", IsFault: true, ClusterFaults.CutGroupAsync),
         new("bad disk", IsFault: true, ClusterFaults.BreakDiskAsync),
+        new("slow disks", IsFault: true, ClusterFaults.SlowDownDisksAsync),
         new("full disk", IsFault: true, ClusterFaults.FillDisksAsync),
         new("lost disk", IsFault: true, ClusterFaults.LoseDiskAsync),
         new("damage", IsFault: true, ClusterFaults.DamageAsync),

@@ -51,6 +51,37 @@ internal sealed class VerdictRules(Service service)
         }
     }
 
+    /// <summary>Checks the inputs of a healed group's verdict: in its statuses, and with a real cut.</summary>
+    public async Task CheckInputsAsync()
+    {
+        var group = service.Root;
+        if (group.Leader is not { } leader || await SurveyAsync() is not { Problem: null } healthy)
+        {
+            return;
+        }
+
+        if (VerdictInputs.FindIgnored(healthy) is { } ignored)
+        {
+            Cluster.Report($"{ignored}; {group}");
+        }
+
+        var followers = group.Voters.FindAll(one => one != leader);
+        var network = service.State.NetworkOf(group.Id);
+        var links = followers.SelectMany(one => followers.Except([one]), static (from, to) => (From: from.Id, To: to.Id))
+            .ToList();
+        links.ForEach(link => network.Cut(link.From, link.To));
+        await Cluster.DelayAsync(TimeSpan.FromSeconds(1.5));
+        if (await SurveyAsync() is var cut && (cut.Tolerance > 0 || !cut.Needs(leader.Id)))
+        {
+            Cluster.Report($"the verdict misses a cut between the followers; {group}");
+        }
+
+        links.ForEach(link => network.Heal(link.From, link.To));
+        await Cluster.DelayAsync(TimeSpan.FromSeconds(1));
+
+        Task<GroupHealth> SurveyAsync() => service.Deployment.SurveyAsync(group, leader.Id);
+    }
+
     // The other's last entry may have been acknowledged, unless a later leader has written to the advised log (paper, 5.4.1).
     private static bool LacksEntriesOf(RaftStatus advised, RaftStatus other) => other.LastLogTerm > advised.LastLogTerm
         || (other.LastLogTerm == advised.LastLogTerm && other.LastLogIndex > advised.LastLogIndex);

@@ -28,6 +28,11 @@ internal static class ServerCommands
             server.StepClock(tokens.TakeStep());
         }),
         new("stall-disk SERVER [journal | snapshots] TIME", StallDisk),
+        new("slow-disk SERVER TIME", static (world, tokens) =>
+        {
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            server.Disk.SyncTime = tokens.TakeTime();
+        }),
         new("fail-disk SERVER [TIME]", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);

@@ -213,6 +213,12 @@ internal static class Simulation
             rules.Report(violation);
         }
 
+        var ending = SeededRandom.Stream(seed, "slow ending");
+        if (rules.Violations.Count == 0 && options.Swarm is null && ending.Chance(0.5))
+        {
+            CheckElectsWithSlowDisks(world, group, swarm, ending);
+        }
+
         var counts = new Dictionary<string, int>(nemesis.InjectedCounts)
         {
             ["quiescence"] = group.QuiesceCount,
@@ -261,6 +267,36 @@ internal static class Simulation
             rules.Report(
                 $"liveness: a server has applied nothing for 15 s, and the group has not converged; {DescribeServers(group)}");
         }
+    }
+
+    /// <summary>Checks that a group whose disks are slow, but never stall, replaces its leader and commits again.</summary>
+    private static void CheckElectsWithSlowDisks(SimulatedWorld world, CheckedGroup group, Swarm swarm, SeededRandom random)
+    {
+        if (group.Leader is not { } leader)
+        {
+            return;
+        }
+
+        var settings = swarm.Settings;
+        var limit = 0.98 * settings.Journal.StallTimeout / (1 + swarm.ClockDrift);
+        var disks = SlowDisks.DrawSyncTimes(random, group.Servers.Select(static server => server.Id), limit);
+        foreach (var (server, sync) in disks)
+        {
+            group.Server(server).Disk.SyncTime = sync;
+        }
+
+        // Without pre-votes, every server campaigns before the first request leaves its candidate's disk.
+        var bound = (settings.PreVote ? 15 : 60) * (settings.Journal.StallTimeout + settings.ElectionTimeout);
+        var term = leader.Disk.Durable.Term;
+        var isSpare = group.MayMove(leader) && !group.HasLostDisk;
+        group.Crash(leader, isSpare && random.Chance(0.5) ? bound : TimeSpan.FromSeconds(1));
+        world.RunUntil(world.Elapsed + bound, () => group.Rules.Violations.Count > 0 || HasCommitted());
+        if (group.Rules.Violations.Count == 0 && !HasCommitted())
+        {
+            group.Rules.Report($"liveness: slow disks elect no leader; {string.Join(' ', disks)}; {DescribeServers(group)}");
+        }
+
+        bool HasCommitted() => group.Leader?.Observe() is { } node && node.Log.TermAt(node.CommitIndex) > term;
     }
 
     private static SimulationResult RunProduct(ulong seed, SimulationOptions options)

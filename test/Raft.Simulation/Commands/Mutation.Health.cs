@@ -1,0 +1,42 @@
+namespace Raft.Simulation.Commands;
+
+/// <summary>The bugs around slow disks, in the verdict, and in reading a truncated log.</summary>
+internal sealed partial record Mutation
+{
+    private const string AwaitedWrite = "var write = state.Journal.AwaitedWrite;";
+    private const string PlainTimeout = $"ResetElectionTimer(); if (state.Term >= 0) {{ return; }} {AwaitedWrite}";
+
+    private static IEnumerable<Mutation> SlowServers =>
+    [
+        new("slow disks: an election does not wait for writes", "Node/Campaign.cs", AwaitedWrite, PlainTimeout),
+        ForProduct("slow disks: a cluster's elections do not wait for writes", "Node/Campaign.cs", AwaitedWrite, PlainTimeout),
+        new("slow disks: failed elections do not back off", "Node/Campaign.cs", "failedElections > 0", "false"),
+        ForProduct("slow disks: not reported", "Node/NodeStatusReporter.cs", "serving.SlowDiskReason ?? ", string.Empty),
+        ForProduct("slow disks: a slow leader stays", "Node/Leader/LeadershipTransferInitiator.cs",
+            "TransferToFasterIfDue();", string.Empty),
+    ];
+
+    private static IEnumerable<Mutation> VerdictInputs =>
+    [
+        ForVerdict("a server's own lag", "own.Lagging is not null", "false"),
+        ForVerdict("a follower's full disk", "if (own.IsDiskFull)", "if (false)"),
+        ForVerdict("the leader's view of a follower", " && follower.Problem is null", string.Empty),
+        ForVerdict("that a follower has lost the leader", "own.LeaderId == leader.ServerId && ", string.Empty),
+        ForVerdict("one end of a link", " && Reaches(voter, candidate)", string.Empty),
+        ForVerdict("unconfirmed links", ".Concat(status.UnconfirmedPeers)", string.Empty),
+        ForVerdict("that no server responds", "IsSilent || ", string.Empty),
+        ForProduct("verdict input: a follower does not report its links", "Node/NodeStatusReporter.cs",
+            "UnreachablePeers = unreachable", "UnreachablePeers = []"),
+    ];
+
+    private static IEnumerable<Mutation> JournalReads =>
+    [
+        new("journal read: a truncated entry is returned", "Storage/Log/LogPageActor.cs",
+            " && entry.Term == request.Log.TermAt(entry.Index)", string.Empty),
+        new("journal read: a page outlives a truncation", "Storage/Log/LogReader.cs",
+            "read?.Term == log.TermAt(index) ? read : null", "read"),
+    ];
+
+    private static Mutation ForVerdict(string input, string original, string replacement) =>
+        ForProduct($"verdict input: ignores {input}", "Servers/Health/GroupHealth.cs", original, replacement);
+}
