@@ -25,7 +25,9 @@ internal sealed class ServingStatus(NodeState state, GroupBootstrapper bootstrap
         get
         {
             // An election has too few writes for a sustained measurement.
-            var time = state.Leader.Id.IsNone ? state.LatestWriteTime : state.WriteTime;
+            var completed = state.Leader.Id.IsNone ? state.WriteTimes.Last : state.WriteTime;
+            var inFlight = state.Journal.WriteAge(state.Now);
+            var time = completed > inFlight ? completed : inFlight;
             return time > state.Settings.Journal.SlowWriteTime
                 ? $"its disk needs {(long)time.TotalMilliseconds} ms for a journal write"
                 : null;

@@ -110,6 +110,21 @@ public sealed class SlowServerTests(ITestOutputHelper output) : GroupTest(output
         await AwaitToleranceAsync(1);
     }
 
+    [Fact]
+    public async Task Follower_that_has_just_lost_the_leader_does_not_hide_a_broken_link()
+    {
+        var (leader, follower, other) = await StartThreeAsync();
+        Network.Partition([follower.Id], [other.Id]);
+        await AwaitToleranceAsync(0);
+
+        Network.Isolate(follower.Id);
+        await Eventually(async () => Assert.True((await StatusOf(follower)).LeaderId.IsNone));
+        var health = await SurveyAsync();
+
+        Assert.All(health.Leader!.Followers, static seen => Assert.True(seen.LastContact < TimeSpan.FromSeconds(3)));
+        Assert.True(health.Needs(leader.Id), health.Problem);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(3)]

@@ -321,7 +321,14 @@ internal static class Samples
         {
             CapabilitiesDigest = 0x1122_3344_5566_7788,
             Capabilities = new Capabilities("1.2.3", 10, [5]),
-            State = new StateReport(300, 301) { Lagging = "it is slow", LeaderPriority = 2, UnreachablePeers = 1, WallClock = 9 },
+            State = new StateReport(300, 301)
+            {
+                Lagging = "it is slow",
+                LeaderPriority = 2,
+                UnreachablePeers = 1,
+                WallClock = 9,
+                Pace = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2)),
+            },
         }),
         ("RaftStatus/failure", new RaftStatus(
             "bank", new ServerId("n1"), RaftRole.Follower, 300, default, new ServerId("n2"), null, 131, 127, 1, 132, 300, 131,
@@ -428,6 +435,8 @@ internal static class Samples
         ("RaftStatus/lagging", CheckedStatus() with
         {
             Lagging = "it is slow",
+            Slow = "its disk is slow",
+            Pace = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2)),
             NeedsRestart = true,
             QueryDuration = TimeSpan.FromSeconds(4),
             HasQueryBacklog = true,

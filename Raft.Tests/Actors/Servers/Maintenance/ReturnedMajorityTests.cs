@@ -67,6 +67,29 @@ public sealed class ReturnedMajorityTests
     });
 
     [Fact]
+    public void Server_stops_its_partitions_when_discovery_finds_a_recovery_of_their_map() =>
+        Run("sharded", 2, async (cluster, service) =>
+        {
+            var process = service.ProcessOf(N3);
+            var map = service.Root[N3].Node!.Value;
+            var recoveries = RecoveryHistory.None.Add(new ForcedRecovery(Second, map.Log.LastTerm, map.Log.LastIndex + 100));
+            Assert.NotEmpty(process.Started);
+
+            // The recovery is made up, so its term must not reach the other servers.
+            service.State.Cut(N3, N1);
+            service.State.Cut(N3, N2);
+            service.State.NetworkOf(service.Root.Id).SupervisorOf(service.Root[N3].Server.Incarnation!)
+                .Tell(new RecoveryDiscovered(new ServerId("n9"), map.Configuration.Identity, recoveries));
+            await cluster.DelayAsync(2 * cluster.Plan.Group.Settings.Interval);
+
+            Assert.Empty(process.Started);
+            process.LoseDisk();
+            service.State.HealLink(N3, N1);
+            service.State.HealLink(N3, N2);
+            cluster.Start(N3);
+        });
+
+    [Fact]
     public void Leader_stops_when_discovery_finds_a_recovery_that_has_abandoned_its_entries() =>
         Run("ledger", 0, async (cluster, service) =>
         {

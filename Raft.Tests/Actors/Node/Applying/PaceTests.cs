@@ -1,0 +1,72 @@
+using Raft.Simulation.Product;
+using static Raft.Tests.Infrastructure.ScriptedCluster;
+
+namespace Raft.Tests.Actors.Node.Applying;
+
+/// <summary>Tests servers that keep up, but are slow, under the simulation's workload.</summary>
+public sealed class PaceTests
+{
+    private static readonly TimeSpan SlowCommand = TimeSpan.FromMilliseconds(200);
+
+    [Theory]
+    [InlineData("ledger")]
+    [InlineData("typed")]
+    public void Leader_that_alone_is_slow_is_named_and_hands_over_once(string feature) =>
+        Run(feature, 0, seconds: 80, script: async (cluster, service) =>
+        {
+            var slow = service.Root.Leader!;
+            var elections = service.Root.Elections;
+            var problems = new List<string>();
+
+            slow.Server.CommandTime = SlowCommand;
+            for (var second = 0; second < 60; second++)
+            {
+                problems.Add($"{(await service.Deployment.SurveyAsync(service.Root, slow.Id)).Problem}");
+                await cluster.DelayAsync(TimeSpan.FromSeconds(1));
+            }
+
+            Assert.Contains(problems, problem => problem.Contains($"{slow.Id} is slow", StringComparison.Ordinal));
+            Assert.NotEqual(slow, service.Root.Leader);
+            Assert.Equal(elections + 1, service.Root.Elections);
+            slow.Server.CommandTime = TimeSpan.Zero;
+        });
+
+    [Theory]
+    [InlineData("ledger", 0)]
+    [InlineData("typed", 2)]
+    public void Commands_that_are_slow_everywhere_cost_at_most_one_try_per_voter(string feature, int tries) =>
+        Run(feature, 0, seconds: 140, script: async (cluster, service) =>
+        {
+            var elections = service.Root.Elections;
+
+            service.Root.Voters.ForEach(static voter => voter.Server.CommandTime = SlowCommand);
+            await cluster.DelayAsync(TimeSpan.FromMinutes(2));
+
+            Assert.Equal(elections + tries, service.Root.Elections);
+            Assert.Null((await service.Deployment.SurveyAsync(service.Root, N1)).Problem);
+        });
+
+    [Theory]
+    [InlineData(1200)]
+    [InlineData(2800)]
+    public void Equally_slow_disks_are_named_and_cost_no_tolerance(int milliseconds) =>
+        Run("ledger", 0, seconds: 70, script: async (cluster, service) =>
+        {
+            // As with TCP, no message overtakes another, which would make the leader probe its follower again.
+            var network = service.State.NetworkOf(service.Root.Id);
+            network.Faults = network.Faults with { MinDelay = network.Faults.MaxDelay };
+            var voters = service.Root.Voters;
+            voters.ForEach(voter => voter.Disk.SyncTime = TimeSpan.FromMilliseconds(milliseconds));
+            await cluster.DelayAsync(TimeSpan.FromSeconds(20));
+
+            for (var second = 0; second < 30; second++)
+            {
+                var health = await service.Deployment.SurveyAsync(service.Root, N1);
+                Assert.True(health.Tolerance == 1, string.Join("; ", health.Leader!.Followers));
+                Assert.StartsWith("n1 is slow: its disk needs", health.Problem, StringComparison.Ordinal);
+                await cluster.DelayAsync(TimeSpan.FromSeconds(1));
+            }
+
+            voters.ForEach(static voter => voter.Disk.SyncTime = TimeSpan.Zero);
+        });
+}
