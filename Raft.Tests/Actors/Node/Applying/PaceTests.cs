@@ -1,4 +1,3 @@
-using Raft.Simulation.Product;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
 
 namespace Raft.Tests.Actors.Node.Applying;

@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Common.Logging;
-using Raft.Actors.Protocol;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 
