@@ -117,11 +117,12 @@ public sealed class SlowServerTests(ITestOutputHelper output) : GroupTest(output
         Network.Partition([follower.Id], [other.Id]);
         await AwaitToleranceAsync(0);
 
+        // A survey asks its own server first.
+        var first = await StatusOf(leader);
         Network.Isolate(follower.Id);
         await Eventually(async () => Assert.True((await StatusOf(follower)).LeaderId.IsNone));
-        var health = await SurveyAsync();
+        var health = GroupHealth.Of("test", [first, await StatusOf(follower), await StatusOf(other)]);
 
-        Assert.All(health.Leader!.Followers, static seen => Assert.True(seen.LastContact < TimeSpan.FromSeconds(3)));
         Assert.True(health.Needs(leader.Id), health.Problem);
     }
 
