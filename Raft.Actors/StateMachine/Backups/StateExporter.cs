@@ -85,8 +85,11 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
         }
         catch (Exception exception)
         {
-            // Reading runs the application's snapshot code. An exception fails only this export.
-            _next = new SnapshotNotFound($"the state cannot be read: {exception.Message}");
+            // Reading runs the application's snapshot code. An exception fails only this export. A repair or
+            // the disk may cure some, but no retry cures the code.
+            _next = exception is StateDamagedException or IOException
+                ? new SnapshotNotFound($"the state cannot be read: {exception.Message}")
+                : new StateMachineFailed(0, $"the state cannot be stored: {exception.Message}", Outcome.NotDone);
             if (exception is StateDamagedException)
             {
                 Context.Parent.Tell(exception);

@@ -22,6 +22,9 @@ internal sealed class BackupRun(
 
     public CancellationToken CancellationToken => cancellationToken;
 
+    /// <summary>The replicas whose state machines threw while they wrote their states. They are not asked again.</summary>
+    public Dictionary<(string Group, ServerId Server), StateMachineFailed> Unstorable { get; } = [];
+
     /// <summary>The part that is being written, with the size and checksum of its blocks so far.</summary>
     public BackupPart Current { get; private set; } = new(0, 0, 0, 0, 0);
 

@@ -10,7 +10,7 @@ namespace Raft.Backups;
 /// The client's side of an export: reads one replica's view of a Raft group's state, which includes every write that was
 /// acknowledged before it was opened. Failures are thrown as <see cref="RaftRequestException"/>.
 /// </summary>
-internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
+internal sealed class StateExport(IActorRef server, long id, ExportChunk first, Action<StateMachineFailed> onUnstorable)
 {
     private const int OpenAttempts = 100;
     private static readonly TimeSpan OpenRetryDelay = TimeSpan.FromMilliseconds(10);
@@ -67,6 +67,12 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
         var failures = new List<(ServerId Server, RaftFailure Failure)>();
         foreach (var replica in replicas.Select((_, position) => replicas[(attempt + position) % replicas.Count]))
         {
+            if (run.Unstorable.TryGetValue((group, replica.Id), out var unstorable))
+            {
+                failures.Add((replica.Id, unstorable));
+                continue;
+            }
+
             var isLocal = replica.Id == local?.Settings.ServerId;
             var actor = isLocal ? local!.Actor : RaftClient.ResolveServer(system, replica.Address, group);
             var isRunning = isLocal
@@ -94,7 +100,7 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
 
             if (response is ExportChunk opened)
             {
-                return new StateExport(actor, open.Export, opened)
+                return new StateExport(actor, open.Export, opened, failed => run.Unstorable[(group, replica.Id)] = failed)
                 {
                     IsStale = verified is null,
                     Confirmation = ConfirmAsync(system, client, witnessed, opened.Index, replica.Id),
@@ -106,7 +112,10 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
 
         var reasons = string.Join("; ", failures.GroupBy(static failed => failed.Failure.Message).Select(
             static same => $"{string.Join(", ", same.Select(static failed => failed.Server))}: {same.Key}"));
-        throw new RaftRequestException(failures is [_, ..] && failures.TrueForAll(static failed => failed.Failure.IsPermanent)
+
+        // A replica that is down has the same state as the majority, so waiting for it would not help.
+        var refusals = failures.Count(static failed => failed.Failure is StateMachineFailed or { IsPermanent: true });
+        throw new RaftRequestException(2 * refusals > replicas.Count
             ? new InvalidRequest(reasons)
             : new SnapshotNotFound($"no replica of '{group}' can serve a backup ({reasons})"));
     }
@@ -142,6 +151,13 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
             }
 
             var response = await reads.Dequeue().ConfigureAwait(false);
+            if (response is StateMachineFailed unstorable)
+            {
+                // The next attempt tries the other replicas, which may run another build.
+                onUnstorable(unstorable);
+                throw new RaftRequestException(new SnapshotNotFound(unstorable.Reason));
+            }
+
             var chunk = response as ExportChunk ?? throw new RaftRequestException((RaftFailure)response);
             var bytes = chunk.Bytes;
             offset = offset + bytes.Length;
