@@ -23,6 +23,8 @@ internal sealed partial class RaftNode
                 _machine.OperatorRule = created.OperatorRule;
                 _machine.CommandFilter = created.CommandFilter;
                 _machine.HasTransactions = created.HasTransactions;
+                _machine.ReplaysCommands = created.ReplaysCommands;
+                _machine.ReplayCheck.LastStop = created.LastStop;
                 break;
             case HashingProbed probed:
                 integrity.IsHashable ??= probed.IsHashable;
@@ -139,7 +141,7 @@ internal sealed partial class RaftNode
         var integrity = _machine.Integrity;
         _state.Metrics.SetIntegrity(_reports.Integrity);
         _leader?.Followers.AnnounceTrust(integrity.IsTrusted);
-        var changed = new IntegrityChanged(integrity.History, integrity.IsolationReason);
+        var changed = new IntegrityChanged(integrity.History, integrity.IsolationReason ?? integrity.ReplayMismatch);
         if (changed != _reportedIntegrity)
         {
             _reportedIntegrity = changed;

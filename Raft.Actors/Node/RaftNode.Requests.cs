@@ -26,6 +26,9 @@ internal sealed partial class RaftNode
             case OpenExport open when open.Group != _state.Identity.Group:
                 _effects.Reply(new Unavailable($"it belongs to group {_state.Identity.Group}, not to {open.Group}"));
                 break;
+            case OpenExport when _machine.ReplayCheck.UncheckedReason is { } reason:
+                _effects.Reply(new Unavailable(reason));
+                break;
             case OpenExport or ReadExport:
                 _machine.Tell(new ExportRequested(request, Sender));
                 break;
@@ -129,6 +132,7 @@ internal sealed partial class RaftNode
         if (_machine.FaultDescription is { } description)
         {
             RefuseWaiting(new Unavailable(description));
+            PublishIntegrity();
         }
     }
 

@@ -9,6 +9,7 @@ namespace Raft.Actors.Node;
 internal sealed partial class RaftNode
 {
     private bool _isStopWaitingForSnapshot;
+    private bool _isStopWaitingForRecord;
 
     /// <summary>
     /// Starts a graceful shutdown. A leader transfers leadership first, so that the group does not have to wait for an
@@ -54,8 +55,37 @@ internal sealed partial class RaftNode
         Timers.StartSingleTimer(NodeTick.StopDeadline, NodeTick.StopDeadline, timeout);
         _termination.IsStopping = true;
         _forwarder.Stop();
-        _isStopWaitingForSnapshot = _state.Safety.Violation is null && _snapshots.TryTakeAtStop(timeout);
+        if (_state.Safety.Violation is null)
+        {
+            var wouldReplay = _snapshots.WouldReplayCommandUpTo(_machine.LastDispatched);
+            TakeLastSnapshot(avoidsReplay: wouldReplay && _machine.Integrity.Dispute is not null);
+            RecordStopIfNeeded(wouldReplay);
+        }
+
         BecomeInactive(Stopping);
+    }
+
+    private void TakeLastSnapshot(bool avoidsReplay) =>
+        _isStopWaitingForSnapshot |= _snapshots.TryTakeAtStop(_state.Settings.Journal.StallTimeout, avoidsReplay);
+
+    /// <summary>Keeps the next build from changing the outcome of the commands since the last consistency check.</summary>
+    private void RecordStopIfNeeded(bool wouldReplay)
+    {
+        var hasBacklog = _machine.IsReplaying || (_machine.Lag.IsBehind && _machine.LastApplied < _machine.LastDispatched);
+        if (!(wouldReplay || _machine.IsDurable) || hasBacklog || _machine.StallReason is not null)
+        {
+            return;
+        }
+
+        // A state machine that has not opted in to hashing may not expect two open snapshots.
+        if (wouldReplay && _snapshots.Pending is not null && _machine.Integrity.IsHashable is not true)
+        {
+            TakeLastSnapshot(avoidsReplay: true);
+            return;
+        }
+
+        _isStopWaitingForRecord = true;
+        _machine.Tell(new RecordStop(_state.Identity.Journal));
     }
 
     private void Stopping(object message)
@@ -69,6 +99,14 @@ internal sealed partial class RaftNode
             case AppliedUpTo applied:
                 _machine.OnApplied(applied);
                 break;
+            case StopRecorded recorded:
+                _isStopWaitingForRecord = false;
+                if (recorded.NeedsSnapshot)
+                {
+                    TakeLastSnapshot(avoidsReplay: true);
+                }
+
+                break;
             case StateMachineFault fault:
                 _faults.OnFault(fault);
                 break;
@@ -79,7 +117,8 @@ internal sealed partial class RaftNode
                 view.Discard(_logger);
                 break;
             case NodeTick.StopDeadline:
-                var work = _isStopWaitingForSnapshot && _state.Journal.IsEmpty ? "last snapshot" : "journal";
+                var stateWork = _isStopWaitingForSnapshot ? "last snapshot" : "state machine";
+                var work = _state.Journal.IsEmpty ? stateWork : "journal";
                 _logger.Warning("{Server} timed out waiting for its {Work} and is stopping", PersistenceId, work);
                 Context.Stop(Self);
                 break;
@@ -92,7 +131,7 @@ internal sealed partial class RaftNode
     private void StopIfDrained()
     {
         if (_termination.IsStopping && _proposals.InFlight == 0 && _forwarder.Count == 0 && _state.Journal.IsEmpty
-            && !(_isStopWaitingForSnapshot && _snapshots.Pending is not null))
+            && !_isStopWaitingForRecord && !(_isStopWaitingForSnapshot && _snapshots.Pending is not null))
         {
             Context.Stop(Self);
         }

@@ -36,6 +36,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private readonly StateScrubs _scrubs;
     private readonly StateQuarantine _quarantine;
     private readonly ReplicaChecks _checks;
+    private readonly ReplayHashes _replayHashes;
     private readonly QueryRunner _queries;
     private readonly StateExports _exports;
     private readonly StateWitnesses _witnesses;
@@ -66,6 +67,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _scrubs = new(_replica, _condition, _state, _readers);
         _quarantine = new(_replica, _condition, _state, _marks, _readers);
         _checks = new(_replica, _condition, _state, _marks, _readers, _scrubs, _quarantine);
+        _replayHashes = new(_replica, _condition, _state, _marks, _readers);
         _queries = new(_replica, _condition, _state);
         _exports = new(_replica, _condition, _state, _readers);
         _witnesses = new(_replica, _condition, _state, _marks, _readers, _exports);
@@ -81,7 +83,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _handlerFaults = new(_replica);
         _evaluator = new(_replica, _condition, _state, _handlerFaults);
         _upkeep = new(_replica, _condition, _state, _handlerFaults);
-        _applier = new(_replica, _condition, _state, _timedCommands, _checks, _witnesses, _logReader, _evaluator);
+        _applier = new(_replica, _condition, _state, _timedCommands, _checks, _replayHashes, _witnesses, _logReader, _evaluator);
     }
 
     /// <inheritdoc />
@@ -162,7 +164,11 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         }
 
         var filter = (_state.Machine as ITypedSource)?.Filter;
-        Context.Parent.Tell(new StateMachineCreated(build, _state.Machine as IOperatorRule, filter, _state.Router is not null));
+        Context.Parent.Tell(new StateMachineCreated(build, _state.Machine as IOperatorRule, filter, _state.Router is not null)
+        {
+            ReplaysCommands = _state.Router is null && _state.Machine is not IDurableStateMachine,
+            LastStop = _marks.Current.LastStop,
+        });
 
         _durable.OpenIfDurable();
         if (_state.SupportedVersion is > 0 and var version)
@@ -404,6 +410,9 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 Context.Parent.Tell(
                     new HashingProbed(_condition.Fault is null && !_condition.IsUnavailable ? _checks.IsHashable() : null));
                 return true;
+            case RecordStop stop:
+                _replayHashes.OnRecordStop(stop);
+                return true;
             case CopyMarked marked:
                 _marks.Save(_marks.Current with { IsCopy = marked.IsCopy });
                 return true;
@@ -603,6 +612,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     {
         // Each component ignores the readers of the others.
         _checks.OnHashEnded(Sender, failure);
+        _replayHashes.OnHashEnded(Sender, failure);
         _scrubs.OnScrubEnded(Sender, failure);
         _quarantine.OnQuarantineEnded(Sender, failure);
     }

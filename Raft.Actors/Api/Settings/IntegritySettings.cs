@@ -20,6 +20,7 @@ public sealed record IntegritySettings
     internal IntegritySettings(Config raft)
     {
         CheckInterval = ReadDuration(raft, "integrity.check-interval");
+        CheckReplay = ReadBoolean(raft, "integrity.check-replay");
         ScrubInterval = ReadDuration(raft, "integrity.scrub-interval");
         ScrubBytesPerSecond = ReadByteSize(raft, "integrity.scrub-bytes-per-second", long.MaxValue);
         MaxRepairs = ReadInt(raft, "integrity.max-repairs");
@@ -31,6 +32,13 @@ public sealed record IntegritySettings
     /// </summary>
     /// <remarks>A shorter interval detects divergence sooner, but uses more CPU time.</remarks>
     public TimeSpan CheckInterval { get; init; }
+
+    /// <summary>
+    /// Whether a server stops serving if replaying the log gives a low-level state machine another state than it had before
+    /// (<c>check-replay</c>). The default is true.
+    /// </summary>
+    /// <remarks>Turn it off only to accept such a state (docs/operations/troubleshooting.md, Replay differs).</remarks>
+    public bool CheckReplay { get; init; }
 
     /// <summary>
     /// The delay between an event that triggers a replica consistency check, such as a server restart, and that check. The delay

@@ -17,7 +17,8 @@ internal sealed class ServingStatus(NodeState state, GroupBootstrapper bootstrap
         ?? (state.HasMissedRecovery ? MissedRecovery : null)
         ?? bootstrapper.PendingReason
         ?? machine.UnavailableReason
-        ?? (machine.IsBlockedBySkip ? "it waits to learn whether an unapplied entry is skipped" : null);
+        ?? (machine.IsBlockedBySkip ? "it waits to learn whether an unapplied entry is skipped" : null)
+        ?? machine.ReplayCheck.UncheckedReason;
 
     /// <summary>Describes a journal whose writes are slow; otherwise null.</summary>
     public string? SlowDiskReason

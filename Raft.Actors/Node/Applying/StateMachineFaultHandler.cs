@@ -20,6 +20,8 @@ internal sealed class StateMachineFaultHandler(
     private bool _hasDeferredElection;
     private bool _isRebuilding;
 
+    private int NextOccurrence => (previousFailure?.Occurrences ?? 1) + 1;
+
     private bool IsSoleVoter => state.Configuration.Voters is [_];
 
     /// <summary>
@@ -28,6 +30,13 @@ internal sealed class StateMachineFaultHandler(
     /// </summary>
     public void OnFault(StateMachineFault fault)
     {
+        // Each retry may compare a newer hash, so a mismatch counts as repeated wherever it is found.
+        if (fault.IsReplayMismatch)
+        {
+            StayWithoutState(fault, NextOccurrence);
+            return;
+        }
+
         var failed = fault.Entries with
         {
             Occurrences = previousFailure?.Contains(fault) == true ? previousFailure.Occurrences + 1 : 1,
@@ -52,7 +61,8 @@ internal sealed class StateMachineFaultHandler(
     private void StayWithoutState(StateMachineFault fault, int occurrences)
     {
         machine.StopAt(fault);
-        effects.Logger.Error(fault.Cause, "{Server} continues without a state: {Reason}", state.Name, machine.FaultDescription);
+        var thrown = fault.IsReplayMismatch ? null : fault.Cause;
+        effects.Logger.Error(thrown, "{Server} continues without a state: {Reason}", state.Name, machine.FaultDescription);
         var minDelay = 6 * state.Settings.RestartMaxBackoff;
         StartRetryTimer(Backoff.Exponential(minDelay, 60 * minDelay, occurrences - 1, state.Random));
     }
@@ -88,7 +98,7 @@ internal sealed class StateMachineFaultHandler(
         termination.Fail(
             new NodeFailed(reason, index => new StateMachineFailed(index, reason, Outcome.Unknown))
             {
-                Entries = failed is null ? null : failed with { Occurrences = previousFailure!.Occurrences + 1 },
+                Entries = failed is null ? null : failed with { Occurrences = NextOccurrence },
                 IsIntentional = true,
             },
             new Unavailable(reason));

@@ -87,6 +87,15 @@ internal sealed class StateMachineProxy(
     /// <summary>Whether the leader evaluates commands, and appends their outcomes.</summary>
     public bool HasTransactions { get; set; }
 
+    /// <summary>Whether a restart runs the logged commands again, and the settings let the result be checked.</summary>
+    public bool ReplaysCommands
+    {
+        get => field && state.Settings.AreChecksEnabled && state.Settings.Snapshots.RestoreOnStart;
+        set;
+    }
+
+    public ReplayCheck ReplayCheck { get; } = new(state);
+
     /// <summary>The index of the last entry sent to the state machine, which may not have applied it yet.</summary>
     public long LastDispatched { get; private set; }
 
@@ -96,13 +105,7 @@ internal sealed class StateMachineProxy(
     /// <summary>
     /// The reason why the state machine has stopped, with the remedy. The text is the same in every incarnation.
     /// </summary>
-    public string? FaultDescription => StoppedAt is { } fault
-        ? fault.Description + (fault.IsUnreadable
-            ? ". Start this server with the previous release, or with one that can read the entry "
-                + "(docs/guide/serialization.md, Evolving commands and state)"
-            : ". Fix the state machine, which must return a refusal as a result, or skip the entry "
-                + "(docs/operations/troubleshooting.md, Poison command)")
-        : null;
+    public string? FaultDescription => StoppedAt is { } fault ? $"{fault.Description}. {fault.Remedy}" : null;
 
     /// <summary>The reason why a leader must reject commands and reads; null if it can accept them.</summary>
     public string? StoppedReason => FaultDescription ?? integrity.IsolationReason;
@@ -188,7 +191,7 @@ internal sealed class StateMachineProxy(
     public Pace Pace => new(state.WriteTime, Busy.Commands.GetSustained(state.Now));
 
     /// <summary>Whether committed entries of the log with which the node started have yet to be applied.</summary>
-    public bool IsReplaying => LastApplied < Math.Min(_replayEnd, state.CommitIndex);
+    public bool IsReplaying => LastApplied < Math.Min(_replayEnd, state.CommitIndex) || LastApplied < ReplayCheck.Expected?.Index;
 
     /// <summary>The time for which the current query has been running; null while none runs.</summary>
     public TimeSpan? QueryDuration => state.Now - Busy.QuerySince;
@@ -328,11 +331,17 @@ internal sealed class StateMachineProxy(
             var skips = state.Log.Skips;
             var limit = version.ApplyLimit(skips.GetApplyLimit(state.CommitIndex));
             LastDispatched = Math.Max(LastDispatched, limit);
+            if (ReplaysCommands)
+            {
+                ReplayCheck.OnDispatching(limit, hasCaughtUp: Lag.IsMeasured || state.Role == RaftRole.Leader);
+            }
+
             Tell(new ApplyCommitted(state.Log.View, limit, replies)
             {
                 Skips = skips.Committed(state.CommitIndex),
                 Group = state.Identity.Group,
                 Journal = state.Identity.Journal,
+                Expected = ReplayCheck.Expected,
             });
         }
         else if (integrity.Isolation is { } isolation)
@@ -355,6 +364,7 @@ internal sealed class StateMachineProxy(
         HasState = false;
         Loading = snapshot;
         _loadStartedAt = state.Now;
+        ReplayCheck.Restart(snapshot.Index);
         if (version.Supports(snapshot))
         {
             Tell(new LoadState(snapshot, libraryOnly));
@@ -413,7 +423,11 @@ internal sealed class StateMachineProxy(
     }
 
     /// <summary>Records that the state machine applies no more entries in this incarnation.</summary>
-    public void StopAt(StateMachineFault fault) => StoppedAt = fault;
+    public void StopAt(StateMachineFault fault)
+    {
+        StoppedAt = fault;
+        integrity.ReplayMismatch = fault.IsReplayMismatch ? FaultDescription : null;
+    }
 
     /// <summary>
     /// Marks the local state as a copy of the leader's, so that it cannot outvote other replicas in a consistency check. The

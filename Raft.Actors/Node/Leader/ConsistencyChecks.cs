@@ -190,7 +190,8 @@ internal sealed class ConsistencyChecks(
 
     private TimeSpan? NextDueAt()
     {
-        if (_local.IsHashable is false || state.Configuration.Servers.Length < 2 || LastCommand() == 0)
+        var isAlone = state.Configuration.Servers.Length < 2;
+        if (_local.IsHashable is false || (isAlone && !machine.ReplaysCommands) || LastCommand() == 0)
         {
             return null;
         }
@@ -199,6 +200,12 @@ internal sealed class ConsistencyChecks(
         var waiting = Reports.Where(report => report.NeedsCheck && !_comparedIncarnations.Contains(report.Incarnation)).ToList();
         var settings = state.Settings.Integrity;
         var earliest = Max(state.Now + settings.CheckDelay, _notBefore);
+        if (isAlone)
+        {
+            // A single server has no replica to compare with. It only records hashes for its next replay.
+            earliest = Max(earliest, leadership.StartedAt + settings.CheckInterval);
+        }
+
         if (_local.LastCheckAt is not { } last || waiting.Exists(report => !_incarnationsAtStart.Contains(report.Incarnation)))
         {
             return earliest;

@@ -74,6 +74,11 @@ internal sealed class SkipRequests(
                 + $"entries up to {machine.LastApplied}";
         }
 
+        if (fault.IsReplayMismatch)
+        {
+            return $"no entry has failed on leader {state.Self}: {machine.FaultDescription}";
+        }
+
         if ((fault.Index, fault.LastIndex) != (request.Index, request.Index))
         {
             return $"the state machine of leader {state.Self} throws at {fault.Location}";

@@ -58,6 +58,9 @@ internal sealed class SnapshotCoordinator(
         ? 0
         : (retained.Newest?.Content.Bytes ?? 0) + _policy.BytesSinceSnapshot;
 
+    // No hash is agreed during a dispute, and a restart would recompute this side of it, perhaps with the other side's build.
+    private bool IsDisputedStateUnsaved => machine.Integrity.Dispute is { } dispute && WouldReplayCommandUpTo(dispute.Index);
+
     // A state on disk replays only what it has not committed itself.
     private bool IsReplayTooLong =>
         !machine.IsDurable && machine.Replay.IsDue(machine.ApplyTime, state.Settings.Snapshots.ThresholdApplyTime, state.Now);
@@ -141,7 +144,7 @@ internal sealed class SnapshotCoordinator(
 
         // After a restore, the newest snapshot has the old state and the upload. It wastes disk space, and a restart would have
         // to build both states again.
-        var isUrgent = state.IsLogFull || machine.LargeUploadEndedAt > retained.NewestIndex;
+        var isUrgent = state.IsLogFull || machine.LargeUploadEndedAt > retained.NewestIndex || IsDisputedStateUnsaved;
         if (IsDueByPolicy() || ((isUrgent || IsReplayTooLong) && !IsBackingOff))
         {
             BeginTaking();
@@ -156,19 +159,35 @@ internal sealed class SnapshotCoordinator(
     /// Takes a last snapshot at a graceful stop, if it is quick and shortens the next start. Returns whether one is being taken.
     /// </summary>
     /// <param name="timeout">How long the stop may take.</param>
-    public bool TryTakeAtStop(TimeSpan timeout)
+    /// <param name="avoidsReplay">Whether to take it even if the next start gains no time.</param>
+    public bool TryTakeAtStop(TimeSpan timeout, bool avoidsReplay)
     {
         var settings = state.Settings.Snapshots;
         var isQuick = machine.Replay.LoadTime <= timeout / 3 && NextSnapshotBytes <= settings.ThresholdBytes
             && !machine.IsReplaying && !machine.Lag.IsBehind && !state.IsJournalStalled && state.Disk.Shortage is null;
         if (!isQuick || machine.IsDurable || IsBackingOff
-            || !machine.Replay.IsDueAtStop(machine.ApplyTime, settings.ThresholdApplyTime))
+            || !(avoidsReplay || machine.Replay.IsDueAtStop(machine.ApplyTime, settings.ThresholdApplyTime)))
         {
             return false;
         }
 
         TakeIfPossible();
         return Pending is { IsReceived: false };
+    }
+
+    /// <summary>Returns whether a restart would run any of the commands up to an index again.</summary>
+    public bool WouldReplayCommandUpTo(long last)
+    {
+        var first = Math.Max(retained.NewestIndex, state.Log.BaseIndex) + 1;
+        for (var index = first; machine.ReplaysCommands && index <= Math.Min(last, state.Log.LastIndex); index++)
+        {
+            if (state.Log.SlotAt(index).Kind is EntryKind.Command or EntryKind.CompleteRestore)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private bool IsDueByPolicy() => machine.IsStaging
@@ -279,6 +298,11 @@ internal sealed class SnapshotCoordinator(
         if (machine.FaultDescription is { } stopped)
         {
             return stopped;
+        }
+
+        if (machine.ReplayCheck.IsPending)
+        {
+            return "the replay of the log is not checked yet";
         }
 
         if (state.Log.Skips.SpansIndex(machine.LastApplied))

@@ -200,7 +200,7 @@ internal static class IntegrityFormat
         };
     }
 
-    private static void Write(ref WireWriter writer, StateHash? hash)
+    public static void Write(ref WireWriter writer, StateHash? hash)
     {
         writer.Bool(hash is not null);
         if (hash is var (format, value))
@@ -211,7 +211,7 @@ internal static class IntegrityFormat
         }
     }
 
-    private static StateHash? ReadHash(ref WireReader reader) =>
+    public static StateHash? ReadHash(ref WireReader reader) =>
         reader.Bool() ? new StateHash(reader.Hash(), new UInt128(reader.Hash(), reader.Hash())) : null;
 
     private static void Write(ref WireWriter writer, ServerBuild? build)

@@ -19,7 +19,7 @@ namespace Raft.Actors.StateMachine.Applying;
 /// </summary>
 internal sealed class EntryApplier(
     ReplicaContext replica, StateCondition condition, AppliedState state, TimedCommands timedCommands, ReplicaChecks checks,
-    StateWitnesses witnesses, LogReader reader, Evaluator evaluator)
+    ReplayHashes replayHashes, StateWitnesses witnesses, LogReader reader, Evaluator evaluator)
 {
     private static readonly Unavailable Outdated = new("the state changed between the command's evaluation and its commit");
 
@@ -57,6 +57,11 @@ internal sealed class EntryApplier(
             state.MeasureUsage();
             var commands = _batch.Results.Length;
             CompleteBatch(committed, lastIndex, ref nextReply);
+            if (lastIndex == committed.Expected?.Index && replayHashes.TryVerify(committed.Expected))
+            {
+                state.ReportApplied(lastIndex, committed.Expected.Term);
+            }
+
             state.ScheduleCommit();
             replica.Metrics.RecordApplied(elapsed, commands);
             if (state.Router is null)
@@ -97,7 +102,12 @@ internal sealed class EntryApplier(
         Array.Clear(_entries, 0, (int)(lastIndex - state.LastApplied));
         reader.ReleaseUpTo(lastIndex);
         state.AdvanceTo(lastIndex, committed.Log.SlotAt(lastIndex).Term);
-        state.ReportApplied(state.LastApplied, state.LastAppliedTerm);
+
+        // The report may make the server ready, so it waits for the replay check.
+        if (lastIndex != committed.Expected?.Index)
+        {
+            state.ReportApplied(state.LastApplied, state.LastAppliedTerm);
+        }
     }
 
     /// <summary>
@@ -137,6 +147,11 @@ internal sealed class EntryApplier(
     private long FindBatchLimit(ApplyCommitted committed)
     {
         var limit = Math.Min(committed.CommitIndex, state.LastApplied + _responses.Length);
+        if (committed.Expected is { } expected && state.LastApplied < expected.Index)
+        {
+            limit = Math.Min(limit, expected.Index);
+        }
+
         if (replica.Failed is { } failed && state.LastApplied < failed.Last)
         {
             return Math.Min(limit, Math.Max(state.LastApplied + 1, failed.First - 1));

@@ -15,6 +15,9 @@ internal sealed record ReplicaMarks(bool IsCopy, StateIsolated? Outvoted, bool I
 
     /// <summary>Whether the last check found no majority. A crash can roll an on-disk state back to before its result.</summary>
     public bool IsDisputed { get; init; }
+
+    /// <summary>The hash of the state in memory at the last graceful stop; null if there is none.</summary>
+    public RecordedHash? LastStop { get; init; }
 }
 
 /// <summary>
@@ -45,8 +48,11 @@ internal interface IReplicaFiles
     /// <summary>
     /// Lazily writes an in-memory state to the quarantine, yielding the number of bytes written in each step.
     /// </summary>
+    /// <remarks>An entry's archive is never replaced. Only those of the latest entries are kept.</remarks>
+    /// <param name="term">The term of the entry that sets the state aside.</param>
+    /// <param name="index">The index of that entry.</param>
     /// <param name="content">The bytes of a <see cref="QuarantineArchive"/>.</param>
-    IEnumerable<long> QuarantineSnapshot(IEnumerable<ReadOnlyMemory<byte>> content);
+    IEnumerable<long> QuarantineSnapshot(long term, long index, IEnumerable<ReadOnlyMemory<byte>> content);
 
     /// <summary>Returns the size of the quarantine, in bytes.</summary>
     long MeasureQuarantine();
@@ -79,7 +85,7 @@ internal sealed class TransientReplicaFiles(Action deleteState) : IReplicaFiles
         return "nowhere";
     }
 
-    public IEnumerable<long> QuarantineSnapshot(IEnumerable<ReadOnlyMemory<byte>> content) =>
+    public IEnumerable<long> QuarantineSnapshot(long term, long index, IEnumerable<ReadOnlyMemory<byte>> content) =>
         content.Select(static block => (long)block.Length);
 
     public long MeasureQuarantine() => 0;

@@ -15,10 +15,10 @@ namespace Raft.Actors.StateMachine.Files;
 internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : IReplicaFiles
 {
     public const string Quarantine = "quarantine";
-    public const string SnapshotName = "state.raftbackup";
+    public const int MaxArchives = 3;
 
     private const string StateName = "state";
-    private const byte Format = 2;
+    private const byte Format = 3;
 
     public ReplicaFiles(string directory)
         : this(LocalFileSystem.Instance, directory)
@@ -26,6 +26,10 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
     }
 
     private string MarksPath => Path.Combine(directory, "marks");
+
+    /// <summary>Returns the file name of an entry's archive. The names sort in log order.</summary>
+    public static string ArchiveName(long term, long index) =>
+        FormattableString.Invariant($"state-{term:D19}-{index:D19}.raftbackup");
 
     public ReplicaMarks ReadMarks()
     {
@@ -47,6 +51,9 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
                 reader.Bool())
             {
                 IsDisputed = reader.Bool(),
+                LastStop = IntegrityFormat.ReadHash(ref reader) is { } hash
+                    ? new RecordedHash(reader.Index(), reader.Index(), hash) { Journal = reader.Journal() }
+                    : null,
             };
         }
         catch (MalformedMessageException)
@@ -73,6 +80,14 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
 
         writer.Bool(marks.IsQuarantined);
         writer.Bool(marks.IsDisputed);
+        IntegrityFormat.Write(ref writer, marks.LastStop?.Hash);
+        if (marks.LastStop is { } stop)
+        {
+            writer.Index(stop.Index);
+            writer.Index(stop.Term);
+            writer.Journal(stop.Journal);
+        }
+
         writer.Checksum();
         var bytes = writer.ToArray();
         fileSystem.CreateDirectory(directory, isRoot: true);
@@ -115,11 +130,17 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
         return target;
     }
 
-    public IEnumerable<long> QuarantineSnapshot(IEnumerable<ReadOnlyMemory<byte>> content)
+    public IEnumerable<long> QuarantineSnapshot(long term, long index, IEnumerable<ReadOnlyMemory<byte>> content)
     {
         var quarantine = CreateQuarantine();
-        var path = Path.Combine(quarantine, SnapshotName);
-        var partial = $"{path}.partial";
+        var path = Path.Combine(quarantine, ArchiveName(term, index));
+        var partial = Path.Combine(quarantine, "state.partial");
+
+        // A restart applies the entry again, to a state that it has recomputed. Clients saw the first one.
+        if (fileSystem.FileExists(path))
+        {
+            yield break;
+        }
 
         // A crash may have left the file. Creating it anew also ensures that a symbolic link is not followed.
         fileSystem.Delete(partial);
@@ -147,6 +168,12 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
         finally
         {
             fileSystem.Delete(partial);
+        }
+
+        var newestFirst = fileSystem.GetFiles(quarantine, "state-*.raftbackup").OrderDescending(StringComparer.Ordinal);
+        foreach (var outdated in newestFirst.Skip(MaxArchives))
+        {
+            fileSystem.Delete(outdated);
         }
     }
 

@@ -44,7 +44,7 @@ internal sealed class ReplicaChecks(
                 // This replica may be down or behind when the operator decides against it, and then never learns of that.
                 if (check.Outcome == CheckOutcome.NoMajority && state.Sessions.Dispute is null)
                 {
-                    quarantine.SaveSnapshot(committed.Group);
+                    quarantine.SaveSnapshot(committed.Group, entry);
                 }
 
                 state.Sessions.Dispute = check.Outcome == CheckOutcome.NoMajority ? new Dispute(entry.Term, check) : null;
@@ -59,7 +59,7 @@ internal sealed class ReplicaChecks(
                     };
                     marks.Save(marks.Current with { Outvoted = outvoted });
                     replica.Control.Isolate(outvoted);
-                    quarantine.SaveSnapshot(committed.Group);
+                    quarantine.SaveSnapshot(committed.Group, entry);
                 }
                 else
                 {
@@ -80,6 +80,12 @@ internal sealed class ReplicaChecks(
     /// </summary>
     private static bool IsSuperseded(long index, ApplyCommitted committed)
     {
+        // The replay is still unchecked here, so its hash must not count against the other replicas.
+        if (index <= committed.Expected?.Index)
+        {
+            return true;
+        }
+
         for (var later = index + 1; later <= committed.CommitIndex; later++)
         {
             if (committed.Log.SlotAt(later).Entry is { } entry && IntegrityFormat.IsCheckEntry(entry)

@@ -2,7 +2,14 @@ namespace Raft.Actors.StateMachine.Messages;
 
 /// <summary>From the state machine's actor to the node: the state machine was created.</summary>
 internal sealed record StateMachineCreated(
-    ServerBuild Build, IOperatorRule? OperatorRule = null, ICommandFilter? CommandFilter = null, bool HasTransactions = false);
+    ServerBuild Build, IOperatorRule? OperatorRule = null, ICommandFilter? CommandFilter = null, bool HasTransactions = false)
+{
+    /// <summary>Whether the state is in memory, and a restart rebuilds it by running the logged commands again.</summary>
+    public bool ReplaysCommands { get; init; }
+
+    /// <summary>The hash at the last graceful stop; null if there is none.</summary>
+    public RecordedHash? LastStop { get; init; }
+}
 
 /// <summary>From the node to the state machine's actor: report whether the state has a canonical snapshot.</summary>
 internal sealed record ProbeHashing

@@ -14,6 +14,9 @@ internal sealed record ApplyCommitted(LogView Log, long CommitIndex, ImmutableAr
     /// <summary>This server's journal identity, which identifies it in the result of a consistency check.</summary>
     public JournalIdentity Journal { get; init; }
 
+    /// <summary>The hash that the state must have when it reaches that hash's entry; null if there is none.</summary>
+    public RecordedHash? Expected { get; init; }
+
     /// <summary>Returns whether an entry must be skipped.</summary>
     public bool IsSkipped(LogEntry entry)
     {
@@ -118,9 +121,24 @@ internal sealed record StateMachineFault(long Index, long Term, long LastIndex, 
     /// </summary>
     public bool IsUnreadable => Cause is PayloadException;
 
-    public string Description => IsUnreadable
-        ? $"the command of {Location} cannot be decoded: {Cause.Message}"
-        : $"the state machine threw at {Location}: {Cause.Message}";
+    public bool IsReplayMismatch => Cause is ReplayMismatchException;
+
+    public string Description => this switch
+    {
+        { IsReplayMismatch: true } => Cause.Message,
+        { IsUnreadable: true } => $"the command of {Location} cannot be decoded: {Cause.Message}",
+        _ => $"the state machine threw at {Location}: {Cause.Message}",
+    };
+
+    public string Remedy => this switch
+    {
+        { IsReplayMismatch: true } =>
+            "Start this server with the previous build and settings (docs/operations/troubleshooting.md, Replay differs)",
+        { IsUnreadable: true } => "Start this server with the previous release, or with one that can read the entry "
+            + "(docs/guide/serialization.md, Evolving commands and state)",
+        _ => "Fix the state machine, which must return a refusal as a result, or skip the entry "
+            + "(docs/operations/troubleshooting.md, Poison command)",
+    };
 
     public FailedEntries Entries => new(Index, LastIndex, 1);
 

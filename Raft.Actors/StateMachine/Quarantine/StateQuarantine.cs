@@ -15,7 +15,7 @@ internal sealed class StateQuarantine(
     /// Saves a differing in-memory state to the quarantine directory. An on-disk state is moved there later, just before the
     /// leader's state is fetched.
     /// </summary>
-    public void SaveSnapshot(GroupIdentity group)
+    public void SaveSnapshot(GroupIdentity group, LogEntry result)
     {
         if (state.Disk is not null || _quarantineWriter is not null || readers.TakeCanonicalSnapshot(out _) is not { } snapshot)
         {
@@ -30,7 +30,8 @@ internal sealed class StateQuarantine(
             LogTime = state.Sessions.Time,
         };
         var content = replica.Space.Limit(archive.Write(BlocksOf(snapshot)));
-        _quarantineWriter = readers.Start(replica.Files.QuarantineSnapshot(content), snapshot, bytesPerSecond: 0);
+        var steps = replica.Files.QuarantineSnapshot(result.Term, result.Index, content);
+        _quarantineWriter = readers.Start(steps, snapshot, bytesPerSecond: 0);
 
         // This iterator defers the call to the application's Blocks method, so that it runs on the background reader's
         // thread.

@@ -6,7 +6,7 @@ namespace Raft.Actors.StateMachine.Replica;
 /// <summary>The replica's integrity flags, which survive a restart.</summary>
 internal sealed class StoredMarks(ReplicaContext replica)
 {
-    private bool _areMarksStored = true;
+    public bool AreStored { get; private set; } = true;
 
     public ReplicaMarks Current { get; private set; } = ReplicaMarks.None;
 
@@ -16,7 +16,7 @@ internal sealed class StoredMarks(ReplicaContext replica)
     {
         try
         {
-            _areMarksStored &= marks == Current;
+            AreStored &= marks == Current;
             Current = marks;
             Flush();
         }
@@ -34,10 +34,10 @@ internal sealed class StoredMarks(ReplicaContext replica)
     /// <exception cref="IOException">The write failed.</exception>
     public void Flush()
     {
-        if (!_areMarksStored)
+        if (!AreStored)
         {
             replica.Files.WriteMarks(Current);
-            _areMarksStored = true;
+            AreStored = true;
         }
     }
 }

@@ -108,7 +108,7 @@ public sealed class StorageFaultTests
     public void Archive_in_a_new_quarantine_survives_a_power_loss()
     {
         var files = new ReplicaFiles(FileSystem, Root);
-        var written = files.QuarantineSnapshot([new byte[3]]).Sum();
+        var written = files.QuarantineSnapshot(1, 1, [new byte[3]]).Sum();
 
         FileSystem.LosePower(probability: 0);
 

@@ -15,20 +15,18 @@ internal sealed class ReplicaWorkload
     private static readonly string Directory = Path.GetFullPath("/simulated/replica");
     private static readonly string State = Path.Combine(Directory, "state");
     private static readonly string QuarantinedState = Path.Combine(Directory, ReplicaFiles.Quarantine, "state");
-    private static readonly string Archive = Path.Combine(Directory, ReplicaFiles.Quarantine, ReplicaFiles.SnapshotName);
     private static readonly string[] StateFiles = ["data", "log"];
 
     private readonly StorageServer _server;
     private readonly SimulatedFileSystem _fileSystem;
     private readonly ReplicaFiles _files;
+    private readonly List<(string Path, byte[] Bytes, bool IsAcknowledged)> _archives = [];
 
     // The last acknowledged value, and those whose writes have failed since.
     private List<ReplicaMarks> _possibleMarks = [ReplicaMarks.None];
-    private List<byte[]> _possibleArchives = [];
 
     private ReplicaMarks _marks = ReplicaMarks.None;
     private bool _mustQuarantine;
-    private bool _hasArchive;
     private long _checks;
 
     // The fingerprints of the state that is being repaired, and of the state that the quarantine has acknowledged.
@@ -118,18 +116,18 @@ internal sealed class ReplicaWorkload
     private void WriteArchive()
     {
         var archive = _server.DrawBytes(1500);
-        _possibleArchives.Add(archive);
+        var path = Path.Combine(Directory, ReplicaFiles.Quarantine, ReplicaFiles.ArchiveName(1, ++_checks));
+        _archives.Add((path, archive, false));
         var blocks = archive.Chunk(700).Select(static block => new ReadOnlyMemory<byte>(block));
-        Require(_files.QuarantineSnapshot(blocks).Sum() == archive.Length, "the archive was not written completely");
+        Require(_files.QuarantineSnapshot(1, _checks, blocks).Sum() == archive.Length, "the archive was not written completely");
         _server.Count("archive quarantined");
-        _possibleArchives = [archive];
-        _hasArchive = true;
+        _archives[^1] = (path, archive, true);
     }
 
     private void Erase()
     {
         _quarantined = null;
-        _hasArchive = false;
+        _archives.Clear();
         _files.DeleteQuarantine();
         Require(_files.MeasureQuarantine() == 0, "the quarantine is not empty after its deletion");
     }
@@ -160,14 +158,12 @@ internal sealed class ReplicaWorkload
             _outvoted is null || _outvoted == quarantined || _outvoted == Fingerprint(State),
             "the outvoted state was destroyed before its repair ended");
         Require(_quarantined is null || _quarantined == quarantined, "the quarantine lacks the state that it acknowledged");
-        if (!_fileSystem.FileExists(Archive))
+        foreach (var (path, bytes, isAcknowledged) in _archives.TakeLast(ReplicaFiles.MaxArchives))
         {
-            Require(!_hasArchive, "the quarantine lacks the archive that it acknowledged");
-            return;
+            var exists = _fileSystem.FileExists(path);
+            Require(exists || !isAcknowledged, "the quarantine lacks the archive that it acknowledged");
+            Require(!exists || _fileSystem.ReadAllBytes(path).SequenceEqual(bytes), "the quarantined archive is incomplete");
         }
-
-        var archive = _fileSystem.ReadAllBytes(Archive);
-        Require(_possibleArchives.Exists(archive.SequenceEqual), "the quarantined archive is incomplete or outdated");
     }
 
     private string Fingerprint(string directory) =>

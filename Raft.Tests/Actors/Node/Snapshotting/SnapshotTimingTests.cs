@@ -65,8 +65,9 @@ public sealed class SnapshotTimingTests(ITestOutputHelper output) : GroupTest(ou
     [InlineData(100, false)]
     public async Task Graceful_stop_takes_a_snapshot_if_that_shortens_the_next_start(int milliseconds, bool isTaken)
     {
+        // With checks, a state that has no hash always gets a last snapshot.
         _timePerCommand = TimeSpan.FromMilliseconds(milliseconds);
-        StartGroup(1);
+        StartServer(SettingsOf(1, 1) with { Integrity = new() { CheckInterval = TimeSpan.Zero } });
         var applied = await Apply(await Leader(), "slow");
 
         await Ask<ShutdownComplete>(this[1], new Shutdown());

@@ -219,7 +219,7 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         // Simulate an upgrade to a state machine that produces a different state when it replays the log.
         await StopAsync(follower);
         BuildOf(follower.Id).Fee = 1;
-        follower = StartServer(follower.Settings);
+        follower = StartServer(follower.Settings with { Integrity = Integrity with { CheckReplay = false } });
 
         await AwaitStatus(follower, static status => status.Integrity.Repairs == 1);
         await AwaitConsistent(100);

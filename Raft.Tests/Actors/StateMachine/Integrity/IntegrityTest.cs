@@ -76,6 +76,27 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
         }
     }
 
+    /// <summary>Stops servers, and then starts them all with a build that charges a fee.</summary>
+    protected async Task Deploy(long fee, bool isGraceful, params ServerId[] servers)
+    {
+        var size = Servers.Length;
+        foreach (var server in servers.Select(id => this[NumberOf(id)]))
+        {
+            if (isGraceful)
+            {
+                await Ask<ShutdownComplete>(server, new Shutdown());
+            }
+
+            await StopAsync(server);
+        }
+
+        foreach (var server in servers)
+        {
+            BuildOf(server).Fee = fee;
+            StartServer(SettingsOf(NumberOf(server), size));
+        }
+    }
+
     protected async Task<RaftStatus> AwaitStatus(TestServer server, Func<RaftStatus, bool> condition)
     {
         RaftStatus? status = null;

@@ -31,7 +31,7 @@ public sealed class StateQuarantineTests(ITestOutputHelper output) : IntegrityTe
 
         await AwaitStatus(follower, static status => status.Integrity.Repairs == 1);
         await AwaitConsistent(100);
-        var path = PathOf(follower.Id, ReplicaFiles.Quarantine, ReplicaFiles.SnapshotName);
+        var path = Assert.Single(Directory.GetFiles(PathOf(follower.Id, ReplicaFiles.Quarantine)));
         Assert.Contains("balance 99", File.ReadAllText(path), StringComparison.Ordinal);
         Assert.Equal("test", (await BackupClient.VerifyAsync(new MemoryStream(File.ReadAllBytes(path)))).Groups[0].Name);
     }
@@ -48,5 +48,23 @@ public sealed class StateQuarantineTests(ITestOutputHelper output) : IntegrityTe
         Assert.Empty(Directory.GetFiles(PathOf(follower.Id, ReplicaFiles.Quarantine)));
         FreeBytes.Clear();
         await AwaitConsistent(100);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Restart_during_a_dispute_keeps_the_quarantined_state(bool canSnapshot)
+    {
+        var (_, follower, other) = await StartThree();
+        follower.Snapshots.OnSave = _ => canSnapshot ? Task.CompletedTask : Task.FromException(new IOException("disk full"));
+        await Diverge(follower, other);
+        await AwaitStatus(follower, static status => status.Integrity.LastCheck?.Outcome == CheckOutcome.NoMajority);
+        await ElapseTime(TimeSpan.FromSeconds(1));
+
+        await Deploy(fee: 7, isGraceful: false, follower.Id);
+
+        await ElapseTime(TimeSpan.FromSeconds(5));
+        var path = Assert.Single(Directory.GetFiles(PathOf(follower.Id, ReplicaFiles.Quarantine)));
+        Assert.Contains("balance 99", File.ReadAllText(path), StringComparison.Ordinal);
     }
 }

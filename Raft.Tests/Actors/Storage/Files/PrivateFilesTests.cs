@@ -40,7 +40,7 @@ public sealed class PrivateFilesTests
         Directory.CreateSymbolicLink(directory["server", ReplicaFiles.Quarantine], outside.FullName);
         var files = new ReplicaFiles(directory["server"]);
 
-        Assert.Throws<IOException>(() => files.QuarantineSnapshot([new byte[1]]).ToList());
+        Assert.Throws<IOException>(() => files.QuarantineSnapshot(1, 1, [new byte[1]]).ToList());
         Assert.Throws<IOException>(() => files.QuarantineState(ReplicaMarks.None));
 
         Assert.Equal("precious", Assert.Single(outside.GetFiles("*", SearchOption.AllDirectories)).Name);
