@@ -455,7 +455,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "|| IntegrityFormat.IsCheckEntry(entry) && !checks.TryCheck(entry, committed)")
             with { Needs = "ledger,divergence" },
         ForProduct("integrity: an outvoted replica keeps serving", "StateMachine/Integrity/ReplicaChecks.cs",
-            "replica.Control.Isolate(outvoted);\n                    quarantine.SaveSnapshot(committed.Group);", "")
+            "replica.Control.Isolate(outvoted);\n                    quarantine.SaveSnapshot(committed.Group, entry);", "")
             with { Needs = "ledger,divergence" },
         ForProduct("integrity: a restart forgets that a state is a copy", "StateMachine/StateMachineActor.cs",
             "if (_marks.Current.IsCopy)", "if (false)")
@@ -579,6 +579,9 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "if (isLagging && ", "if (isLagging && state.Term < 0 && "),
         ForProduct("availability: entries lost in a reset wait for the response timeout", "Replication/ReplicatorActor.cs",
             "is null || _consecutiveFailures > 0)", "is null || _consecutiveFailures >= 0)"),
+        .. Replays,
+        .. Quarantines,
+        .. Leftovers,
         .. TransactionProtocol,
         .. TransactionRows,
     ];

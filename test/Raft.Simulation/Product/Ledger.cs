@@ -12,6 +12,9 @@ namespace Raft.Simulation.Product;
 internal sealed record LedgerState(ImmutableSortedDictionary<string, long[]> Lists, long Revision, long? DueAt, long Divergence)
 {
     public static readonly LedgerState Empty = new(ImmutableSortedDictionary<string, long[]>.Empty, 0, null, 0);
+
+    public bool IsEncodedIn(List<byte[]> blocks) =>
+        blocks is [var only] && only.AsSpan().EndsWith(JsonSerializer.SerializeToUtf8Bytes(this));
 }
 
 /// <summary>What a query of a <see cref="Ledger"/> returns.</summary>
@@ -29,7 +32,9 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
 
     public TimedCommand? Next => State.DueAt is { } dueAt ? new TimedCommand(dueAt, new byte[1]) : null;
 
-    protected LedgerState State { get; set; } = LedgerState.Empty;
+    public LedgerState State { get; protected set; } = LedgerState.Empty;
+
+    public HashSet<IStateMachineSnapshot> OpenViews { get; } = [];
 
     public object? Apply(in Command command)
     {
@@ -43,12 +48,15 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
             return null;
         }
 
+        var number = long.Parse(write, CultureInfo.InvariantCulture);
+        var isRewritten = command.Timestamp < replica.Rewrite?.Before
+            && replica.Rewrite?.Journal == replica.Disk.Durable.Journal;
         State = State with
         {
-            Lists = State.Lists.SetItem(key, [.. ListOf(key), long.Parse(write, CultureInfo.InvariantCulture)]),
+            Lists = State.Lists.SetItem(key, [.. ListOf(key), isRewritten ? -number : number]),
             DueAt = State.DueAt ?? command.LogTime + (long)TimerDelay.TotalMilliseconds,
         };
-        service.Order.OnAppended(key, ListOf(key));
+        service.Order.OnAppended(key, Array.ConvertAll(ListOf(key), Math.Abs));
         replica.MayHitDamage(0.05);
 
         // Sessions retain results, so a diverged result would outlive a restore of the state.
@@ -70,7 +78,9 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         }
 
         // The padding differs between replicas, so that chunks of their snapshots cannot be combined.
-        return new View(State, State.Revision == 0 ? 0 : random.Next(200), service.Encoding, replica);
+        var view = new View(State, State.Revision == 0 ? 0 : random.Next(200), service.Encoding, replica, this);
+        OpenViews.Add(view);
+        return view;
     }
 
     public IStateMachineRestore BeginRestore() => new StreamRestore(stream =>
@@ -103,7 +113,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         }
     }
 
-    private sealed class View(LedgerState state, int padding, byte encoding, Replica? replica) : ICanonicalSnapshot
+    private sealed class View(LedgerState state, int padding, byte encoding, Replica? replica, Ledger owner) : ICanonicalSnapshot
     {
         private static readonly byte[] EmptyBytes = JsonSerializer.SerializeToUtf8Bytes(LedgerState.Empty);
 
@@ -112,16 +122,18 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         public IEnumerable<ReadOnlyMemory<byte>> Blocks()
         {
             replica?.MayHitDamage(1);
+            if (replica?.Group.Service is LedgerService ledger && ledger.IsUnstorable(replica))
+            {
+                throw new NotSupportedException("a member has no serializer");
+            }
+
             yield return (byte[])[encoding, .. Enumerable.Repeat((byte)' ', padding), .. Bytes];
         }
 
         // Like a stored hash, this finds no damage.
         public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => [Bytes];
 
-        public void Dispose()
-        {
-            // The state is immutable.
-        }
+        public void Dispose() => owner.OpenViews.Remove(this);
     }
 }
 

@@ -28,6 +28,9 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
 
     public byte Encoding => kind == LedgerKind.Incompatible ? (byte)2 : (byte)1;
 
+    /// <summary>Selects the replicas whose snapshot code throws.</summary>
+    public Func<Replica, bool> IsUnstorable { get; set; } = static _ => false;
+
     public SenderOrder Order { get; } = new(cluster);
 
     public QueryBursts Bursts => field ??= new(this);
@@ -67,6 +70,11 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
 
     public override string? FindUnfinished()
     {
+        if (Root.Voters.Find(static one => one.Server.StateMachine is Ledger { OpenViews.Count: > 0 }) is { } leaking)
+        {
+            return $"a view of the state is never closed; {Name} {leaking}";
+        }
+
         var diverged = DataGroups.SelectMany(static group => group.Voters).FirstOrDefault(HasDiverged);
         return diverged is null ? null : $"a diverged state is not repaired; {diverged.Group}";
     }

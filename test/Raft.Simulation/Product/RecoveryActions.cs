@@ -7,7 +7,7 @@ namespace Raft.Simulation.Product;
 /// <summary>Disasters, each with the operator's remedy. The model permits only the loss that its page documents.</summary>
 internal static class RecoveryActions
 {
-    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(10);
 
     public static async Task RestoreAsync(StepRun run)
     {
@@ -467,7 +467,7 @@ internal static class RecoveryActions
         }
     }
 
-    private static async Task RepeatRestoreAsync(Service service, Archive archive, RestoreOptions options)
+    public static async Task RepeatRestoreAsync(Service service, Archive archive, RestoreOptions options)
     {
         while (await TryRestoreAsync(service, archive, options) != Outcome.Done)
         {
@@ -494,6 +494,10 @@ internal static class RecoveryActions
         catch (BackupException failed)
         {
             service.Cluster.Trace("restore", failed.Message);
+            if (archive.Services.Contains(service) && failed.Message.Contains("snapshot's checksum", StringComparison.Ordinal))
+            {
+                service.Cluster.Report($"an intact archive arrived damaged; {failed.Message}");
+            }
 
             // The last attempt succeeded, but its response was lost.
             var isDone = service.IsClosed && failed.Message.Contains("already been restored", StringComparison.Ordinal);
@@ -501,7 +505,7 @@ internal static class RecoveryActions
         }
     }
 
-    private static async Task EndRestoreAsync(Service service, Rewind rewind, Archive archive)
+    public static async Task EndRestoreAsync(Service service, Rewind rewind, Archive archive)
     {
         rewind.End = service.Cluster.Now;
         await service.Cluster.DelayAsync(TimeSpan.Zero);

@@ -1,5 +1,4 @@
 using Raft.Actors.Node;
-using Raft.Actors.StateMachine.Files;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
@@ -16,7 +15,7 @@ internal sealed class Replica
         Group = group;
         Server = server;
         Disk = server.Disk;
-        Files = new TransientReplicaFiles(Quarantine);
+        Files = new CheckedQuarantine(this);
         _random = SeededRandom.Stream((ulong)Cluster.NewId(), "damage");
     }
 
@@ -26,7 +25,7 @@ internal sealed class Replica
 
     public SimulatedDisk Disk { get; }
 
-    public TransientReplicaFiles Files { get; }
+    public CheckedQuarantine Files { get; }
 
     public SimulatedCluster Cluster => Group.Service.Cluster;
 
@@ -46,6 +45,18 @@ internal sealed class Replica
     /// <summary>When the library last took a view of a diverged state of this replica.</summary>
     public TimeSpan DivergedViewAt { get; set; } = TimeSpan.MinValue;
 
+    /// <summary>
+    /// The timestamp before which the running build treats commands differently; null for a correct build. A slot's commands
+    /// have no log index.
+    /// </summary>
+    public (long Before, JournalIdentity Journal)? Rewrite { get; set; }
+
+    /// <summary>Whether the operator has turned <c>raft.integrity.check-replay</c> off.</summary>
+    public bool AcceptsReplay { get; set; }
+
+    public bool HasReplayMismatch =>
+        Node?.Integrity.Problem?.Contains("replay of the log differs", StringComparison.Ordinal) == true;
+
     public TimeSpan? IsolatedSince { get; set; }
 
     /// <summary>Whether the state was marked as a copy when the process started, and the node does not know that yet.</summary>
@@ -61,7 +72,7 @@ internal sealed class Replica
     public bool IsAbandoned { get; set; }
 
     /// <summary>Whether the replica has a state, and would have one after a restart.</summary>
-    public bool IsIntact => Node is { HasState: true, Integrity.IsIsolated: false, LastApplied: > 0 }
+    public bool IsIntact => Node is { HasState: true, StoppedAt: 0, Integrity.IsIsolated: false, LastApplied: > 0 }
         && DamagedAt is null && !HasDamagedRow && !Disk.Snapshots.WasDamaged;
 
     public void MayHitDamage(double rate)
@@ -81,6 +92,7 @@ internal sealed class Replica
     public void Commit(ReadOnlyMemory<byte> bookmark, object content)
     {
         MayHitDamage(0.02);
+        Files.HasNewState = true;
         Disk.State.Commit(new StateCommit(bookmark, content));
     }
 
@@ -102,7 +114,7 @@ internal sealed class Replica
             + $"{(node.HasState ? null : "no state")} {node.Integrity.Problem}"
         : $"{Id} down";
 
-    private void Quarantine()
+    public void DeleteState()
     {
         Cluster.Coverage.Count("state quarantined");
         Disk.State.Delete();

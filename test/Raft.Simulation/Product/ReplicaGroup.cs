@@ -115,6 +115,7 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
             Cluster.Report($"{violation}; {Name} {replica}");
         }
 
+        CheckIntegrity(replica, node);
         RareStates.Observe(replica, node);
         CheckHistory(replica, node);
         if (node.BrokenSafety is { } broken && !IsAhead(node))
@@ -134,6 +135,26 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
 
     private Replica ReplicaOn(SimulatedServer server) =>
         _replicas.TryGetValue(server.Disk, out var replica) ? replica : _replicas[server.Disk] = new Replica(this, server);
+
+    private void CheckIntegrity(Replica replica, in NodeObservation node)
+    {
+        if (node.StoppedAt > 0 && replica is { Rewrite: null, HasReplayMismatch: true } && service.Divergences is [])
+        {
+            Cluster.Report($"false alarm: a correct replay was refused; {Name} {replica}");
+        }
+
+        if (node is { HasState: true, Integrity: { IsIsolated: false, Repairs: > 0 } })
+        {
+            replica.Files.OnServing();
+        }
+
+        var isOutvoted = node.Integrity is { IsIsolated: true, LastCheck: { } check }
+            && check.Find(replica.Id, replica.Disk.Durable.Journal) is { Outcome: ReplicaOutcome.Outvoted };
+        if (isOutvoted && service is LedgerService { IsDurable: false } && !replica.Files.HasBegunArchive)
+        {
+            Cluster.Report($"an outvoted state was not quarantined; {Name} {replica}");
+        }
+    }
 
     private bool IsAhead(in NodeObservation node) =>
         _keptByRecovery.TryGetValue(node.Log.LastTerm >> TermLimits.ElectionBits, out var kept)

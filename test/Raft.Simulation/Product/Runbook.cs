@@ -66,6 +66,7 @@ internal static class Runbook
             foreach (var group in service.Groups)
             {
                 RestartSuspended(group);
+                AcceptReplays(group);
                 EmptyDamagedOutsiders(group);
                 await ChooseSourceAsync(group);
             }
@@ -140,6 +141,18 @@ internal static class Runbook
                 replica.Cluster.Kill(replica.Id);
                 replica.Cluster.Start(replica.Id);
             }
+        }
+    }
+
+    // No build reproduces a state that a fault has changed (docs/operations/troubleshooting.md, Replay differs).
+    private static void AcceptReplays(ReplicaGroup group)
+    {
+        foreach (var replica in group.Replicas.Where(static one => one is { Rewrite: null, HasReplayMismatch: true }))
+        {
+            replica.Cluster.Coverage.Count("replay accepted", $"{group.Name} {replica.Id}");
+            replica.AcceptsReplay = true;
+            group.Service.ProcessOf(replica.Id).Kill();
+            group.Service.ProcessOf(replica.Id).StartProcess();
         }
     }
 

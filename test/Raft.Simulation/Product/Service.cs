@@ -299,7 +299,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         {
             Settings = environment.Settings with
             {
-                Integrity = cluster.Plan.Integrity,
+                Integrity = cluster.Plan.Integrity with { CheckReplay = !replica.AcceptsReplay },
                 ShutdownOnRemove = false,
                 ApplyOnFollower = cluster.Plan.ApplyOnFollower,
                 Reads = environment.Settings.Reads with { Lease = cluster.Plan.HasLeaderLeases },
@@ -308,7 +308,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
             },
             Files = replica.Files,
             StateDirectory = static () => "simulated",
-            FixedBuild = $"release {server.SupportedVersion}",
+            FixedBuild = $"release {server.SupportedVersion}{(replica.Rewrite is null ? null : " changed")}",
             ArePeersAuthenticated = true,
         };
         if (partition == Partition.MapId)

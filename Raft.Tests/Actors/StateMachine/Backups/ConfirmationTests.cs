@@ -247,4 +247,24 @@ public sealed class ConfirmationTests
 
             Assert.Equal(down, Assert.Single(check.Replicas, static replica => replica.Hash is null).ServerId);
         });
+
+    [Theory]
+    [Trait("Category", LongTest.Category)]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Backup_fails_at_once_if_no_replica_can_store_its_state(int partitions) =>
+        Run("ledger", partitions, async (cluster, service) =>
+        {
+            var ledger = (LedgerService)service;
+            var start = cluster.Now;
+            ledger.IsUnstorable = static _ => true;
+
+            var failure = await Assert.ThrowsAsync<BackupException>(() => Archive.WriteAsync(cluster, [service]));
+
+            Assert.Contains("a member has no serializer", failure.Message, StringComparison.Ordinal);
+            Assert.InRange(cluster.Now - start, TimeSpan.Zero, TimeSpan.FromSeconds(2));
+            ledger.IsUnstorable = static replica => replica == replica.Group.Leader;
+            Assert.True((await Archive.WriteAsync(cluster, [service])).IsConfirmed);
+            ledger.IsUnstorable = static _ => false;
+        });
 }

@@ -1,0 +1,53 @@
+namespace Raft.Simulation.Commands;
+
+/// <summary>The bugs in the replay check, in the quarantine, and in cleaning up after abandoned actions.</summary>
+internal sealed partial record Mutation
+{
+    private const string ReplayCheck = "Node/Applying/ReplayCheck.cs";
+    private const string StateQuarantine = "StateMachine/Quarantine/StateQuarantine.cs";
+
+    private static IEnumerable<Mutation> Replays =>
+    [
+        ForProduct("replay: a different hash is accepted", "StateMachine/Integrity/ReplayHashes.cs",
+            "if (actual == expected.Hash)", "if (actual.Format == expected.Hash.Format)")
+            with { Needs = "sharded,unversioned release" },
+        ForProduct("replay: the hashes in the log are ignored", ReplayCheck, "IsAhead(agreed) ? agreed : null", "null")
+            with { Needs = "ledger,unversioned release" },
+        ForProduct("replay: a graceful stop records no hash", "Node/RaftNode.Stopping.cs", "RecordStopIfNeeded(wouldReplay);", "")
+            with { Needs = "ledger,unversioned release" },
+        ForProduct("replay: the hash is compared one entry early", ReplayCheck, "check.Index - 1", "check.Index - 2")
+            with { Needs = "ledger,crash" },
+    ];
+
+    private static IEnumerable<Mutation> Quarantines =>
+    [
+        ForProduct("quarantine: a restart overwrites the archive", "StateMachine/Files/ReplicaFiles.cs", "yield break;", "")
+            with { Needs = "ledger,divergence,abandon" },
+        ForProduct("quarantine: the archive lacks a block", StateQuarantine, "view.Blocks()", "view.Blocks().Skip(1)")
+            with { Needs = "ledger,divergence" },
+        ForProduct("quarantine: an outvoted state is not saved", StateQuarantine,
+            "state.Disk is not null", "state.Disk is not null || condition.Isolation is not null")
+            with { Needs = "ledger,divergence" },
+        ForProduct("quarantine: the next state is deleted as a leftover", "StateMachine/Replica/StoredMarks.cs",
+            "Current = marks;", "Current = marks with { IsQuarantined = marks.IsQuarantined || Current.IsQuarantined };")
+            with { Needs = "durable,divergence" },
+    ];
+
+    private static IEnumerable<Mutation> Leftovers =>
+    [
+        ForProduct("abandoned: an upload blocks the next restore", "Storage/Restore/StateReplacement.cs",
+            "time - _touchedAt <= IdleTimeoutMilliseconds", "time - _touchedAt <= ExpiryMilliseconds")
+            with { Needs = "abandon" },
+        ForProduct("abandoned: the next restore continues an upload", "Storage/Restore/StateReplacement.cs",
+            "Reset();\n        _id = id;", "_id = id;")
+            with { Needs = "abandon" },
+        ForProduct("abandoned: a backup keeps its view open", "StateMachine/Backups/StateExporter.cs",
+            "SetReceiveTimeout(IdleTimeout);", "SetReceiveTimeout(null);")
+            with { Needs = "ledger,abandon" },
+        ForProduct("abandoned: a promotion blocks the server's removal", "Node/Leader/ConfigurationChanges.cs",
+            "CancelIfSupersededBy(request);", "")
+            with { Needs = "list,abandon" },
+        ForProduct("abandoned: a transfer never ends", "Node/RaftNode.Dispatch.cs", "_leadershipTransfer.OnTimeout();", "")
+            with { Needs = "abandon" },
+    ];
+}

@@ -1,0 +1,91 @@
+using Raft.TestKit.Network;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>
+/// Deploys a build of a ledger that treats old commands differently, and rolls it back. The build differs only on the commands
+/// that the library promises to check, so no client, backup or other replica may ever see its state.
+/// </summary>
+internal static class UnversionedRelease
+{
+    private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(2);
+
+    public static async Task RunAsync(StepRun run)
+    {
+        if (RecoveryActions.PickService(run, static one => one is LedgerService { IsDurable: false }) is not { } service)
+        {
+            return;
+        }
+
+        var servers = run.Random.Chance(0.4) ? run.Cluster.Servers : [run.PickServer()];
+        var isGraceful = run.Random.Chance(0.6);
+        await RecoveryActions.ExclusivelyAsync(
+            run, service, () => Task.WhenAll(servers.Select(server => DeployAsync(run, service, server, isGraceful))));
+    }
+
+    private static async Task DeployAsync(StepRun run, Service service, ServerId server, bool isGraceful)
+    {
+        var cluster = run.Cluster;
+        var process = service.ProcessOf(server);
+        var replicas = service.DataGroups.Select(group => group[server])
+            .Where(static replica => replica is { IsIntact: true, AcceptsReplay: false }).ToList();
+        var journals = replicas.ToDictionary(static replica => replica, static replica => replica.Disk.Durable.Journal);
+        var covered = replicas.ToDictionary(static replica => replica, LastCheckedTimestamp);
+        if (isGraceful)
+        {
+            replicas.ForEach(replica => ShutDown(replica, timestamp => covered[replica] = timestamp));
+            await cluster.DelayAsync(StopTime);
+        }
+
+        process.Kill();
+        replicas.ForEach(replica => replica.Rewrite = (covered[replica], journals[replica]));
+        process.StartProcess();
+        await cluster.DelayAsync(StopTime + run.PickDuration());
+        replicas.ForEach(Inspect);
+
+        process.Kill();
+        replicas.ForEach(static replica => replica.Rewrite = null);
+        process.StartProcess();
+    }
+
+    private static long LastCheckedTimestamp(Replica replica) =>
+        replica.Node is { Integrity.LastCheck: { } check } node
+        && node.DurableIndex >= node.CommitIndex
+        && check.Find(replica.Id, replica.Disk.Durable.Journal) is { Outcome: ReplicaOutcome.Agrees }
+        && check.Index > node.Log.BaseIndex
+        && !TermLimits.IsRecoveryBetween(node.Log[check.Index].Term, node.Term)
+            ? node.Log[check.Index].Timestamp
+            : 0;
+
+    private static void ShutDown(Replica replica, Action<long> onStopped)
+    {
+        var node = replica.Node!.Value;
+        var startedAt = replica.Cluster.World.Now;
+        var isCaughtUp = node.LastApplied == node.Log.LastIndex && node.LastApplied > node.Log.BaseIndex;
+        var timestamp = isCaughtUp ? node.Log[node.LastApplied].Timestamp : 0;
+        var network = replica.Group.Service.State.NetworkOf(replica.Group.Id);
+        var client = new CallbackActorRef(replica.Cluster.World, replica.Group.Service.Admin.Actor.Path, (response, _) =>
+        {
+            // A node whose journal fails does not stop gracefully.
+            if (response is ShutdownComplete && isCaughtUp && replica.Disk.FailingUntil < startedAt)
+            {
+                onStopped(timestamp);
+            }
+        });
+        network.Tell(replica.Server.Incarnation!, new Shutdown(), client);
+    }
+
+    private static void Inspect(Replica replica)
+    {
+        var service = replica.Group.Service;
+        if (replica.HasReplayMismatch)
+        {
+            replica.Cluster.Coverage.Count("changed replay refused", $"{replica.Group.Name} {replica.Id}");
+        }
+        else if (replica is { IsIntact: true, Node: { } node } && node.LastApplied == node.Log.LastIndex
+            && service.Keys.Exists(key => service.Peek(replica, key).Any(static write => write < 0)))
+        {
+            replica.Cluster.Report($"a changed build has rewritten acknowledged writes; {replica.Group.Name} {replica}");
+        }
+    }
+}
