@@ -203,5 +203,6 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         }
     }
 
-    private bool IsAvoided(string address, TimeSpan now) => _avoidedUntil.TryGetValue(address, out var until) && now < until;
+    /// <summary>Returns whether a server has recently failed to respond.</summary>
+    public bool IsAvoided(string address, TimeSpan now) => _avoidedUntil.TryGetValue(address, out var until) && now < until;
 }

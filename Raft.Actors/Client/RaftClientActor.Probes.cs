@@ -191,8 +191,7 @@ internal sealed partial class RaftClientActor
 
         if (status.HasQueryBacklog)
         {
-            // Sent again, the queued reads would run twice, and lengthen the queue.
-            AwaitRunningReads(address, TimeSpan.Zero);
+            AwaitQueuedReads(address, status.Role == RaftRole.Leader);
         }
         else if (status.QueryDuration >= CheckInterval / 2)
         {
@@ -237,7 +236,22 @@ internal sealed partial class RaftClientActor
     private void AwaitRunningReads(string address, TimeSpan queryDuration)
     {
         var now = Now;
-        foreach (var call in _calls.All.Where(call => call.Address == address && call.MayBeRunning(queryDuration, now)).ToArray())
+        KeepWaiting(call => call.Address == address && call.MayBeRunning(queryDuration, now));
+    }
+
+    /// <summary>Keeps waiting for the reads in a server's queue. Sent again, they would run twice, and lengthen it.</summary>
+    private void AwaitQueuedReads(string address, bool isLeader)
+    {
+        var now = Now;
+        KeepWaiting(call => call.MayBeRunning(TimeSpan.Zero, now) && (call.Address == address || MayBeForwarded(call)));
+
+        bool MayBeForwarded(ClientCall call) => isLeader && call.IsForLeader && !_servers.IsAvoided(call.Address, now);
+    }
+
+    private void KeepWaiting(Func<ClientCall, bool> isRunning)
+    {
+        var now = Now;
+        foreach (var call in _calls.All.Where(isRunning).ToArray())
         {
             call.OnStillRunning(now, now + _settings.AttemptTimeout);
             Schedule(call, call.RunningUntil);

@@ -4,7 +4,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote;
 using Raft.Actors.Protocol;
-using Raft.Actors.Transport;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
 using Raft.Collections.Hosting;

@@ -19,6 +19,7 @@ namespace Raft.Actors.StateMachine.Queries;
 internal sealed class QueryRunner(ReplicaContext replica, StateCondition condition, AppliedState state)
 {
     private static readonly TimeSpan TimeSlice = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan NotableDelay = TimeSpan.FromMilliseconds(20);
 
     private readonly DataInspector _inspector = new(replica, state);
     private readonly QueryQueue _queue = new();
@@ -153,7 +154,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             Run(_queue.Dequeue(Now), log: null);
         }
 
-        replica.Queries.IsDelaying = _queue.Count > 0 && Now - _queuedSince > replica.Settings.HeartbeatInterval;
+        replica.Queries.IsDelaying = _queue.Count > 0 && Now - _queuedSince > NotableDelay;
         SendQueryResponses();
         if (_startedQueries.Count > 0)
         {

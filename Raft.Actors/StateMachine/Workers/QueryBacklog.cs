@@ -11,7 +11,7 @@ internal sealed class QueryBacklog
 
     public int Count => Volatile.Read(ref _count);
 
-    /// <summary>Whether queries have been waiting for one another for longer than a heartbeat interval.</summary>
+    /// <summary>Whether queries have been waiting for one another for many time slices.</summary>
     public bool IsDelaying
     {
         get => _isDelaying;

@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Raft.Actors.Transport;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
 using Raft.Commands.Settings;

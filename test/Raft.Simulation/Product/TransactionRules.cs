@@ -148,7 +148,9 @@ internal sealed class TransactionRules(TypedService service)
             Cluster.Coverage.Add("transaction rejected");
         }
 
-        Require(inARow > 1 || response is SessionExpired, $"a transaction was rejected needlessly; {response}");
+        // A keep-alive or a refused command may have overtaken the command that its client has given up.
+        var isUnforeseen = response is SessionExpired or ResultNotRetained { Outcome: Outcome.Unknown };
+        Require(inARow > 1 || isUnforeseen, $"a transaction was rejected needlessly; {response}");
         Require(inARow <= MaxRejectionsInARow, "a leader keeps building on a rejected transaction");
     }
 
