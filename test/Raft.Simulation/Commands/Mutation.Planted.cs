@@ -48,7 +48,8 @@ internal sealed partial record Mutation
             "_hasUnknownOutcome |= failure", "_hasUnknownOutcome = failure"),
         ForProduct("planted: watch at the last evicted revision is not told of compaction",
             "StateMachine/Watching/ChangeFeed.cs",
-            "_compactedIndex = _changes[_first].Index;", "_compactedIndex = _changes[_first].Index - 1;"),
+            "_compactedIndex = _changes[_first].Index;", "_compactedIndex = _changes[_first].Index - 1;")
+            with { Needs = "dictionary" },
         ForTyped("planted: restore lifts an operator's pause", "StateMachine/Typed/EffectControl.cs",
             "Paused | backup.Paused", "backup.Paused", "restore"),
         ForProduct("planted: health verdict looks only at the weakest group", "Servers/Health/ClusterHealth.cs",

@@ -409,8 +409,10 @@ internal static class RecoveryActions
         await run.Cluster.UntilAsync(
             () => service.State.Map.Find(group.Id) is null or { IsRecovering: true } or { Replicas.Length: 1 });
 
-        // A server that has deleted the empty replica would have deleted the old one.
-        foreach (var (old, _) in lost.Where(one => group[one.Old.Id] == one.Empty))
+        // A server that has deleted the empty replica would have deleted the old one. One that has caught up meanwhile may be
+        // the chosen survivor, whose disk no operator would replace.
+        string[] chosen = service.State.Map.Find(group.Id) is { Wanted: [var survivor] } ? [survivor] : [];
+        foreach (var (old, _) in lost.Where(one => group[one.Old.Id] == one.Empty && !chosen.Contains(one.Old.Id.Value)))
         {
             run.Cluster.Coverage.Count("old disk returned", $"{group.Name} {old.Id}");
             var process = service.ProcessOf(old.Id);

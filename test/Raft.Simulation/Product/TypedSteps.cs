@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Partitions.Messages;
 using Raft.TestKit.Network;
@@ -26,7 +25,19 @@ internal static class TypedSteps
         service.Release += isRollback ? -1 : 1;
         run.Begin($"{service.Release}");
         run.Cluster.Coverage.Add(isRollback ? "rollback" : "upgrade");
-        await RoutineActions.RestartInTurnAsync(run, server => service.Releases[server] = service.Release);
+        var rollout = RoutineActions.RestartInTurnAsync(run, server => service.Releases[server] = service.Release);
+        var alternates = run.Random.Chance(0.5);
+        while (alternates && !rollout.IsCompleted && !run.Cluster.IsHealed)
+        {
+            if (PickTarget(run) is var (_, _, leader))
+            {
+                await TransferToOtherReleaseAsync(service, leader);
+            }
+
+            await run.Cluster.DelayAsync(TimeSpan.FromMilliseconds(400));
+        }
+
+        await rollout;
     }
 
     /// <summary>Flips a bit in a row for a while, mostly on a leader. It prefers a digit, which leaves the JSON valid.</summary>
@@ -117,11 +128,9 @@ internal static class TypedSteps
         }
 
         var calls = new List<Task> { AppendAsync(), AppendAsync() };
-        var release = service.Releases[leader.Id];
-        if (random.Chance(0.3) && leader.Group.Voters.Find(one => service.Releases[one.Id] != release) is { } successor)
+        if (random.Chance(0.5))
         {
-            service.Cluster.Coverage.Count("backfill interrupted");
-            calls.Add(AskAsync(leader, new TransferLeadership(successor.Id)));
+            calls.Add(TransferToOtherReleaseAsync(service, leader));
         }
 
         await Task.WhenAll(calls);
@@ -158,6 +167,16 @@ internal static class TypedSteps
             service.Poison = new Poison(service, kind);
             await run.Cluster.UntilAsync(() => run.Cluster.Now - service.Poison.StruckAt > PoisonTime);
             service.Poison = null;
+        }
+    }
+
+    private static async Task TransferToOtherReleaseAsync(TypedService service, Replica leader)
+    {
+        var release = service.Releases[leader.Id];
+        if (leader.Group.Voters.Find(one => one.Server.IsUp && service.Releases[one.Id] != release) is { } successor)
+        {
+            service.Cluster.Coverage.Count("transfer to another release");
+            await AskAsync(leader, new TransferLeadership(successor.Id));
         }
     }
 

@@ -119,6 +119,10 @@ internal static class VerdictInputs
         yield return ("unlisted partitions", Shows(unlisted, "partitions are unknown") && unlisted.Needs(leader.ServerId));
         yield return ("the weakest group", new ClusterHealth([health, unlisted]).State == ClusterHealth.Unavailable);
 
+        var single = health with { Members = health.Members.RemoveAll(member => member.Server.Id != leader.ServerId) };
+        var mixed = new ClusterHealth([single, health with { Nonmembers = Reason }]);
+        yield return ("a group that is not the weakest", mixed.State == ClusterHealth.Degraded);
+
         var stuck = new ClusterHealth([health]) { ApplicationProblem = Reason };
         yield return ("the application", stuck.Verdict.Contains(Reason, StringComparison.Ordinal));
     }

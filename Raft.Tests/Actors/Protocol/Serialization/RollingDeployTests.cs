@@ -55,7 +55,15 @@ public sealed class RollingDeployTests
         Assert.IsType<Applied>(deployment.Write(Release.Second, Order.Plain("plain")));
         foreach (var (uses, change) in Changes)
         {
-            var refused = Assert.IsType<CommandNotSupported>(deployment.Write(Release.Second, change(Order.Plain(uses))));
+            var response = deployment.Write(Release.Second, change(Order.Plain(uses)));
+            if (leader == 2)
+            {
+                // This leader cannot even read the command.
+                Assert.IsType<InvalidRequest>(response);
+                continue;
+            }
+
+            var refused = Assert.IsType<CommandNotSupported>(response);
             Assert.Equal(Outcome.NotDone, refused.Outcome);
             Assert.Contains($"'{uses}'", refused.Message, StringComparison.Ordinal);
         }
