@@ -12,10 +12,10 @@ public sealed class VersionTests
     public void Peer_message_of_an_unknown_version_keeps_only_its_header()
     {
         var bytes = Serializer.ToBinary(new Heartbeat(Header, 1));
-        bytes[0] = 9;
+        bytes[0] = 99;
         byte[] later = [.. bytes[..^1], 0xFF, 0xFF];
         var message = Assert.IsType<UnknownVersionMessage>(Serializer.Read(later, "p.hb"));
-        Assert.Equal(new UnknownVersionMessage(Header with { Version = 9 }, "p.hb"), message);
+        Assert.Equal(new UnknownVersionMessage(Header with { Version = 99 }, "p.hb"), message);
     }
 
     [Fact]
