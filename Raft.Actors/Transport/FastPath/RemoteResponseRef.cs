@@ -27,7 +27,8 @@ internal sealed class RemoteResponseRef(byte[] path, FastPathActorRef client, IA
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender)
     {
-        if (message is IRaftReply
+        // The response to a retry must not overtake the large result itself, which may be waiting in Akka.Remote.
+        if (message is IRaftReply and not ResultNotRetained
             && client.TrySend(EnvelopeWriter.EncodeActorField(EnvelopeWriter.Recipient, path), message, sender))
         {
             return;
