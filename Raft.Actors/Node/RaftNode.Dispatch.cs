@@ -145,6 +145,8 @@ internal sealed partial class RaftNode
             case EntryUnreadable unreadable:
                 OnEntryUnreadable(unreadable);
                 return true;
+            case TimeoutNow when _leadershipTransfer.IsShutdownRequested:
+                return true;
             case TimeoutNow timeout:
                 OnTimeoutNow(timeout);
                 return true;

@@ -10,6 +10,11 @@ internal sealed partial class RaftNode
 {
     private bool _isStopWaitingForSnapshot;
     private bool _isStopWaitingForRecord;
+    private TimeSpan? _awaitsCommitUntil;
+
+    // The leader may have acknowledged these entries. If all servers stop at once, no later check would cover them.
+    private bool HasUnrecordedTail => _state.Role == RaftRole.Follower && !_state.Leader.Id.IsNone
+        && _state.CommitIndex < _state.Log.LastIndex && (_machine.ReplaysCommands || _machine.IsDurable);
 
     /// <summary>
     /// Starts a graceful shutdown. A leader transfers leadership first, so that the group does not have to wait for an
@@ -19,6 +24,14 @@ internal sealed partial class RaftNode
     {
         if (!_leadershipTransfer.TryBeginShutdown())
         {
+            return;
+        }
+
+        if (HasUnrecordedTail)
+        {
+            var wait = _state.Settings.CommitTimeout + (_state.Settings.HeartbeatTimeout / 4);
+            _awaitsCommitUntil = _state.Now + wait;
+            Timers.StartPeriodicTimer(NodeTick.StopDeadline, NodeTick.StopDeadline, wait);
             return;
         }
 
@@ -35,7 +48,8 @@ internal sealed partial class RaftNode
 
     private void StopIfTransferEnded()
     {
-        if (_leadershipTransfer.IsShutdownRequested && !_termination.IsStopping && !_leadershipTransfer.IsResultPending)
+        if (_leadershipTransfer.IsShutdownRequested && !_termination.IsStopping && !_leadershipTransfer.IsResultPending
+            && !(_state.Now < _awaitsCommitUntil && HasUnrecordedTail))
         {
             BecomeStopping();
         }
@@ -85,7 +99,7 @@ internal sealed partial class RaftNode
         }
 
         _isStopWaitingForRecord = true;
-        _machine.Tell(new RecordStop(_state.Identity.Journal));
+        _machine.Tell(new RecordStop(_state.Identity.Journal, _machine.HasUncheckedResponses));
     }
 
     private void Stopping(object message)

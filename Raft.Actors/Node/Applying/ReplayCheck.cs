@@ -78,9 +78,10 @@ internal sealed class ReplayCheck(NodeState state)
         }
 
         // The others' later hash overrules this server's own, which a faulty build may have stored before its rollback.
+        // But the leader that is upgraded last may have the only state that matches what it has acknowledged.
         if (own is not null)
         {
-            return missed?.Hash.Hash.Format == own.Hash.Format ? missed.Value.Hash : own;
+            return !own.IsAcknowledged && missed?.Hash.Hash.Format == own.Hash.Format ? missed.Value.Hash : own;
         }
 
         // With the others' build, a difference would come from this server's snapshot, and the next check repairs that.

@@ -24,6 +24,9 @@ internal sealed class StateMachineProxy(
     private bool _hasRequestedEffectCheck;
     private TimeSpan _loadStartedAt;
 
+    // The last command that this server has passed on for a response.
+    private long _lastRespondedCommand;
+
     // The last index of the log with which the node started.
     private long _replayEnd;
 
@@ -93,6 +96,9 @@ internal sealed class StateMachineProxy(
         get => field && state.Settings.AreChecksEnabled && state.Settings.Snapshots.RestoreOnStart;
         set;
     }
+
+    /// <summary>Whether clients have seen results of this state since the last consistency check.</summary>
+    public bool HasUncheckedResponses => _lastRespondedCommand > (integrity.LastCheck?.Index ?? 0);
 
     public ReplayCheck ReplayCheck { get; } = new(state);
 
@@ -333,6 +339,7 @@ internal sealed class StateMachineProxy(
             LastDispatched = Math.Max(LastDispatched, limit);
             if (ReplaysCommands)
             {
+                NoteResponses(replies);
                 ReplayCheck.OnDispatching(limit, hasCaughtUp: Lag.IsMeasured || state.Role == RaftRole.Leader);
             }
 
@@ -529,6 +536,17 @@ internal sealed class StateMachineProxy(
         if (HasState)
         {
             Invariant.Require(Loading is null && integrity.Isolation is null);
+        }
+    }
+
+    private void NoteResponses(ImmutableArray<PendingReply> replies)
+    {
+        foreach (var reply in replies)
+        {
+            if (state.Log.SlotAt(reply.Index).Kind == EntryKind.Command)
+            {
+                _lastRespondedCommand = reply.Index;
+            }
         }
     }
 

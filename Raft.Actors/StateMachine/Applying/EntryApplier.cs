@@ -41,6 +41,7 @@ internal sealed class EntryApplier(
                 break;
             }
 
+            replayHashes.RecordBeforeFailure(committed);
             var lastIndex = CollectBatch(committed, nextReply);
             replica.Busy.BatchEnd = lastIndex;
             if (condition.Fault is not null || condition.Isolation is not null || !TryApply(out var elapsed))

@@ -52,7 +52,11 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
             {
                 IsDisputed = reader.Bool(),
                 LastStop = IntegrityFormat.ReadHash(ref reader) is { } hash
-                    ? new RecordedHash(reader.Index(), reader.Index(), hash) { Journal = reader.Journal() }
+                    ? new RecordedHash(reader.Index(), reader.Index(), hash)
+                    {
+                        Journal = reader.Journal(),
+                        IsAcknowledged = reader.Bool(),
+                    }
                     : null,
             };
         }
@@ -86,6 +90,7 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
             writer.Index(stop.Index);
             writer.Index(stop.Term);
             writer.Journal(stop.Journal);
+            writer.Bool(stop.IsAcknowledged);
         }
 
         writer.Checksum();

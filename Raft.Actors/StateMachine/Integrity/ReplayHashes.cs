@@ -32,6 +32,20 @@ internal sealed class ReplayHashes(
         return false;
     }
 
+    /// <summary>
+    /// Stores the hash before a command that has thrown runs again. It leaves no state to hash at the stop, and the build that
+    /// fixes it replays all earlier commands.
+    /// </summary>
+    public void RecordBeforeFailure(ApplyCommitted committed)
+    {
+        var isDue = state.LastApplied + 1 == replica.Failed?.First && !(committed.Expected?.Index >= state.LastApplied);
+        if (isDue && state is { Disk: null, Router: null } && replica.Settings.AreChecksEnabled && HashNow() is { } hash)
+        {
+            var recorded = new RecordedHash(state.LastApplied, state.LastAppliedTerm, hash) { Journal = committed.Journal };
+            marks.Save(marks.Current with { LastStop = recorded });
+        }
+    }
+
     public void OnRecordStop(RecordStop request)
     {
         if (state.Disk is not null || condition.Fault is not null || condition.IsUnavailable)
@@ -44,7 +58,11 @@ internal sealed class ReplayHashes(
         {
             var hasher = new StateHasher(state.Sessions.CanonicalBytes(), snapshot);
             var reader = readers.Start(hasher.Steps(), snapshot, bytesPerSecond: 0);
-            var position = new RecordedHash(state.LastApplied, state.LastAppliedTerm, default) { Journal = request.Journal };
+            var position = new RecordedHash(state.LastApplied, state.LastAppliedTerm, default)
+            {
+                Journal = request.Journal,
+                IsAcknowledged = request.IsAcknowledged,
+            };
             _stop = (reader, position, hasher);
         }
         else

@@ -5,10 +5,13 @@ internal sealed record RecordedHash(long Index, long Term, StateHash Hash)
 {
     /// <summary>The journal of the server that stored the hash; none for a hash from the log.</summary>
     public JournalIdentity Journal { get; init; }
+
+    /// <summary>Whether clients have seen this state's results, so that no other replica's hash overrules it.</summary>
+    public bool IsAcknowledged { get; init; }
 }
 
 /// <summary>From the node, at a graceful stop: store the hash of a state in memory, or commit a state on disk.</summary>
-internal sealed record RecordStop(JournalIdentity Journal);
+internal sealed record RecordStop(JournalIdentity Journal, bool IsAcknowledged);
 
 /// <summary>The response to <see cref="RecordStop"/>.</summary>
 /// <param name="NeedsSnapshot">Whether no hash was stored, so that only a snapshot protects the state from a new build.</param>

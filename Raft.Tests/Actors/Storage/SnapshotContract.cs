@@ -86,7 +86,9 @@ internal static class SnapshotContract
             }
 
             await Apply(raft, "after");
-            await raft.Ask<object>(new Shutdown(), Timeout);
+
+            // A shutdown would take another snapshot, and leave no entry to replay.
+            await raft.GracefulStop(Timeout);
         }
 
         var applied = new ConcurrentQueue<string>();

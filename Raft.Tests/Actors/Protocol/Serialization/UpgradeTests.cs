@@ -90,9 +90,9 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         }
 
         var last = await Leader();
-        var unread = Assert.IsType<CommandNotSupported>(
+        var unread = Assert.IsType<InvalidRequest>(
             await SendTypedCommand(last, newer.Encode(new Envelope(new Transfer(5)))));
-        Assert.Contains("the leader, does not support", unread.Message, StringComparison.Ordinal);
+        Assert.Contains("failed to deserialize", unread.Message, StringComparison.Ordinal);
         Assert.All(
             Servers,
             static server => Assert.DoesNotContain(

@@ -12,6 +12,9 @@ internal sealed class BalanceMachineBuild
 
     public long Fee { get; set; }
 
+    /// <summary>The balance at which the next command throws; null if none does.</summary>
+    public long? ThrowsAt { get; set; }
+
     /// <summary>The format of the canonical snapshot; null for a snapshot that is not canonical.</summary>
     public string? Format { get; set; } = "till/1";
 
@@ -41,7 +44,8 @@ internal class BalanceMachine(BalanceMachineBuild build) : IStateMachine
 {
     protected long Balance { get; set; }
 
-    public object? Apply(in Command command) => Balance += 100 - build.Fee;
+    public object? Apply(in Command command) =>
+        Balance += Balance == build.ThrowsAt ? throw new InvalidOperationException("a poison command") : 100 - build.Fee;
 
     public virtual object? Query(object query) => Balance;
 

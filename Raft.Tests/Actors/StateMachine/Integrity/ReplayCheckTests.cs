@@ -107,6 +107,58 @@ public sealed class ReplayCheckTests(ITestOutputHelper output) : IntegrityTest(o
         await AwaitConsistent(200);
     }
 
+    [Fact]
+    public async Task Later_check_of_the_others_does_not_overrule_what_a_leader_acknowledged()
+    {
+        var (leader, follower, other) = await StartThree();
+        await Pay(awaitsCheck: true);
+        await Ask<SnapshotTaken>(leader, new TakeSnapshot());
+        BuildOf(follower.Id).Fee = 3;
+        BuildOf(other.Id).Fee = 3;
+        var index = (await Apply(leader, "pay")).Index;
+        await Deploy(fee: 3, isGraceful: true, leader.Id);
+        await AwaitMismatch(this[NumberOf(leader.Id)]);
+        await Apply(await LeaderAmong(follower, other), "pay");
+        await AwaitStatus(follower, status => status.Integrity.LastCheck?.Index > index);
+        await ElapseTime(TimeSpan.FromSeconds(5));
+
+        await Deploy(fee: 3, isGraceful: true, leader.Id);
+
+        await AwaitMismatch(this[NumberOf(leader.Id)]);
+    }
+
+    [Fact]
+    public async Task Stop_of_all_servers_right_after_a_write_covers_that_write_on_each()
+    {
+        var (leader, _, _) = await StartThree();
+        await Apply(leader, "pay");
+        Servers.ToList().ForEach(static server => server.Supervisor.Tell(new Shutdown(), ActorRefs.NoSender));
+        await ElapseTime(TimeSpan.FromSeconds(5));
+
+        await Deploy(fee: 3, isGraceful: false, All);
+
+        foreach (var server in Servers)
+        {
+            await AwaitMismatch(server);
+        }
+    }
+
+    [Fact]
+    public async Task Fix_of_a_poison_command_cannot_change_earlier_commands()
+    {
+        Integrity = Integrity with { CheckInterval = TimeSpan.FromHours(1) };
+        BuildOf(Id(1)).ThrowsAt = 100;
+        StartGroup(1);
+        await Pay(awaitsCheck: false);
+        Send(this[1], "poison");
+        await AwaitStatus(this[1], static status => status.Failure is not null);
+
+        BuildOf(Id(1)).ThrowsAt = null;
+        await Deploy(fee: 3, isGraceful: true, All);
+
+        await AwaitMismatch(this[1]);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
