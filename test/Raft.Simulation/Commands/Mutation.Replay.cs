@@ -47,7 +47,6 @@ internal sealed partial record Mutation
         ForProduct("abandoned: a promotion blocks the server's removal", "Node/Leader/ConfigurationChanges.cs",
             "CancelIfSupersededBy(request);", "")
             with { Needs = "list,abandon" },
-        ForProduct("abandoned: a transfer never ends", "Node/RaftNode.Dispatch.cs", "_leadershipTransfer.OnTick();", "")
-            with { Needs = "abandon" },
+        new("abandoned: a transfer never ends", "Node/RaftNode.Dispatch.cs", "_leadershipTransfer.OnTick();", ""),
     ];
 }

@@ -428,8 +428,8 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("order: a command does not wait for its predecessor", "Client/ClientSessionState.cs",
             "{ PreviousSequence = call.Position!", "{ PreviousSequence = Id > 0 ? null : call.Position!")
             with { Needs = "ledger" },
-        ForProduct("order: an abandoned command is applied late", "StateMachine/Sessions/SessionTable.cs",
-            "request.Sequence < highest", "request.Sequence < 0") with { Needs = "ledger" },
+        new("order: an abandoned command is applied late", "StateMachine/Sessions/SessionTable.cs",
+            "request.Sequence < highest", "request.Sequence < 0"),
         ForPartitions("order: a moving slot's commands are retried independently", "Client/RoutedCall.cs",
             "IsIdempotent: false }", "IsIdempotent: false } && Slot < 0") with { Needs = "sharded" },
         ForProduct("liveness: an idle client does not refresh", "Client/RaftClientActor.cs",

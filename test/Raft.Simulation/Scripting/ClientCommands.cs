@@ -130,16 +130,16 @@ internal static class ClientCommands
     }
 
     /// <summary>
-    /// Parses a session name, the command's sequence number, and the client's lowest pending sequence number.
+    /// Parses a session name, the command's sequence number, the client's lowest pending one, and the predecessor's.
     /// </summary>
     private static CommandSession TakeSession(ScenarioWorld world, ScenarioTokens tokens)
     {
         var session = Named(world, tokens);
         var number = tokens.TakeNumber("the command's sequence number");
+        var lowest = tokens.TakeIf("from") ? tokens.TakeNumber("the lowest pending sequence number") : number;
+        long? previous = tokens.TakeIf("after") ? tokens.TakeNumber("the previous sequence number") : null;
         return session.Response is SessionRegistered registered
-            ? new CommandSession(
-                registered.SessionId, number,
-                tokens.TakeIf("from") ? tokens.TakeNumber("the lowest pending sequence number") : number)
+            ? new CommandSession(registered.SessionId, number, lowest) { PreviousSequence = previous }
             : throw tokens.Line.Error($"there is no such session: {ScenarioFact.Text(session)}");
     }
 
