@@ -27,8 +27,7 @@ internal sealed class RemoteResponseRef(byte[] path, FastPathActorRef client, IA
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender)
     {
-        // The response to a retry must not overtake the large result itself, which may be waiting in Akka.Remote.
-        if (message is IRaftReply and not ResultNotRetained
+        if (message is IRaftReply
             && client.TrySend(EnvelopeWriter.EncodeActorField(EnvelopeWriter.Recipient, path), message, sender))
         {
             return;
