@@ -9,6 +9,7 @@ using Raft.Benchmarks.Flood;
 using Raft.Benchmarks.Lifecycle;
 using Raft.Benchmarks.Load;
 using Raft.Benchmarks.Micro;
+using Raft.Benchmarks.Orders;
 using Raft.Benchmarks.Partitioned;
 using Raft.Benchmarks.Peers;
 using Raft.Benchmarks.Processes;
@@ -39,6 +40,10 @@ try
         ["entities", .. var options] => await EntitiesCommand.RunAsync(options),
         ["millions", .. var options] => await MillionsCommand.RunAsync(options),
         ["partition-failover", .. var options] => await PartitionFailoverCommand.RunAsync(options),
+        ["orders", .. var options] => await OrdersCommand.RunAsync(options),
+        ["orders-quota", .. var options] => await QuotaCommand.RunAsync(options),
+        ["shop-node", .. var settings] => await RaftShopNode.RunAsync(settings),
+        ["postgres-shop-node", var connectionString] => await PostgresShopNode.RunAsync(connectionString),
         ["application-node", var way, var file] => await ApplicationNode.RunAsync(way, file),
         ["move-node", .. var settings] => await MoveNode.RunAsync(settings),
         ["partition-node", .. var settings] => await PartitionNode.RunAsync(settings),
@@ -95,6 +100,10 @@ static int Usage()
                     [--beside leader|follower] [--hocon TEXT] [--against EXECUTABLE of another build]
           millions  ten million events of a million entities: disk, memory, restart after a kill, catch-up of an empty server;
                     needs 14 GB of disk [--entities N] [--events EACH] [--hocon TEXT]
+          orders    payments on tables versus PostgreSQL with two standbys; memory, snapshot, check and restart; an SVG file
+                    [--orders N,N] [--sides raft,indexed,postgres,raft@EXECUTABLE] [--phases payments,snapshot,restart]
+                    [--clients N] [--warm-up S] [--turns N] [--seconds S] [--repeat N of the last two phases] [--output PATH]
+          orders-quota  fills the tables' quota, and then deletes, takes a snapshot and a backup, and catches up [--memory 1GiB]
           partition-failover  failover and rebalancing of 16 partitions after a kill [--rounds N] [--hocon TEXT]
 
         The sides of compare, each as KIND, or as KIND@EXECUTABLE for another build of these benchmarks:

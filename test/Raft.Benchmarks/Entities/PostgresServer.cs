@@ -16,8 +16,12 @@ internal sealed class PostgresServer : IDisposable
         set -eu
         cd "$2"
         trap '"$1/pg_ctl" -D data -m immediate stop > /dev/null; rm -rf data log' EXIT
-        "$1/initdb" -D data -U postgres -A trust -E UTF8 > log
-        "$1/pg_ctl" -D data -l log -w -o "-k '' -p $3 -h 127.0.0.1 -N 200" start > /dev/null
+        if [ -z "$5" ]; then
+            "$1/initdb" -D data -U postgres -A trust -E UTF8 > log
+        else
+            "$1/pg_basebackup" -D data -U postgres -h 127.0.0.1 -p "$5" --write-recovery-conf --checkpoint fast > log
+        fi
+        "$1/pg_ctl" -D data -l log -w -o "-k '' -p $3 -h 127.0.0.1 -N 200 $4" start > /dev/null
         head -1 data/postmaster.pid
         cat > /dev/null
         """;
@@ -25,14 +29,19 @@ internal sealed class PostgresServer : IDisposable
     private readonly string _directory;
     private readonly Process _shell;
     private readonly string _serverId;
+    private readonly int _port = ProcessGroup.FreePorts(1)[0];
 
-    public PostgresServer(string directory)
+    /// <summary>Creates a database, and starts its server.</summary>
+    /// <param name="directory">The directory for its files, which is deleted on disposal.</param>
+    /// <param name="settings">Additional options for <c>postgres</c>.</param>
+    /// <param name="primary">The server to follow as a standby, or null.</param>
+    public PostgresServer(string directory, string settings = "", PostgresServer? primary = null)
     {
         var version = (Directory.Exists(Versions) ? Directory.GetDirectories(Versions).Max() : null)
             ?? throw new UsageException($"PostgreSQL was not found in {Versions}: apt-get install postgresql");
-        var port = ProcessGroup.FreePorts(1)[0];
         _directory = Directory.CreateDirectory(directory).FullName;
-        string[] command = ["bash", "-c", Script, "bash", Path.Combine(version, "bin"), _directory, $"{port}"];
+        string[] command =
+            ["bash", "-c", Script, "bash", Path.Combine(version, "bin"), _directory, $"{_port}", settings, $"{primary?._port}"];
         if (Environment.IsPrivilegedProcess)
         {
             // PostgreSQL refuses to run as root.
@@ -44,7 +53,7 @@ internal sealed class PostgresServer : IDisposable
         _shell = Process.Start(
             new ProcessStartInfo(command[0], command[1..]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
         _serverId = _shell.StandardOutput.ReadLine() ?? throw new IOException($"PostgreSQL did not start in {_directory}");
-        ConnectionString = $"Host=127.0.0.1;Port={port};Username=postgres;Database=postgres";
+        ConnectionString = $"Host=127.0.0.1;Port={_port};Username=postgres;Database=postgres";
     }
 
     public string ConnectionString { get; }

@@ -41,7 +41,8 @@ internal abstract class ProcessGroup : IDisposable
     public IEnumerable<NodeProcess> Running => _nodes.OfType<NodeProcess>();
 
     /// <summary>The total CPU time that the running processes have used so far.</summary>
-    public TimeSpan ProcessorTime => Running.Aggregate(TimeSpan.Zero, static (sum, node) => sum + node.ProcessorTime);
+    public virtual TimeSpan ProcessorTime =>
+        Running.Aggregate(TimeSpan.Zero, static (sum, node) => sum + node.ProcessorTime);
 
     protected string Root { get; }
 
@@ -152,12 +153,18 @@ internal abstract class ProcessGroup : IDisposable
                 node.Dispose();
             }
 
+            OnKilled();
             Directory.Delete(Root, recursive: true);
         }
     }
 
     /// <summary>Returns the executable and the arguments of a server's process.</summary>
     protected abstract string[] CommandOf(int index);
+
+    /// <summary>Stops anything else that uses the group's files, before disposal deletes them.</summary>
+    protected virtual void OnKilled()
+    {
+    }
 
     public static int[] FreePorts(int count)
     {
