@@ -35,4 +35,11 @@ internal interface ISnapshotRecord;
 /// <param name="Number">The number of the snapshot.</param>
 /// <param name="Chunk">The chunk's position, starting at 1.</param>
 /// <param name="Bytes">The chunk's content.</param>
-internal sealed record SnapshotChunk(long Number, int Chunk, ReadOnlyMemory<byte> Bytes) : ISnapshotRecord;
+internal sealed record SnapshotChunk(long Number, int Chunk, ReadOnlyMemory<byte> Bytes) : ISnapshotRecord
+{
+    /// <summary>
+    /// The pooled memory behind <see cref="Bytes"/>, or null. Only a user that knows itself to be the last one disposes it.
+    /// Otherwise each snapshot would leave twice the state's size as garbage on the large object heap.
+    /// </summary>
+    public IDisposable? Buffer { get; init; }
+}

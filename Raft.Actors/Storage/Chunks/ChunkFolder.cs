@@ -9,7 +9,11 @@ namespace Raft.Actors.Storage.Chunks;
 /// <param name="Serializer">The Akka serializer id.</param>
 /// <param name="Manifest">The serializer's manifest.</param>
 /// <param name="Bytes">The serialized object.</param>
-internal readonly record struct StoredObject(int Serializer, string Manifest, ReadOnlyMemory<byte> Bytes);
+internal readonly record struct StoredObject(int Serializer, string Manifest, ReadOnlyMemory<byte> Bytes)
+{
+    /// <inheritdoc cref="SnapshotChunk.Buffer"/>
+    public IDisposable? Buffer { get; init; }
+}
 
 /// <summary>
 /// A directory with one file per snapshot chunk, named by its sequence number. Each file is written atomically and starts
@@ -69,15 +73,16 @@ internal sealed class ChunkFolder(IFileSystem fileSystem, string path)
     /// <exception cref="IOException">The file cannot be read.</exception>
     public StoredObject Read(long sequenceNr)
     {
-        var content = fileSystem.ReadAllBytes(FileOf(sequenceNr));
+        var (buffer, length) = fileSystem.ReadPooled(FileOf(sequenceNr));
+        var content = buffer.Memory[..length];
         if (content.Length <= sizeof(uint)
-            || BinaryPrimitives.ReadUInt32LittleEndian(content) != Crc32C.Of(content.AsSpan(sizeof(uint))))
+            || BinaryPrimitives.ReadUInt32LittleEndian(content.Span) != Crc32C.Of(content.Span[sizeof(uint)..]))
         {
             throw new MalformedMessageException($"{FileOf(sequenceNr)} is damaged");
         }
 
-        var reader = new WireReader(content.AsMemory(sizeof(uint)));
-        return new StoredObject(reader.SignedInt(), reader.Text(), reader.Bytes());
+        var reader = new WireReader(content[sizeof(uint)..]);
+        return new StoredObject(reader.SignedInt(), reader.Text(), reader.Bytes()) { Buffer = buffer };
     }
 
     /// <summary>

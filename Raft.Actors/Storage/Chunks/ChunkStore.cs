@@ -88,9 +88,10 @@ internal sealed class ChunkStore : UntypedActor
         }
 
         var stored = _folder.Read(sequenceNr);
+        var snapshot = RaftMessageSerializer.ReadStored(Context.System, stored.Bytes, stored.Serializer, stored.Manifest);
         return new SelectedSnapshot(
             new SnapshotMetadata(load.PersistenceId, sequenceNr, DateTime.UnixEpoch),
-            RaftMessageSerializer.ReadStored(Context.System, stored.Bytes, stored.Serializer, stored.Manifest));
+            snapshot is SnapshotChunk chunk ? chunk with { Buffer = stored.Buffer } : snapshot);
     }
 
     private void Save(long sequenceNr, object snapshot)
@@ -101,6 +102,7 @@ internal sealed class ChunkStore : UntypedActor
         var bytes = pooled?.Memory ?? serializer.ToBinary(snapshot);
         _folder.Save(sequenceNr, new StoredObject(serializer.Identifier, manifest, bytes));
         pooled?.Return();
+        (snapshot as SnapshotChunk)?.Buffer?.Dispose();
     }
 
     private void CheckOwner(string persistenceId)

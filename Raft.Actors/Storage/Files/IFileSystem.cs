@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace Raft.Actors.Storage.Files;
 
 /// <summary>
@@ -72,6 +74,16 @@ internal static class FileSystemExtensions
 {
     public static byte[] ReadAllBytes(this IFileSystem fileSystem, string path)
     {
+        var (buffer, length) = fileSystem.ReadPooled(path);
+        using (buffer)
+        {
+            return buffer.Memory[..length].ToArray();
+        }
+    }
+
+    /// <summary>Reads a whole file into the start of a pooled buffer, which the caller may dispose.</summary>
+    public static (IMemoryOwner<byte> Buffer, int Length) ReadPooled(this IFileSystem fileSystem, string path)
+    {
         using var file = fileSystem.Open(path, FileAccess.Read, FileShare.Read);
         var length = file.Length;
         if (length > Array.MaxLength)
@@ -79,7 +91,9 @@ internal static class FileSystemExtensions
             throw new IOException($"{path} has {length} bytes, which is too large");
         }
 
-        var bytes = GC.AllocateUninitializedArray<byte>((int)length);
-        return file.Read(bytes, 0) == length ? bytes : throw new EndOfStreamException($"{path} ends before byte {length}");
+        var buffer = MemoryPool<byte>.Shared.Rent((int)length);
+        return file.Read(buffer.Memory.Span[..(int)length], 0) == length
+            ? (buffer, (int)length)
+            : throw new EndOfStreamException($"{path} ends before byte {length}");
     }
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.Storage.Snapshots;
@@ -5,7 +6,7 @@ namespace Raft.Actors.Storage.Snapshots;
 /// <summary>Splits a snapshot's content into fixed-size chunks, and tracks its length and checksum.</summary>
 internal sealed class ChunkPacker(long number, int chunkBytes)
 {
-    private byte[] _buffer = [];
+    private IMemoryOwner<byte>? _buffer;
     private int _length;
     private uint _checksum;
 
@@ -27,17 +28,18 @@ internal sealed class ChunkPacker(long number, int chunkBytes)
     public int Add(ReadOnlySpan<byte> bytes)
     {
         var count = Math.Min(bytes.Length, chunkBytes - _length);
-        if (_buffer.Length < _length + count)
+        if (_buffer is null || _buffer.Memory.Length < _length + count)
         {
             // Grow the first chunk on demand: many states are small, and a full-size buffer would be allocated on the large
             // object heap.
             var size = Chunks > 0 ? chunkBytes : (int)Math.Min(chunkBytes, 2L * (_length + count));
-            var larger = GC.AllocateUninitializedArray<byte>(size);
-            _buffer.AsSpan(0, _length).CopyTo(larger);
+            var larger = MemoryPool<byte>.Shared.Rent(size);
+            _buffer?.Memory[.._length].CopyTo(larger.Memory);
+            _buffer?.Dispose();
             _buffer = larger;
         }
 
-        bytes[..count].CopyTo(_buffer.AsSpan(_length));
+        bytes[..count].CopyTo(_buffer.Memory.Span[_length..]);
         _checksum = Crc32C.Continue(_checksum, bytes[..count]);
         _length += count;
         Bytes += count;
@@ -49,8 +51,8 @@ internal sealed class ChunkPacker(long number, int chunkBytes)
     /// </summary>
     public SnapshotChunk TakeChunk()
     {
-        var chunk = new SnapshotChunk(number, ++Chunks, _buffer.AsMemory(0, _length));
-        _buffer = [];
+        var chunk = new SnapshotChunk(number, ++Chunks, _buffer!.Memory[.._length]) { Buffer = _buffer };
+        _buffer = null;
         _length = 0;
         return chunk;
     }

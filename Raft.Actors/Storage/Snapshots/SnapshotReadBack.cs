@@ -50,6 +50,7 @@ internal sealed class SnapshotReadBack : UntypedActor
         try
         {
             _reader.Accept(loaded);
+            ((SnapshotChunk)loaded.Snapshot.Snapshot).Buffer?.Dispose();
         }
         catch (MalformedMessageException exception)
         {
