@@ -47,7 +47,7 @@ public sealed record IntegritySettings
     internal TimeSpan CheckDelay { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The rate at which a consistency check hashes the state, in bytes per second.</summary>
-    internal long HashBytesPerSecond { get; init; } = 64L * 1024 * 1024;
+    internal long HashBytesPerSecond { get; init; } = 256L * 1024 * 1024;
 
     /// <summary>
     /// The interval between scrub passes, which verify all stored data (<c>scrub-interval</c>). Must be at most 7 days; zero

@@ -49,7 +49,7 @@ internal sealed class HandlerWatch
 /// A thread that runs handlers while the state machine's actor waits. .NET cannot stop a thread safely, so a handler that hangs
 /// keeps this one, and the actor continues with another. A new leader would not help, because the retry would hang that too.
 /// </summary>
-[SuppressMessage("Design", "CA1001", Justification = "The semaphores have no wait handles, and live as long as the thread.")]
+[SuppressMessage("Design", "CA1001", Justification = "The events live as long as the thread.")]
 internal sealed class HandlerThread
 {
     // The time is counted in short waits, so that a pause of the whole process counts as only a quarter of the limit.
@@ -59,8 +59,9 @@ internal sealed class HandlerThread
     // There are never more than the state machines' dispatchers have threads.
     private static readonly ConcurrentStack<HandlerThread> Idle = new();
 
-    private readonly SemaphoreSlim _started = new(0);
-    private readonly SemaphoreSlim _finished = new(0);
+    // SemaphoreSlim would spin first, on a core that the handlers or the journal need.
+    private readonly AutoResetEvent _started = new(false);
+    private readonly AutoResetEvent _finished = new(false);
     private Action? _work;
     private ExceptionDispatchInfo? _failure;
 
@@ -78,11 +79,11 @@ internal sealed class HandlerThread
     {
         var thread = Idle.TryPop(out var idle) ? idle : new HandlerThread();
         thread._work = work;
-        thread._started.Release();
+        thread._started.Set();
         if (!thread.TryWait(watch, limit))
         {
             // Without work, the thread ends if its handler ever returns.
-            thread._started.Release();
+            thread._started.Set();
             return false;
         }
 
@@ -98,7 +99,7 @@ internal sealed class HandlerThread
         var elapsedTicks = 0L;
         var since = Stopwatch.GetTimestamp();
         long? previous = null;
-        while (!_finished.Wait(milliseconds))
+        while (!_finished.WaitOne(milliseconds))
         {
             var running = watch.Running;
             var waited = Math.Min(Stopwatch.GetElapsedTime(since).Ticks, limit.Ticks / PausesPerLimit);
@@ -116,11 +117,11 @@ internal sealed class HandlerThread
 
     private void Loop()
     {
-        _started.Wait();
+        _started.WaitOne();
         while (TryWork())
         {
-            _finished.Release();
-            _started.Wait();
+            _finished.Set();
+            _started.WaitOne();
         }
     }
 
