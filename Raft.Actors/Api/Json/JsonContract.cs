@@ -26,8 +26,9 @@ internal sealed class JsonContract
     private const int MaxNameLength = 256;
 
     private static readonly ConcurrentDictionary<Type, Type[]> Implementations = [];
-    private static readonly ConcurrentDictionary<(JsonContract Contract, Type Type), JsonShape> Shapes = [];
+    private static readonly ConcurrentBag<JsonContract> Contracts = [];
 
+    private readonly ConcurrentDictionary<Type, JsonShape> _shapes = [];
     private readonly JsonSerializerOptions _plain;
 
     // Slower, and less precise in its errors, so it is used only for a value that has shared objects or static instances.
@@ -42,6 +43,7 @@ internal sealed class JsonContract
         _root = root;
         _plain = CreateOptions(allowsSharing: false);
         _sharing = new(() => CreateOptions(allowsSharing: true));
+        Contracts.Add(this);
     }
 
     /// <summary>
@@ -64,7 +66,10 @@ internal sealed class JsonContract
     public static void ClearCache()
     {
         Implementations.Clear();
-        Shapes.Clear();
+        foreach (var contract in Contracts)
+        {
+            contract._shapes.Clear();
+        }
     }
 
     /// <summary>Creates a contract like <see cref="States"/> that omits the tables of one type.</summary>
@@ -133,7 +138,7 @@ internal sealed class JsonContract
 
     /// <summary>Returns the structure of a type's JSON.</summary>
     public JsonShape ShapeOf(Type type) =>
-        Shapes.GetOrAdd((this, type), static key => JsonShape.Build(key.Contract.GetTypeInfo(key.Type), []));
+        _shapes.GetOrAdd(type, static (type, contract) => JsonShape.Build(contract.GetTypeInfo(type), []), this);
 
     /// <summary>Returns whether a copy behaves as a value does.</summary>
     public bool IsKeptIn(object value, object copy, Type type) =>

@@ -107,6 +107,29 @@ internal sealed class RowCodec
             + "the release that wrote the row");
     }
 
+    /// <summary>Returns what <see cref="TryUpdate"/> needs to know about a value before a handler changes it.</summary>
+    public object? Remember(object value) => IsImmutable ? value : ValueModel.Of(value.GetType()).CopyShallow(value);
+
+    /// <summary>
+    /// Does the work of <see cref="Rewrite"/> for the most common change, without decoding the stored row again: one of the
+    /// object's own numbers or strings differs, and the new row has all the properties of the old one.
+    /// </summary>
+    /// <param name="value">The new value.</param>
+    /// <param name="original">The result of <see cref="Remember"/> for the value that was read from the stored row.</param>
+    /// <param name="stored">The stored row.</param>
+    /// <returns>The new row, or null if the change is of another kind.</returns>
+    /// <exception cref="RoundTripException">The value cannot be stored.</exception>
+    public byte[]? TryUpdate(object value, object original, ReadOnlySpan<byte> stored)
+    {
+        if (value.GetType() != original.GetType() || !ValueModel.Of(value.GetType()).HasChangedPrimitive(value, original))
+        {
+            return null;
+        }
+
+        var json = _contract.Write(value, _type);
+        return !stored.SequenceEqual(json) && JsonStructure.DifferOnlyInScalars(stored, json) ? Verify(value, json) : null;
+    }
+
     /// <summary>Returns a property that holds data although this release lacks it, as <c>Type.Name</c>, or null.</summary>
     public string? FindUnknown(ReadOnlySpan<byte> stored) => JsonUsage.FindLost(stored, Shape)?.ToString();
 

@@ -41,6 +41,7 @@ internal sealed class ValueModel
     ];
 
     private readonly Lazy<bool> _isImmutable;
+    private readonly bool _hasFinalizer;
 
     private ValueModel(Type type)
     {
@@ -62,6 +63,7 @@ internal sealed class ValueModel
         IsMutable = hasMutableField && !type.IsValueType && !JsonContract.IsFSharpType(type);
         HasIdentity = IsMutable || !(type.IsValueType || IsFramework || overridesEquals || Collection is not null);
         HasConverter = PayloadConverters.Exists(type);
+        _hasFinalizer = LevelsOf(type).Any(static one => one != typeof(object) && one.GetMember("Finalize", Declared) is not []);
         _isImmutable = new(() => HoldsOnlyImmutable(type, []), LazyThreadSafetyMode.PublicationOnly);
     }
 
@@ -80,7 +82,7 @@ internal sealed class ValueModel
     public FieldModel[] ComplexFields => field ??= Array.FindAll(Fields, static one => !IsPrimitive(one.Info.FieldType));
 
     /// <summary>Compares the numbers, strings, times and enums in two instances' fields at once, and without boxing.</summary>
-    public Func<object, object, bool> HaveEqualPrimitives => field ??= CompilePrimitiveComparison();
+    public Func<object, object, bool> HaveEqualPrimitives => field ??= CompilePrimitiveComparison(Fields);
 
     /// <summary>Whether one of the instance's own fields can change.</summary>
     public bool IsMutable { get; }
@@ -99,6 +101,10 @@ internal sealed class ValueModel
     public bool IsImmutable => _isImmutable.Value;
 
     public StaticInstances StaticInstances => field ??= new(this);
+
+    // A hidden field may be a cache, which changes when its object is only read.
+    private Func<object, object, bool> HaveEqualVisiblePrimitives =>
+        field ??= CompilePrimitiveComparison(Fields.Where(static one => !one.IsHidden));
 
     public static void ClearCache() => Models.Clear();
 
@@ -150,6 +156,12 @@ internal sealed class ValueModel
         }
     }
 
+    /// <summary>Returns whether two instances differ in a number, string, time or enum of their own that is no cache.</summary>
+    public bool HasChangedPrimitive(object instance, object original) => !HaveEqualVisiblePrimitives(instance, original);
+
+    /// <summary>Copies an instance's fields; null if it has a finalizer, which would then run twice.</summary>
+    public object? CopyShallow(object instance) => _hasFinalizer ? null : CloneMembers(instance);
+
     /// <summary>Uses an instance as a reader would, so that it computes the fields that it fills on first use.</summary>
     public void FillCaches(object instance)
     {
@@ -169,6 +181,9 @@ internal sealed class ValueModel
             }
         }
     }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = nameof(MemberwiseClone))]
+    private static extern object CloneMembers(object instance);
 
     private static bool IsIgnoredElsewhere(MemberInfo? member) => member?.GetCustomAttributes().Any(static attribute =>
         attribute is JsonIgnoreAttribute { Condition: JsonIgnoreCondition.Always }
@@ -217,9 +232,14 @@ internal sealed class ValueModel
         ? field.Name[1..field.Name.LastIndexOf('>')]
         : field.Name.TrimStart('_').TrimEnd('@');
 
-    /// <summary>The operators of times ignore the kind and the offset.</summary>
-    private static BinaryExpression AreEqual(Expression left, Expression right)
+    /// <summary>The operators of times ignore the kind and the offset, and for those of floats NaN differs from itself.</summary>
+    private static Expression AreEqual(Expression left, Expression right)
     {
+        if (left.Type == typeof(double) || left.Type == typeof(float))
+        {
+            return Expression.Call(left, left.Type.GetMethod(nameof(Equals), [left.Type])!, right);
+        }
+
         var equal = Expression.Equal(left, right);
         if (left.Type != typeof(DateTime) && left.Type != typeof(DateTimeOffset))
         {
@@ -230,12 +250,11 @@ internal sealed class ValueModel
         return Expression.AndAlso(equal, Expression.Equal(Expression.Property(left, zone), Expression.Property(right, zone)));
     }
 
-    /// <summary>NaN differs from itself here, which only makes the caller compare field by field.</summary>
-    private Func<object, object, bool> CompilePrimitiveComparison()
+    private Func<object, object, bool> CompilePrimitiveComparison(IEnumerable<FieldModel> fields)
     {
         var left = Expression.Parameter(typeof(object));
         var right = Expression.Parameter(typeof(object));
-        var body = Fields.Where(static one => !one.IsIgnored && IsPrimitive(one.Info.FieldType))
+        var body = fields.Where(static one => !one.IsIgnored && IsPrimitive(one.Info.FieldType))
             .Select(one => AreEqual(Read(left, one.Info), Read(right, one.Info)))
             .Aggregate<Expression, Expression>(Expression.Constant(true), Expression.AndAlso);
         return Expression.Lambda<Func<object, object, bool>>(body, left, right).Compile();

@@ -71,6 +71,7 @@ internal sealed class OpenTable
         if (!_transaction.IsReadOnly)
         {
             tracked = new TrackedRow(row.Key, value) { Stored = RowValue.Decode(row.Value), WasLoaded = true };
+            tracked.AsLoaded = Definition.Rows.Codec.Remember(value);
             _transaction.OnLoaded(value, Definition.Rows, tracked.Stored.Value);
             _tracked.Add(row.Key, tracked);
             if (!Definition.Rows.Codec.IsImmutable)
@@ -224,7 +225,10 @@ internal sealed class OpenTable
             var version = _transaction.Level.Version;
             var isOwnRow = row.Origin?.Json.Equals(row.Stored?.Json) == true;
             var moved = isOwnRow ? null : row.Origin;
-            if ((Definition.Rows.Write(row.Value, moved ?? row.Stored, version) ?? moved) is { } changed)
+            var updated = moved is null && row is { AsLoaded: { } original, Stored: { } stored }
+                ? Definition.Rows.TryUpdate(row.Value, original, stored)
+                : null;
+            if ((updated ?? Definition.Rows.Write(row.Value, moved ?? row.Stored, version) ?? moved) is { } changed)
             {
                 var next = changed with { IndexKeys = Indexes.GetKeys(row.Value) };
                 AdoptPlan();
@@ -232,9 +236,11 @@ internal sealed class OpenTable
                 Indexes.Update(row.Key.Span, row.Stored, next);
                 Indexes.CheckLater(row.Stored, next);
                 _transaction.Put(row.Key.Span, next.Encode());
-                _transaction.UnknownData.Add(Definition.Rows, row.WasLoaded || moved is null ? row.Stored : null, next);
+                var before = row.WasLoaded || moved is null ? row.Stored : null;
+                _transaction.UnknownData.Add(Definition.Rows, before, next, mayHaveUnknown: updated is null);
                 row.Stored = next;
                 row.Origin = null;
+                row.AsLoaded = null;
             }
 
             row.IsUnsaved = !Definition.Rows.Codec.IsImmutable;
@@ -294,6 +300,9 @@ internal sealed class OpenTable
 
         /// <summary>The row as it was last saved; null if it is new.</summary>
         public RowValue? Stored { get; set; }
+
+        /// <summary>The object as it was read from <see cref="Stored"/>; null if that is not known.</summary>
+        public object? AsLoaded { get; set; }
 
         /// <summary>The row from which an assigned object was read. Its unknown properties follow the object.</summary>
         public RowValue? Origin { get; set; }

@@ -91,6 +91,12 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         return Convert(value, replaced, groupVersion);
     }
 
+    /// <summary>Serializes an object like <see cref="Write"/>; null unless <see cref="RowCodec.TryUpdate"/> can.</summary>
+    public RowValue? TryUpdate(object value, object original, RowValue replaced) =>
+        replaced.Version == LatestVersion && Codec.TryUpdate(value, original, replaced.Json.Span) is { } json
+            ? new RowValue(LatestVersion, [], json)
+            : null;
+
     /// <summary>Serializes an object like <see cref="Write"/>, but also an unchanged one whose migration is due.</summary>
     public RowValue? Convert(object value, RowValue? replaced, int groupVersion)
     {

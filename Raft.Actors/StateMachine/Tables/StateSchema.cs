@@ -19,6 +19,9 @@ internal sealed class StateSchema
     private readonly List<string> _knownNames;
     private readonly StoredLayouts? _rootLayouts;
 
+    // A state that cannot change in place, such as one with only tables, is decoded once for each root row.
+    private DecodedRoot? _immutableRoot;
+
     /// <param name="type">The state's type.</param>
     /// <param name="initial">The initial state. It is only ever copied.</param>
     /// <param name="current">Returns the running transaction.</param>
@@ -130,7 +133,7 @@ internal sealed class StateSchema
     public void Save(Transaction transaction)
     {
         transaction.SaveTables();
-        if (transaction.Root is { } state)
+        if (transaction.Root is { } state && state != FindDecoded(transaction))
         {
             RequireSameTables(state);
             WriteRoot(transaction, state);
@@ -183,6 +186,10 @@ internal sealed class StateSchema
     private object ReadRoot(Transaction transaction)
     {
         _rootLayouts!.RequireCompatible(transaction);
+        if (FindDecoded(transaction) is { } decoded)
+        {
+            return decoded;
+        }
 
         // There is no root row if the state of an earlier release was a single table.
         var stored = FindRoot(transaction) ?? new RowValue(Root!.LatestVersion, [], Root.Codec.Write(_initial));
@@ -201,8 +208,18 @@ internal sealed class StateSchema
             field!.SetValue(state, table);
         }
 
+        if (Root.Codec.IsImmutable && transaction.Seek(RowKeys.Root, SeekMode.At) is { } row)
+        {
+            _immutableRoot = new DecodedRoot(row, state);
+        }
+
         return state;
     }
+
+    private object? FindDecoded(Transaction transaction) =>
+        _immutableRoot is { } root && transaction.Seek(RowKeys.Root, SeekMode.At)?.IsSameInstance(root.Row) == true
+            ? root.State
+            : null;
 
     private void WriteRoot(Transaction transaction, object state)
     {
@@ -221,6 +238,8 @@ internal sealed class StateSchema
             throw new NotSupportedException($"the state cannot be stored: {cause.Message}", cause);
         }
     }
+
+    private sealed record DecodedRoot(StoredRow Row, object State);
 
     /// <param name="Field">The state's field; null if the table is the whole state.</param>
     /// <param name="Initial">The table in the initial state.</param>

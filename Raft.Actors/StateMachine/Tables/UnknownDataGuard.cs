@@ -9,9 +9,10 @@ namespace Raft.Actors.StateMachine.Tables;
 /// </summary>
 internal sealed class UnknownDataGuard
 {
-    private readonly List<(RowType Type, RowValue? Before, RowValue? After)> _changes = [];
+    private readonly List<(RowType Type, RowValue? Before, RowValue? After, bool MayHaveUnknown)> _changes = [];
 
-    public void Add(RowType type, RowValue? before, RowValue? after) => _changes.Add((type, before, after));
+    public void Add(RowType type, RowValue? before, RowValue? after, bool mayHaveUnknown = true) =>
+        _changes.Add((type, before, after, mayHaveUnknown));
 
     /// <exception cref="NotSupportedException">The transaction seems to have moved an object without such a property.</exception>
     public void RequireNoneDropped()
@@ -22,9 +23,9 @@ internal sealed class UnknownDataGuard
         }
 
         HashSet<JsonMember>? unknown = null;
-        foreach (var (type, before, _) in _changes)
+        foreach (var (type, before, _, mayHaveUnknown) in _changes)
         {
-            if (before is { } row && type.FindUnknown(row) is not null)
+            if (mayHaveUnknown && before is { } row && type.FindUnknown(row) is not null)
             {
                 (unknown ??= []).UnionWith(type.CodecOf(row).ListUnknown(row.Json.Span));
             }

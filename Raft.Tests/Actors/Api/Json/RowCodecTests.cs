@@ -153,6 +153,54 @@ public sealed class RowCodecTests
             RowCodec.Of(typeof(T)).Rewrite(after!, RowCodec.Of(typeof(T)).Write(before!)) is not null;
     }
 
+    [Theory]
+    [InlineData("""{"a":1,"b":["x",null]}""", """{"a":-2.5e3,"b":["\":{\\",true]}""", true)]
+    [InlineData("""{"a":1}""", """{"b":1}""", false)]
+    [InlineData("""{"a" :1}""", """{"b" :1}""", false)]
+    [InlineData("""{"a\",":1}""", """{"b\",":1}""", false)]
+    [InlineData("""{"a":"\\","b":1}""", """{"a":"\\","c":1}""", false)]
+    [InlineData("""{"a":{"b":1}}""", """{"a":null}""", false)]
+    [InlineData("""{"a":1,"b":2}""", """{"a":1}""", false)]
+    [InlineData("""{"$type":"x","a":1}""", """{"$type":"y","a":1}""", false)]
+    [InlineData("""{"@nulls":["a"]}""", """{"@nulls":["b"]}""", false)]
+    public void Structure_is_the_same_only_with_the_same_properties(string one, string other, bool isSame) =>
+        Assert.Equal(isSame, JsonStructure.DifferOnlyInScalars(Encoding.UTF8.GetBytes(one), Encoding.UTF8.GetBytes(other)));
+
+    [Theory]
+    [InlineData("""{"Count":1,"Rate":0.5,"Text":""}""", 1, """{"Count":2,"Rate":0.5,"Text":""}""")]
+    [InlineData("""{"Count":1,"Rate":0.5,"Text":"","Newer":1}""", 1, null)]
+    [InlineData("""{"Count":1,"Rate":0.12345678901234,"Text":""}""", 0, null)]
+    [InlineData("""{"Count":"1","Rate":"NaN","Text":""}""", 0, null)]
+    public void Update_is_short_only_for_a_real_change_without_unknown_properties(string json, int change, string? expected)
+    {
+        var codec = RowCodec.Of(typeof(Tally));
+        var stored = Encoding.UTF8.GetBytes(json);
+        var row = (Tally)codec.Read(stored);
+        var original = codec.Remember(row)!;
+
+        row.Count += change;
+
+        Assert.Equal(expected, codec.TryUpdate(row, original, stored) is { } updated ? Encoding.UTF8.GetString(updated) : null);
+    }
+
+    [Fact]
+    public void Short_update_is_read_back_too()
+    {
+        var codec = RowCodec.Of(typeof(Tally));
+        var stored = codec.Write(new Tally());
+
+        Assert.Throws<RoundTripException>(() => codec.TryUpdate(new Tally { Text = "\uD800" }, new Tally(), stored));
+    }
+
+    private sealed class Tally
+    {
+        public int Count { get; set; }
+
+        public float Rate { get; set; }
+
+        public string Text { get; set; } = string.Empty;
+    }
+
     private record struct Mark(int Count) : IMark;
 
     [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
