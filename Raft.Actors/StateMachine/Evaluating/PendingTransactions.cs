@@ -11,7 +11,7 @@ namespace Raft.Actors.StateMachine.Evaluating;
 internal sealed class PendingTransactions
 {
     private readonly Queue<Pending> _queue = new();
-    private readonly Dictionary<int, MemoryRowStore> _writesBySlot = [];
+    private readonly Dictionary<int, RowTree> _writesBySlot = [];
 
     public SessionForecast Sessions { get; } = new();
 
@@ -33,7 +33,7 @@ internal sealed class PendingTransactions
     {
         if (!_writesBySlot.TryGetValue(slot, out var writes))
         {
-            _writesBySlot[slot] = writes = new MemoryRowStore();
+            _writesBySlot[slot] = writes = new RowTree();
         }
 
         foreach (var row in evaluation.Writes)
@@ -72,7 +72,7 @@ internal sealed class PendingTransactions
         foreach (var row in applied.Writes)
         {
             // A later transaction may have written the same key.
-            if (applied.Store.Seek(row.KeySpan, SeekMode.At)?.IsSameInstance(row) == true)
+            if (applied.Store.Find(row.KeySpan)?.IsSameInstance(row) == true)
             {
                 applied.Store.Delete(row.KeySpan);
             }
@@ -88,6 +88,6 @@ internal sealed class PendingTransactions
     }
 
     private sealed record Pending(
-        TransactionId Id, MemoryRowStore Store, StoredRow[] Writes, CommandSession? Session, int ResultBytes, int Bytes,
+        TransactionId Id, RowTree Store, StoredRow[] Writes, CommandSession? Session, int ResultBytes, int Bytes,
         long Growth);
 }

@@ -17,6 +17,14 @@ internal interface IRowReader
     StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode);
 }
 
+/// <summary>The rows of a store at one moment. Until it is disposed, changes of the store cost more.</summary>
+internal interface IStoreView : IDisposable
+{
+    /// <summary>Returns all rows in order, without verifying their values.</summary>
+    /// <exception cref="StateDamagedException">A key is damaged.</exception>
+    IEnumerable<StoredRow> Read();
+}
+
 /// <summary>
 /// Holds the applied rows of a typed state machine. Nothing above this interface knows that they are in memory.
 /// </summary>
@@ -25,12 +33,12 @@ internal interface IRowStore : IRowReader
     /// <summary>The space that the rows take, in bytes.</summary>
     long Bytes { get; }
 
-    /// <summary>Stores a row, and returns the one that it replaces.</summary>
-    StoredRow? Put(StoredRow row);
+    /// <summary>Stores a row, and returns the space of the one that it replaces; 0 if there is none.</summary>
+    int Put(StoredRow row);
 
-    /// <summary>Deletes a row, and returns it.</summary>
-    StoredRow? Delete(ReadOnlySpan<byte> key);
+    /// <summary>Deletes a row, and returns its space; 0 if there is none.</summary>
+    int Delete(ReadOnlySpan<byte> key);
 
-    /// <summary>Returns all rows as they are now, in order. Another thread may read them while this store changes.</summary>
-    IEnumerable<StoredRow> TakeView();
+    /// <summary>Opens a view of the rows as they are now. Another thread may read it while this store changes.</summary>
+    IStoreView TakeView();
 }

@@ -1,217 +1,148 @@
 namespace Raft.Actors.StateMachine.Rows;
 
 /// <summary>
-/// Keeps rows in memory, in a sorted list of sorted pages. A view shares the pages, and a shared page is copied before it
-/// changes, so a snapshot costs one reference per page and pauses nothing.
+/// Keeps rows in memory. The small rows of tables and indexes are packed into slabs and overwritten in place, so the garbage
+/// collector neither traces them nor lets their old versions pile up. Readers get copies of those.
 /// </summary>
+/// <remarks>One thread at a time may call the methods. Any thread may read a view.</remarks>
 internal sealed class MemoryRowStore : IRowStore
 {
-    private const int MaxRowsPerPage = 256;
+    private const int MaxPackedBytes = 2048;
+    private const int CellAlignment = 16;
 
-    // No page is empty.
-    private readonly List<SortedPage> _pages = [];
+    private readonly RowTree _rows = new();
+    private readonly Dictionary<int, RowSlabs> _slabs = [];
 
-    // The pages of earlier generations may belong to a view.
-    private long _generation;
+    // Excludes the views' readers while the rows change.
+    private readonly Lock _lock = new();
+
+    // The references are weak, because a view may be lost in the mailbox of an actor that stops.
+    private readonly List<WeakReference<StoreView>> _views = [];
 
     public long Bytes { get; private set; }
 
-    public bool IsEmpty => _pages.Count == 0;
+    public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode) => _rows.Seek(key, mode) is { } row ? Unpack(row) : null;
 
-    public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
+    public int Put(StoredRow row)
     {
-        var (page, position, isFound) = Locate(key);
-        var row = mode switch
+        lock (_lock)
         {
-            SeekMode.At when !isFound => null,
-            SeekMode.After when isFound => RowAt(page, position + 1),
-            SeekMode.Before => RowAt(page, position - 1),
-            _ => RowAt(page, position),
-        };
-        return row?.Verify();
-    }
+            var replaced = _rows.Find(row.KeySpan);
+            NotifyViews(row.KeySpan, replaced, isDeletion: false);
+            if (replaced is { } old && CellBytesOf(old) is { } size && size == CellBytesOf(row))
+            {
+                _rows.Put(row.CopyOver(old));
+            }
+            else
+            {
+                _rows.Put(Pack(row));
+                Free(replaced);
+            }
 
-    public StoredRow? Put(StoredRow row)
-    {
-        var (page, position, isFound) = Locate(row.KeySpan);
-        if (!isFound)
-        {
-            Insert(page, position, row);
-            return null;
+            var replacedBytes = replaced?.MemoryBytes ?? 0;
+            Bytes += row.MemoryBytes - replacedBytes;
+            return replacedBytes;
         }
-
-        var rows = GetWritable(page);
-        var replaced = rows[position];
-        rows[position] = row;
-        Bytes += row.MemoryBytes - replaced.MemoryBytes;
-        return replaced;
     }
 
-    /// <summary>Adds a row of a snapshot, without a search.</summary>
+    /// <summary>Adds a row of a snapshot to a new store, without a search.</summary>
     /// <exception cref="InvalidDataException">The row's key is not above all others.</exception>
     public void Append(StoredRow row)
     {
-        if (IsEmpty)
-        {
-            Insert(page: 0, position: 0, row);
-            return;
-        }
-
-        var last = _pages[^1].Rows;
-        if (last[^1].KeySpan.SequenceCompareTo(row.KeySpan) >= 0)
-        {
-            throw new InvalidDataException("the rows of the snapshot are out of order");
-        }
-
-        Insert(_pages.Count - 1, last.Count, row);
-    }
-
-    public StoredRow? Delete(ReadOnlySpan<byte> key)
-    {
-        var (page, position, isFound) = Locate(key);
-        if (!isFound)
-        {
-            return null;
-        }
-
-        var rows = GetWritable(page);
-        var deleted = rows[position];
-        rows.RemoveAt(position);
-        Bytes -= deleted.MemoryBytes;
-        if (rows.Count == 0)
-        {
-            _pages.RemoveAt(page);
-        }
-        else if (page > 0 && _pages[page - 1].Rows.Count + rows.Count <= MaxRowsPerPage / 2)
-        {
-            GetWritable(page - 1).AddRange(rows);
-            _pages.RemoveAt(page);
-        }
-        else if (rows.Count < rows.Capacity / 4)
-        {
-            rows.Capacity /= 2;
-        }
-
-        return deleted;
-    }
-
-    public IEnumerable<StoredRow> TakeView()
-    {
-        _generation++;
-        return _pages.ToArray().SelectMany(static page => page.Rows);
-    }
-
-    private void Insert(int page, int position, StoredRow row)
-    {
+        _rows.Append(Pack(row));
         Bytes += row.MemoryBytes;
-        if (IsEmpty)
+    }
+
+    public int Delete(ReadOnlySpan<byte> key)
+    {
+        lock (_lock)
         {
-            _pages.Add(new SortedPage([row], _generation));
+            if (_rows.Find(key) is not { } deleted)
+            {
+                return 0;
+            }
+
+            NotifyViews(key, deleted, isDeletion: true);
+            _rows.Delete(key);
+            Free(deleted);
+            Bytes -= deleted.MemoryBytes;
+            return deleted.MemoryBytes;
+        }
+    }
+
+    public IStoreView TakeView()
+    {
+        var view = new StoreView(_rows, _lock, Unpack);
+        _views.RemoveAll(static weak => GetOpen(weak) is null);
+        _views.Add(new WeakReference<StoreView>(view));
+        return view;
+    }
+
+    /// <summary>
+    /// Returns the size of a row's cell; null if it keeps its own array. The library's rows do, because the queues of timers and
+    /// messages refer to them.
+    /// </summary>
+    private static int? CellBytesOf(StoredRow row) =>
+        row.Length <= MaxPackedBytes && RowKeys.KindOf(row.KeySpan) is RowKind.Table or RowKind.Index
+            ? (row.Length + CellAlignment - 1) / CellAlignment * CellAlignment
+            : null;
+
+    /// <summary>Returns a row that never changes, for one whose key is verified.</summary>
+    private static StoredRow Unpack(StoredRow row) => CellBytesOf(row) is null ? row : row.Copy();
+
+    private static StoreView? GetOpen(WeakReference<StoreView> weak) =>
+        weak.TryGetTarget(out var view) && view.IsOpen ? view : null;
+
+    private StoredRow Pack(StoredRow row)
+    {
+        if (CellBytesOf(row) is not { } size)
+        {
+            return row;
+        }
+
+        if (!_slabs.TryGetValue(size, out var slabs))
+        {
+            slabs = new RowSlabs(size);
+            _slabs.Add(size, slabs);
+        }
+
+        return slabs.Push(row);
+    }
+
+    /// <summary>Fills the cell of a row that has left the tree with the last row of its size.</summary>
+    private void Free(StoredRow? row)
+    {
+        if (row is not { } freed || CellBytesOf(freed) is not { } size)
+        {
             return;
         }
 
-        var rows = GetWritable(page);
-        rows.Insert(position, row);
-        if (rows.Count < MaxRowsPerPage)
+        var slabs = _slabs[size];
+        if (!slabs.Last.IsSameInstance(freed))
         {
-            return;
-        }
-
-        // Ascending keys never return to this page, so it stays full for them.
-        var kept = position == rows.Count - 1 ? position : rows.Count / 2;
-        _pages.Insert(page + 1, new SortedPage(rows[kept..], _generation));
-        rows.RemoveRange(kept, rows.Count - kept);
-    }
-
-    private List<StoredRow> GetWritable(int page)
-    {
-        if (_pages[page].Generation != _generation)
-        {
-            _pages[page] = new SortedPage([.. _pages[page].Rows], _generation);
-        }
-
-        return _pages[page].Rows;
-    }
-
-    /// <summary>Returns the position at which a key is, or would be inserted.</summary>
-    private (int Page, int Position, bool IsFound) Locate(ReadOnlySpan<byte> key)
-    {
-        if (IsEmpty)
-        {
-            return default;
-        }
-
-        var page = FindPage(key);
-        var rows = _pages[page].Rows;
-        var low = 0;
-        var high = rows.Count;
-        while (low < high)
-        {
-            var middle = (low + high) / 2;
-            var order = rows[middle].KeySpan.SequenceCompareTo(key);
-            if (order == 0)
+            if (_rows.Find(slabs.Last.VerifyKey()) is not { } moved || !moved.IsSameInstance(slabs.Last))
             {
-                rows[middle].VerifyKey();
-                return (page, middle, true);
+                throw new StateDamagedException("a row in memory is missing from the tree of rows");
             }
 
-            if (order < 0)
+            _rows.Put(moved.CopyOver(freed));
+        }
+
+        slabs.Pop();
+    }
+
+    private void NotifyViews(ReadOnlySpan<byte> key, StoredRow? current, bool isDeletion)
+    {
+        for (var i = _views.Count - 1; i >= 0; i--)
+        {
+            if (GetOpen(_views[i]) is { } view)
             {
-                low = middle + 1;
+                view.OnChanging(key, current, isDeletion);
             }
             else
             {
-                high = middle;
+                _views.RemoveAt(i);
             }
         }
-
-        // A search that a damaged key has misled ends next to that key. Between two intact keys, the row is truly absent.
-        RowAt(page, low - 1)?.VerifyKey();
-        RowAt(page, low)?.VerifyKey();
-        return (page, low, false);
     }
-
-    /// <summary>Returns the last page that begins at or before a key, or else the first page.</summary>
-    private int FindPage(ReadOnlySpan<byte> key)
-    {
-        var low = 0;
-        var high = _pages.Count - 1;
-        while (low < high)
-        {
-            var middle = (low + high + 1) / 2;
-            if (_pages[middle].Rows[0].KeySpan.SequenceCompareTo(key) <= 0)
-            {
-                low = middle;
-            }
-            else
-            {
-                high = middle - 1;
-            }
-        }
-
-        return low;
-    }
-
-    /// <summary>Returns the row at a position, which may be one step outside of its page.</summary>
-    private StoredRow? RowAt(int page, int position)
-    {
-        if (IsEmpty)
-        {
-            return null;
-        }
-
-        if (position < 0)
-        {
-            return page > 0 ? _pages[page - 1].Rows[^1] : null;
-        }
-
-        if (position < _pages[page].Rows.Count)
-        {
-            return _pages[page].Rows[position];
-        }
-
-        return page + 1 < _pages.Count ? _pages[page + 1].Rows[0] : null;
-    }
-
-    private readonly record struct SortedPage(List<StoredRow> Rows, long Generation);
 }

@@ -7,7 +7,7 @@ namespace Raft.Actors.StateMachine.Rows;
 /// The snapshot of a typed state machine: a signature, each row with its length, and a length of zero. Blocks end between rows.
 /// Replicas hold the same bytes whatever their release, so the snapshot is its own canonical form.
 /// </summary>
-internal sealed class RowSnapshot(IEnumerable<StoredRow> rows) : ICanonicalSnapshot
+internal sealed class RowSnapshot(IStoreView view) : ICanonicalSnapshot
 {
     private const int BlockBytes = 48 * 1024;
 
@@ -21,7 +21,7 @@ internal sealed class RowSnapshot(IEnumerable<StoredRow> rows) : ICanonicalSnaps
     {
         var block = new ArrayBufferWriter<byte>();
         block.Write(Signature);
-        foreach (var row in rows)
+        foreach (var row in view.Read())
         {
             WriteWithLength(block, row.Verify().Bytes.Span);
             if (block.WrittenCount >= BlockBytes)
@@ -35,9 +35,7 @@ internal sealed class RowSnapshot(IEnumerable<StoredRow> rows) : ICanonicalSnaps
         yield return block.WrittenMemory;
     }
 
-    public void Dispose()
-    {
-    }
+    public void Dispose() => view.Dispose();
 
     private static void WriteWithLength(ArrayBufferWriter<byte> block, ReadOnlySpan<byte> row)
     {

@@ -4,12 +4,13 @@ using Raft.Actors.Protocol.Serialization;
 namespace Raft.Actors.StateMachine.Rows;
 
 /// <summary>
-/// An immutable key and value in one array: the key's checksum, the value's checksum, the key's length, the key, and the value.
+/// A key and a value: the key's checksum, the value's checksum, the key's length, the key, and the value. Outside of a
+/// <see cref="MemoryRowStore"/>, a row never changes.
 /// </summary>
 /// <remarks>
 /// What a leader computes from a damaged row would reach all replicas, and they would agree. So every read verifies its row.
 /// </remarks>
-internal readonly struct StoredRow
+internal readonly struct StoredRow(byte[] array, int offset, int length)
 {
     /// <summary>The maximum length of a key, in bytes.</summary>
     public const int MaxKeyBytes = 8 * 1024;
@@ -19,39 +20,47 @@ internal readonly struct StoredRow
     private const int KeyOffset = 10;
     private const int TombstoneFlag = 0x8000;
 
-    // The array's header and padding, and its share of a page.
+    // The row's entry in the tree, and its padding.
     private const int MemoryOverhead = 40;
 
-    private readonly byte[] _bytes;
+    private readonly byte[] _array = array;
+    private readonly int _offset = offset;
 
-    private StoredRow(byte[] bytes) => _bytes = bytes;
+    private StoredRow(byte[] bytes)
+        : this(bytes, 0, bytes.Length)
+    {
+    }
 
-    public ReadOnlyMemory<byte> Key => _bytes.AsMemory(KeyOffset, KeyLength);
+    public ReadOnlyMemory<byte> Key => Bytes.Slice(KeyOffset, KeyLength);
 
-    public ReadOnlySpan<byte> KeySpan => _bytes.AsSpan(KeyOffset, KeyLength);
+    public ReadOnlySpan<byte> KeySpan => new(_array, _offset + KeyOffset, KeyLength);
 
-    public ReadOnlyMemory<byte> Value => _bytes.AsMemory(KeyOffset + KeyLength);
+    public ReadOnlyMemory<byte> Value => Bytes[(KeyOffset + KeyLength)..];
 
     /// <summary>The whole row, as snapshots store it.</summary>
-    public ReadOnlyMemory<byte> Bytes => _bytes;
+    public ReadOnlyMemory<byte> Bytes => new(_array, _offset, length);
+
+    public int Length => length;
 
     /// <summary>Whether this marks the deletion of a row, in a <see cref="RowOverlay"/>.</summary>
     public bool IsTombstone => (LengthField & TombstoneFlag) != 0;
 
     /// <summary>The memory that the row takes in a store, in bytes.</summary>
-    public int MemoryBytes => _bytes.Length + MemoryOverhead;
+    public int MemoryBytes => length + MemoryOverhead;
 
-    private int LengthField => BinaryPrimitives.ReadUInt16LittleEndian(_bytes.AsSpan(LengthOffset));
+    private ReadOnlySpan<byte> Span => new(_array, _offset, length);
+
+    private int LengthField => BinaryPrimitives.ReadUInt16LittleEndian(Span[LengthOffset..]);
 
     // A damaged length must show as a wrong checksum, and not as an index out of range.
-    private int KeyLength => Math.Min(LengthField & ~TombstoneFlag, _bytes.Length - KeyOffset);
+    private int KeyLength => Math.Min(LengthField & ~TombstoneFlag, length - KeyOffset);
 
-    private uint KeyChecksum => Crc32C.Of(_bytes.AsSpan(LengthOffset, sizeof(ushort) + KeyLength));
+    private uint KeyChecksum => Crc32C.Of(Span.Slice(LengthOffset, sizeof(ushort) + KeyLength));
 
-    private bool IsKeyIntact => BinaryPrimitives.ReadUInt32LittleEndian(_bytes) == KeyChecksum;
+    private bool IsKeyIntact => BinaryPrimitives.ReadUInt32LittleEndian(Span) == KeyChecksum;
 
     private bool IsValueIntact =>
-        BinaryPrimitives.ReadUInt32LittleEndian(_bytes.AsSpan(ValueChecksumOffset)) == Crc32C.Of(Value.Span);
+        BinaryPrimitives.ReadUInt32LittleEndian(Span[ValueChecksumOffset..]) == Crc32C.Of(Span[(KeyOffset + KeyLength)..]);
 
     /// <exception cref="ArgumentException">The key is too long.</exception>
     public static StoredRow Of(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Create(key, value, flags: 0);
@@ -71,7 +80,19 @@ internal readonly struct StoredRow
         return row;
     }
 
-    public bool IsSameInstance(StoredRow other) => _bytes == other._bytes;
+    public bool IsSameInstance(StoredRow other) => _array == other._array && _offset == other._offset;
+
+    public StoredRow Copy() => new(Span.ToArray());
+
+    /// <summary>Returns a copy of which only the key can be read.</summary>
+    public StoredRow ToSeparator() => new(Span[..(KeyOffset + KeyLength)].ToArray());
+
+    /// <summary>Overwrites the cell of a packed row, which must be large enough, and returns the copy.</summary>
+    public StoredRow CopyOver(StoredRow packed)
+    {
+        Span.CopyTo(packed._array.AsSpan(packed._offset));
+        return new StoredRow(packed._array, packed._offset, length);
+    }
 
     public RowWrite ToWrite() => IsTombstone ? new RowWrite(Key, null) : new RowWrite(Key, Value);
 
@@ -79,14 +100,9 @@ internal readonly struct StoredRow
     /// <exception cref="StateDamagedException">It does not.</exception>
     public StoredRow Verify() => IsKeyIntact && IsValueIntact ? this : throw Damaged();
 
-    /// <exception cref="StateDamagedException">The key does not match its checksum.</exception>
-    public void VerifyKey()
-    {
-        if (!IsKeyIntact)
-        {
-            throw Damaged();
-        }
-    }
+    /// <summary>Returns the key if it matches its checksum.</summary>
+    /// <exception cref="StateDamagedException">It does not.</exception>
+    public ReadOnlySpan<byte> VerifyKey() => IsKeyIntact ? KeySpan : throw Damaged();
 
     private static StateDamagedException Damaged() => new("a row in memory does not match its checksum");
 

@@ -12,13 +12,13 @@ internal sealed class TableSizes
         .Where(static table => table.Rows > 0)
         .Select(static table => (RowKeys.TableOf(table.Prefix), table.Rows, table.Bytes));
 
-    public void Add(StoredRow row) => Count(row, sign: 1);
+    public void Add(StoredRow row) => Count(row.KeySpan, row.MemoryBytes, sign: 1);
 
-    public void Remove(StoredRow row) => Count(row, sign: -1);
+    public void Remove(ReadOnlySpan<byte> key, int bytes) => Count(key, bytes, sign: -1);
 
-    private void Count(StoredRow row, int sign)
+    private void Count(ReadOnlySpan<byte> key, int bytes, int sign)
     {
-        var prefix = RowKeys.TablePrefixOf(row.KeySpan);
+        var prefix = RowKeys.TablePrefixOf(key);
         if (prefix.IsEmpty)
         {
             return;
@@ -29,11 +29,11 @@ internal sealed class TableSizes
             if (prefix.SequenceEqual(table.Prefix))
             {
                 table.Rows += sign;
-                table.Bytes += sign * row.MemoryBytes;
+                table.Bytes += sign * bytes;
                 return;
             }
         }
 
-        _tables.Add((prefix.ToArray(), sign, sign * row.MemoryBytes));
+        _tables.Add((prefix.ToArray(), sign, sign * bytes));
     }
 }

@@ -10,7 +10,7 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
     public const int MaxScannedRows = 10_000;
 
     private List<(IndexDefinition Index, byte[] Key)>? _toCheck;
-    private Dictionary<IndexDefinition, MemoryRowStore>? _scanned;
+    private Dictionary<IndexDefinition, RowTree>? _scanned;
 
     /// <summary>Describes two rows of an earlier release that violate a unique index, if a backfill has found any.</summary>
     public string? OldDuplicate { get; private set; }
@@ -145,7 +145,7 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
         return entries;
     }
 
-    private MemoryRowStore Scan(IndexDefinition index)
+    private RowTree Scan(IndexDefinition index)
     {
         if (table.Count > MaxScannedRows)
         {
@@ -155,7 +155,7 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
             throw transaction.Abort(new CommandRefusedException(refusal));
         }
 
-        var entries = new MemoryRowStore();
+        var entries = new RowTree();
         foreach (var row in table.Read(KeyRange.All))
         {
             if (index.FindKey(table.Decode(row)) is { } key)

@@ -10,7 +10,7 @@ internal sealed class TableHandle(TableDefinition definition, Func<Transaction> 
     /// <summary>Creates a table outside of any state, such as one of the initial state. Its objects are never saved.</summary>
     public static TableHandle CreateDetached(Type key, Type row)
     {
-        var transaction = new Transaction(new MemoryRowStore(), new SchemaLevel(0, string.Empty)) { IsDetached = true };
+        var transaction = new Transaction(new RowTree(), new SchemaLevel(0, string.Empty)) { IsDetached = true };
         return new TableHandle(new TableDefinition($"a table of {row.Name}", key, row), () => transaction);
     }
 

@@ -13,7 +13,7 @@ internal sealed class Transaction : IRowReader
     private const int BytesPerLoadedRow = 128;
 
     private readonly int _thread = Environment.CurrentManagedThreadId;
-    private readonly MemoryRowStore _writes = new();
+    private readonly RowTree _writes = new();
     private readonly List<OpenTable> _tables = [];
     private readonly RowOverlay _rows;
     private readonly long _maxBytes;
@@ -138,7 +138,7 @@ internal sealed class Transaction : IRowReader
     public StoredRow[] GetWrites()
     {
         ThrowIfAborted();
-        return [.. _writes.TakeView()];
+        return [.. _writes.Scan()];
     }
 
     /// <summary>Records an exception as the <see cref="AbortCause"/>, and returns it.</summary>

@@ -41,9 +41,9 @@ internal sealed class AppliedRows
         }
 
         var row = StoredRow.Of(write.Key.Span, value.Span);
-        if (Store.Put(row) is { } replaced)
+        if (Store.Put(row) is > 0 and var replacedBytes)
         {
-            Sizes.Remove(replaced);
+            Sizes.Remove(row.KeySpan, replacedBytes);
         }
 
         OnStored(row);
@@ -91,12 +91,13 @@ internal sealed class AppliedRows
 
     private StoredRow? Delete(ReadOnlySpan<byte> key)
     {
-        if (Store.Delete(key) is not { } deleted)
+        var deletedBytes = Store.Delete(key);
+        if (deletedBytes == 0)
         {
             return null;
         }
 
-        Sizes.Remove(deleted);
+        Sizes.Remove(key, deletedBytes);
         switch (RowKeys.KindOf(key))
         {
             case RowKind.Timer:

@@ -173,7 +173,7 @@ public abstract partial class TypedStateMachine
     internal StoredRow[] GetInitialRows() => Declare(() =>
     {
         Schema.Validate();
-        var transaction = new Transaction(new MemoryRowStore(), LocalLevel);
+        var transaction = new Transaction(new RowTree(), LocalLevel);
         Schema.WriteInitialState(transaction);
         return transaction.GetWrites();
     });

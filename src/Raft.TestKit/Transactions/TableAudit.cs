@@ -15,7 +15,8 @@ internal static class TableAudit
     public static CheckFailure? FindMismatch(TypedStateMachine machine, string location)
     {
         var store = machine.Rows.Store;
-        var rows = store.TakeView().ToLookup(static row => RowKeys.KindOf(row.Verify().KeySpan));
+        using var view = store.TakeView();
+        var rows = view.Read().ToLookup(static row => RowKeys.KindOf(row.Verify().KeySpan));
         if ((FindWrongCount(rows) ?? FindWrongEntry(rows)) is { } mismatch)
         {
             return new CheckFailure(Rule, location, [mismatch], CheckFailure.LibraryBug);

@@ -33,7 +33,7 @@ internal sealed class RowTarget : IFuzzTarget
             _transactions.Add(TransactionFormat.Encode(transaction).Bytes.ToArray());
         }
 
-        _rows = [.. machine.Rows.Store.TakeView()];
+        _rows = [.. machine.Rows.Store.TakeView().Read()];
     }
 
     /// <inheritdoc />
@@ -98,13 +98,13 @@ internal sealed class RowTarget : IFuzzTarget
             .Select(static one => EffectRows.MessageKey(one.Id))
             .Concat(rows.Timers.ToArray().Select(static timer => EffectRows.TimerKey(timer.Name)));
         return keys.All(key => rows.Store.Seek(key, SeekMode.At) is not null)
-            ? ToSnapshot(rows.Store.TakeView())
+            ? ToSnapshot(rows.Store.TakeView().Read())
             : throw new FuzzFindingException($"snapshot {Convert.ToHexString(bytes)}: a timer or a message has no row");
     }
 
     private static byte[] ToSnapshot(IEnumerable<StoredRow> rows)
     {
-        using var snapshot = new RowSnapshot(rows);
+        using var snapshot = new RowSnapshot(new ForgedView(rows));
         return [.. snapshot.Blocks().SelectMany(static block => block.ToArray())];
     }
 
@@ -137,6 +137,15 @@ internal sealed class RowTarget : IFuzzTarget
                 context.Send(lend, lend.Title);
                 return State.Count;
             });
+        }
+    }
+
+    private sealed class ForgedView(IEnumerable<StoredRow> rows) : IStoreView
+    {
+        public IEnumerable<StoredRow> Read() => rows;
+
+        public void Dispose()
+        {
         }
     }
 }

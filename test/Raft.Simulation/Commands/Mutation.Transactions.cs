@@ -50,7 +50,7 @@ internal sealed partial record Mutation
             "table.NeedsBackfill(Rows.Store, level)", "false", needs: "release"),
         ForTransactions("a migration is not held back", "Node/Leader/CommandVersionGate.cs",
             "state.Settings.StateMachineMaxVersion ?? supported", "supported"),
-        ForTransactions("a row's checksum is not verified", "StateMachine/Rows/MemoryRowStore.cs",
+        ForTransactions("a row's checksum is not verified", "StateMachine/Rows/RowTree.cs",
             "return row?.Verify();", "return row;", needs: "damaged row"),
         ForTransactions("a failed timer is not postponed", "StateMachine/Typed/CommandRun.cs",
             "[EffectRows.ToRow(postponed)]", "[]"),

@@ -56,17 +56,27 @@ internal static class TypedSteps
         }
 
         // The oracle's record of earlier reads refers to the original.
-        var row = StoredRow.Parse(run.Pick(store.TakeView()).Bytes.Span);
+        var row = run.Pick(StoreMemory.RowsOf(store)).Copy();
         store.Put(row);
-        var bytes = MemoryMarshal.AsMemory(row.Bytes);
+        var bytes = FindInPlace(store, row.Bytes);
         var digit = bytes.Span.LastIndexOfAnyInRange((byte)'2', (byte)'9');
         var position = digit >= 0 && run.Random.Chance(0.7) ? digit : run.Random.Next(bytes.Length);
         run.Begin($"{RowKeys.KindOf(row.KeySpan)} of {replica.Group.Name} on {replica.Id}");
         replica.HasDamagedRow = true;
         bytes.Span[position] ^= 1;
+        var damaged = bytes.ToArray();
         await run.Cluster.DelayAsync(DamageTime);
-        bytes.Span[position] ^= 1;
+
+        // The store may have moved the row, or replaced it.
+        if (FindInPlace(store, damaged) is { IsEmpty: false } remaining)
+        {
+            remaining.Span[position] ^= 1;
+        }
+
         replica.HasDamagedRow = false;
+
+        static Memory<byte> FindInPlace(IRowStore store, ReadOnlyMemory<byte> bytes) =>
+            MemoryMarshal.AsMemory(StoreMemory.RowsOf(store).Find(one => one.Bytes.Span.SequenceEqual(bytes.Span)).Bytes);
     }
 
     /// <summary>

@@ -4,6 +4,7 @@ using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Settings;
+using Raft.Simulation.Product;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
@@ -102,8 +103,8 @@ internal sealed class ScriptedGroup
     public static Func<RaftEnvironment, RaftEnvironment> With(Func<RaftSettings, RaftSettings> change) =>
         environment => environment with { Settings = change(environment.Settings) };
 
-    public List<StoredRow> RowsOf(RowKind kind) =>
-        [.. ((TypedStateMachine)Leader.StateMachine!).Rows.Store.TakeView().Where(row => RowKeys.KindOf(row.KeySpan) == kind)];
+    public List<StoredRow> RowsOf(RowKind kind) => StoreMemory.RowsOf(((TypedStateMachine)Leader.StateMachine!).Rows.Store)
+        .FindAll(row => RowKeys.KindOf(row.KeySpan) == kind);
 
     public void Do<TMachine>(Action<TMachine> handler) => Do<TMachine>((machine, _) => handler(machine));
 
