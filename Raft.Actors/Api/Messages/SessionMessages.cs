@@ -78,7 +78,7 @@ public sealed record SessionLimitReached(string Reason) : RaftFailure(Outcome.No
 /// The failure returned for a duplicate session command whose result is no longer available. The command was not applied
 /// again.
 /// </summary>
-/// <param name="SessionId">The ID of the session.</param>
+/// <param name="SessionId">The ID of the session; 0 if the result was dropped on a congested connection.</param>
 /// <param name="Sequence">The command's sequence number.</param>
 /// <param name="Outcome">
 /// Done if the command was applied but its result exceeded <c>raft.sessions.max-result-bytes</c> or was erased. Unknown if
@@ -86,13 +86,19 @@ public sealed record SessionLimitReached(string Reason) : RaftFailure(Outcome.No
 /// </param>
 public sealed record ResultNotRetained(long SessionId, long Sequence, Outcome Outcome) : RaftFailure(Outcome)
 {
+    internal static readonly ResultNotRetained Dropped = new(0, 0, Outcome.Done);
+
     /// <inheritdoc />
     public override bool IsPermanent => true;
 
     /// <inheritdoc />
-    public override string Message => Outcome == Outcome.Done
-        ? $"command {Sequence} of session {SessionId} was applied, but its result was too large to retain "
-            + "(raft.sessions.max-result-bytes), or was erased"
-        : $"command {Sequence} of session {SessionId} is below the client's lowest pending sequence number; it was not "
-            + "applied again";
+    public override string Message => (Outcome, SessionId) switch
+    {
+        (Outcome.Done, 0) => "the command was applied, but its result was dropped, because too many results were waiting to "
+            + "be sent; send fewer such commands at once, or read large results with a query",
+        (Outcome.Done, _) => $"command {Sequence} of session {SessionId} was applied, but its result was too large to retain "
+            + "(raft.sessions.max-result-bytes), or was erased",
+        _ => $"command {Sequence} of session {SessionId} is below the client's lowest pending sequence number; it was not "
+            + "applied again",
+    };
 }

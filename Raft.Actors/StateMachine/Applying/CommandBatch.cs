@@ -9,15 +9,33 @@ namespace Raft.Actors.StateMachine.Applying;
 /// <param name="capture">Copies a result before the next command can change it.</param>
 internal sealed class CommandBatch(Func<object?, object?> capture)
 {
+    private const int MaxResultBytes = 1024 * 1024;
+
     // The arrays start small and grow on demand, because a process may host a thousand idle groups.
     private Command[] _commands = new Command[4];
     private object?[] _results = new object?[4];
     private bool[] _isResultNeeded = new bool[4];
     private int _count;
+    private int _applied;
+    private int _taken;
+
+    // The size of the largest recent result, which halves with each call of the state machine.
+    private int _expectedBytes;
     private bool? _supportsBatching;
 
-    /// <summary>The results in command order. Valid after <see cref="ApplyTo"/>.</summary>
-    public ReadOnlySpan<object?> Results => _results.AsSpan(0, _count);
+    /// <summary>The results that have not been taken, in command order.</summary>
+    public ReadOnlySpan<object?> Results => _results.AsSpan(_taken.._applied);
+
+    public int Count => _count;
+
+    public bool IsApplied => _applied == _count;
+
+    public object? TakeResult()
+    {
+        var result = _results[_taken];
+        _results[_taken++] = null;
+        return result;
+    }
 
     public void Add(in Command command, bool isResultNeeded = true)
     {
@@ -38,16 +56,21 @@ internal sealed class CommandBatch(Func<object?, object?> capture)
         Array.Clear(_commands, 0, _count);
         Array.Clear(_results, 0, _count);
         _count = 0;
+        _applied = 0;
+        _taken = 0;
     }
 
-    /// <summary>Applies the batch's commands to the state machine.</summary>
+    /// <summary>Applies the remaining commands, but stops early once their results are large.</summary>
     /// <param name="stateMachine">The state machine. It must be the same on every call.</param>
     /// <returns>Null on success; otherwise the exception and the range of commands that caused it.</returns>
     public StateMachineFault? ApplyTo(IStateMachine stateMachine)
     {
-        var length = (_supportsBatching ??= ImplementsApplyBatch(stateMachine)) ? Math.Max(_count, 1) : 1;
-        for (var first = 0; first < _count; first += length)
+        var supportsBatching = _supportsBatching ??= ImplementsApplyBatch(stateMachine);
+        var resultBytes = 0L;
+        while (!IsApplied && resultBytes < MaxResultBytes)
         {
+            var first = _applied;
+            var length = supportsBatching ? Math.Clamp(MaxResultBytes / (_expectedBytes + 1), 1, _count - first) : 1;
             try
             {
                 stateMachine.ApplyBatch(_commands.AsSpan(first, length), _results.AsSpan(first, length));
@@ -58,13 +81,27 @@ internal sealed class CommandBatch(Func<object?, object?> capture)
                 return new StateMachineFault(_commands[first].Index, _commands[first].Term, last, exception);
             }
 
-            for (var position = first; position < first + length; position++)
-            {
-                _results[position] = _isResultNeeded[position] ? capture(_results[position]) : null;
-            }
+            resultBytes += CaptureResults(length);
         }
 
         return null;
+    }
+
+    /// <summary>Captures the results of the next commands, and returns their size.</summary>
+    private long CaptureResults(int count)
+    {
+        var total = 0L;
+        _expectedBytes /= 2;
+        for (var end = _applied + count; _applied < end; _applied++)
+        {
+            var result = _results[_applied];
+            _results[_applied] = _isResultNeeded[_applied] ? capture(result) : null;
+            var size = RequestRules.SizeOf(_results[_applied] ?? result);
+            _expectedBytes = Math.Max(_expectedBytes, size);
+            total += size;
+        }
+
+        return total;
     }
 
     /// <summary>

@@ -29,6 +29,9 @@ internal sealed class EntryApplier(
     // The entries of the batch, because the node may evict them from the log at any time.
     private readonly LogEntry?[] _entries = new LogEntry?[replica.Settings.StateMachineMaxBatchSize];
 
+    // The number of the batch's entries that have had their responses.
+    private int _responded;
+
     /// <summary>Applies committed entries, until one fails or has to be read from the journal.</summary>
     public void ApplyBatches(ApplyCommitted committed, ref int nextReply)
     {
@@ -44,7 +47,8 @@ internal sealed class EntryApplier(
             replayHashes.RecordBeforeFailure(committed);
             var lastIndex = CollectBatch(committed, nextReply);
             replica.Busy.BatchEnd = lastIndex;
-            if (condition.Fault is not null || condition.Isolation is not null || !TryApply(out var elapsed))
+            if (condition.Fault is not null || condition.Isolation is not null
+                || !TryApply(committed, lastIndex, ref nextReply, out var elapsed))
             {
                 break;
             }
@@ -56,7 +60,7 @@ internal sealed class EntryApplier(
 
             // Before the responses, so that a health check that follows a write sees that write.
             state.MeasureUsage();
-            var commands = _batch.Results.Length;
+            var commands = _batch.Count;
             CompleteBatch(committed, lastIndex, ref nextReply);
             if (lastIndex == committed.Expected?.Index && replayHashes.TryVerify(committed.Expected))
             {
@@ -86,18 +90,7 @@ internal sealed class EntryApplier(
     {
         // The application's state machine is not called here, so the clients and the node can continue on this thread.
         using var turn = Turn.Begin();
-        var nextResult = 0;
-        for (var index = state.LastApplied + 1; index <= lastIndex; index++)
-        {
-            var entry = _entries[index - state.LastApplied - 1]!;
-            var response = _responses[index - state.LastApplied - 1] ?? Complete(entry, _batch.Results[nextResult++]);
-            if (nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == index)
-            {
-                committed.Replies[nextReply].Client.Tell(replica.Decoder.DecodeResponse(response, entry));
-                nextReply++;
-            }
-        }
-
+        Respond(committed, lastIndex, ref nextReply);
         _batch.Clear();
         Array.Clear(_responses, 0, (int)(lastIndex - state.LastApplied));
         Array.Clear(_entries, 0, (int)(lastIndex - state.LastApplied));
@@ -108,6 +101,22 @@ internal sealed class EntryApplier(
         if (lastIndex != committed.Expected?.Index)
         {
             state.ReportApplied(state.LastApplied, state.LastAppliedTerm);
+        }
+    }
+
+    /// <summary>Responds to the batch's next entries, up to the first command that has not been applied.</summary>
+    private void Respond(ApplyCommitted committed, long lastIndex, ref int nextReply)
+    {
+        while (state.LastApplied + _responded < lastIndex && (_responses[_responded] is not null || !_batch.Results.IsEmpty))
+        {
+            var entry = _entries[_responded]!;
+            var response = _responses[_responded] ?? Complete(entry, _batch.TakeResult());
+            _responded++;
+            if (nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == entry.Index)
+            {
+                committed.Replies[nextReply].Client.Tell(replica.Decoder.DecodeResponse(response, entry));
+                nextReply++;
+            }
         }
     }
 
@@ -459,7 +468,31 @@ internal sealed class EntryApplier(
         }
     }
 
-    private bool TryApply(out TimeSpan elapsed)
+    /// <summary>
+    /// Applies the batch. Large results are sent on the way: a whole batch of them can fill gigabytes, and the garbage collector
+    /// then pauses the process for longer than an election timeout.
+    /// </summary>
+    private bool TryApply(ApplyCommitted committed, long lastIndex, ref int nextReply, out TimeSpan elapsed)
+    {
+        _responded = 0;
+        elapsed = TimeSpan.Zero;
+        while (TryApplyPart(out var part))
+        {
+            elapsed += part;
+            if (_batch.IsApplied)
+            {
+                return true;
+            }
+
+            state.MeasureUsage();
+            using var turn = Turn.Begin();
+            Respond(committed, lastIndex, ref nextReply);
+        }
+
+        return false;
+    }
+
+    private bool TryApplyPart(out TimeSpan elapsed)
     {
         var startedAt = replica.ReadApplyClock();
         var fault = _batch.ApplyTo(state.Machine);

@@ -19,14 +19,14 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
     /// <inheritdoc />
     public override ActorPath Path => remote.Path;
 
-    public bool IsConnected => Connection() is not null;
-
     /// <summary>Writes a message for any actor of this reference's system. Returns false if no connection accepts it.</summary>
     /// <param name="recipient">The encoded recipient field.</param>
     /// <param name="message">The message.</param>
     /// <param name="sender">The sender.</param>
-    public bool TrySend(ReadOnlySpan<byte> recipient, object message, IActorRef sender)
+    /// <param name="length">The length of the message that was offered to a connection; otherwise 0.</param>
+    public bool TrySend(ReadOnlySpan<byte> recipient, object message, IActorRef sender, out int length)
     {
+        length = 0;
         if (Connection() is not { } connection || !MessageTable.ByType.TryGetValue(message.GetType(), out var format))
         {
             return false;
@@ -52,8 +52,9 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
         }
 
         var bytes = writer.ToPooled();
+        length = bytes.Length;
         var head = EnvelopeWriter.EncodePrefix(format.Manifest, bytes.Length, recipient, cached.Field);
-        var isAccepted = connection.Send(head, bytes.Memory.Span, IsUrgent(message));
+        var isAccepted = connection.Send(head, bytes.Memory.Span, KindOf(message));
         bytes.Return();
         return isAccepted;
     }
@@ -62,16 +63,20 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
     protected override void TellInternal(object message, IActorRef sender)
     {
         var isEligible = message is IPeerMessage || (message is IRaftRequest && sender is ResponseRef);
-        if (!isEligible || !TrySend(_recipient, message, sender))
+        if (!isEligible || !TrySend(_recipient, message, sender, out _))
         {
             remote.Tell(message, sender);
         }
     }
 
-    // Small messages that decide who leads must not wait for entries or for a snapshot's chunks.
-    private static bool IsUrgent(object message) => message
-        is Heartbeat or HeartbeatResponse or Quiesce or CoalescedHeartbeat
-        or RequestPreVote or PreVoteResponse or RequestVote or VoteResponse;
+    private static FrameKind KindOf(object message) => message switch
+    {
+        // Small messages that decide who leads must not wait for entries or for a snapshot's chunks.
+        Heartbeat or HeartbeatResponse or Quiesce or CoalescedHeartbeat => FrameKind.Urgent,
+        RequestPreVote or PreVoteResponse or RequestVote or VoteResponse => FrameKind.Urgent,
+        Applied or ResultNotRetained => FrameKind.CommandResult,
+        _ => FrameKind.Ordinary,
+    };
 
     private IFastPathConnection? Connection()
     {

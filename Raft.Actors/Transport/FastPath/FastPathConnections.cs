@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Raft.Actors.Transport.Frames;
 
 namespace Raft.Actors.Transport.FastPath;
 
@@ -57,7 +58,6 @@ internal interface IFastPathConnection
 
     /// <summary>
     /// Copies a frame into the send queue. Returns false if the queue is full or the connection is closing.
-    /// An urgent frame links two servers, and overtakes those that wait.
     /// </summary>
-    bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message, bool isUrgent);
+    bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message, FrameKind kind);
 }

@@ -38,7 +38,7 @@ internal sealed class FastPathReader
         {
             [(byte)'p', (byte)'.', ..] => true,
             [(byte)'q', (byte)'.', ..] => ResponsePaths.FindId(parts.Sender) >= 0,
-            [(byte)'r' or (byte)'f', (byte)'.', ..] => responseId >= 0 && !IsSlowToDecode(parts),
+            [(byte)'r' or (byte)'f', (byte)'.', ..] => responseId >= 0 && !MustQueue(parts),
             _ => false,
         };
         if (!isEligible || !frame.Span.Overlaps(parts.Message, out var offset) || !HasSerializer())
@@ -59,8 +59,9 @@ internal sealed class FastPathReader
     }
 
     // The leader's heartbeats arrive on the same connection, and must not wait while megabytes of objects are decoded.
-    private static bool IsSlowToDecode(in PeerFrame parts) =>
-        parts.Message.Length > MaxInlineResultBytes && ReplyFormat.HasObjectResult(parts.Manifest, parts.Message);
+    // The response to a retry, ResultNotRetained, must stay behind them.
+    private static bool MustQueue(in PeerFrame parts) => parts.Manifest.SequenceEqual("f.an"u8)
+        || (parts.Message.Length > MaxInlineResultBytes && ReplyFormat.HasObjectResult(parts.Manifest, parts.Message));
 
     private IActorRef? FindSender(ReadOnlySpan<byte> path)
     {

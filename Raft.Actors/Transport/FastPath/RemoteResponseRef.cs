@@ -14,6 +14,9 @@ namespace Raft.Actors.Transport.FastPath;
 internal sealed class RemoteResponseRef(byte[] path, FastPathActorRef client, IActorRefProvider provider)
     : ActorRefBase, IResponseRef
 {
+    // A failure in place of a response of this size would save no memory.
+    private const int SmallResponseBytes = 1024;
+
     private IActorRef? _remote;
 
     /// <inheritdoc />
@@ -27,14 +30,21 @@ internal sealed class RemoteResponseRef(byte[] path, FastPathActorRef client, IA
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender)
     {
+        var length = 0;
         if (message is IRaftReply
-            && client.TrySend(EnvelopeWriter.EncodeActorField(EnvelopeWriter.Recipient, path), message, sender))
+            && client.TrySend(EnvelopeWriter.EncodeActorField(EnvelopeWriter.Recipient, path), message, sender, out length))
         {
             return;
         }
 
-        // The client reads more slowly than its queries produce results, which Akka.Remote would buffer without a limit.
-        var isCongested = message is ReadResult && client.IsConnected;
-        Remote.Tell(isCongested ? new Overloaded(1, PendingRead.RetryAfter) : message, sender);
+        // If a connection has refused the response, its client reads too slowly. Akka.Remote would buffer without a limit.
+        Remote.Tell(length > SmallResponseBytes ? DropResult(message) : message, sender);
     }
+
+    private static object DropResult(object response) => response switch
+    {
+        Applied => ResultNotRetained.Dropped,
+        ReadResult or ChangesRead => new Overloaded(1, PendingRead.RetryAfter),
+        _ => response,
+    };
 }

@@ -1,6 +1,7 @@
 using Akka.Remote.Transport;
 using Google.Protobuf;
 using Raft.Actors.Transport.FastPath;
+using Raft.Actors.Transport.Frames;
 using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Sockets;
 
@@ -76,15 +77,15 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
     }
 
     /// <inheritdoc />
-    public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message, bool isUrgent)
+    public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message, FrameKind kind)
     {
-        if (isUrgent)
+        if (kind == FrameKind.Urgent)
         {
             MarkAsLinkingServers();
         }
 
         return _isOpen && head.Length + message.Length <= _filter.MaxFrame
-            && ((SocketConnection)_connection).Write(head, message, isUrgent);
+            && ((SocketConnection)_connection).Write(head, message, kind);
     }
 
     /// <inheritdoc />

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Raft.Actors.Transport.Frames;
 
 namespace Raft.Actors.Transport.Sockets;
 
@@ -8,16 +9,20 @@ namespace Raft.Actors.Transport.Sockets;
 /// </summary>
 /// <param name="maxBytes">The queue size in bytes above which payloads are rejected.</param>
 /// <param name="littleEndian">The byte order of the length prefix.</param>
-internal sealed class SendQueue(long maxBytes, bool littleEndian)
+/// <param name="budget">Limits the command results that do not fit; by default, the process's budget.</param>
+internal sealed class SendQueue(long maxBytes, bool littleEndian, ResultBudget? budget = null)
 {
     private const int BatchBytes = 64 * 1024;
 
     private readonly Lock _gate = new();
-    private readonly Queue<ArraySegment<byte>> _full = new();
-    private ArraySegment<byte> _filling;
+    private readonly ResultBudget _budget = budget ?? ResultBudget.OfProcess;
+    private readonly Batches _ordinary = new();
+    private readonly Batches _overflow = new();
     private ArraySegment<byte> _urgent;
     private ArraySegment<byte> _inFlight;
     private long _bytes;
+    private long _bytesBeforeOverflow;
+    private bool _wasOverflowLast;
     private bool _isClosed;
     private bool _isSending;
 
@@ -26,23 +31,18 @@ internal sealed class SendQueue(long maxBytes, bool littleEndian)
 
     /// <summary>
     /// Enqueues a copy of a payload that is given in two parts. Returns false if the queue is full or the outbox is closed.
-    /// An urgent payload overtakes the others, even if they have filled the queue.
     /// </summary>
-    public bool Post(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail, bool isUrgent = false)
+    public bool Post(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail, FrameKind kind = FrameKind.Ordinary)
     {
         lock (_gate)
         {
             var length = FrameBuffer.HeaderSize + head.Length + tail.Length;
-
-            // With less than a batch waiting, overtaking would gain nothing, and cost a system call.
-            var overtakes = isUrgent && (_urgent.Array is not null || _full.Count > 0 || _filling.Count > BatchBytes);
-            if (_isClosed || (overtakes ? _urgent.Count : _bytes) > maxBytes)
+            var frame = _isClosed ? [] : Reserve(length, kind);
+            if (frame.IsEmpty)
             {
                 return false;
             }
 
-            _bytes += length;
-            var frame = overtakes ? ReserveUrgent(length) : Reserve(length);
             FrameBuffer.WriteHeader(frame, head.Length + tail.Length, littleEndian);
             head.CopyTo(frame[FrameBuffer.HeaderSize..]);
             tail.CopyTo(frame[(FrameBuffer.HeaderSize + head.Length)..]);
@@ -73,6 +73,19 @@ internal sealed class SendQueue(long maxBytes, bool littleEndian)
         }
     }
 
+    /// <summary>Closes the queue of a broken connection, and returns its share of the budget.</summary>
+    public void Abort()
+    {
+        lock (_gate)
+        {
+            _isClosed = true;
+            while (!_overflow.IsEmpty)
+            {
+                _budget.Release(_overflow.Take().Count);
+            }
+        }
+    }
+
     /// <summary>
     /// Dequeues the next batch of frames, which is valid until the next call. Returns false if the queue is empty; the
     /// caller is then no longer the sender.
@@ -92,10 +105,9 @@ internal sealed class SendQueue(long maxBytes, bool littleEndian)
                 _inFlight = _urgent;
                 _urgent = default;
             }
-            else if (!_full.TryDequeue(out _inFlight))
+            else
             {
-                _inFlight = _filling;
-                _filling = default;
+                _inFlight = TakeAlternately();
             }
 
             bytes = _inFlight;
@@ -110,18 +122,53 @@ internal sealed class SendQueue(long maxBytes, bool littleEndian)
         }
     }
 
-    /// <summary>Reserves space for a frame at the end of the queue.</summary>
-    private Span<byte> Reserve(int length)
+    private ArraySegment<byte> TakeAlternately()
     {
-        if (_filling.Array is { } last && last.Length - _filling.Count < length)
+        var takesOverflow = !_overflow.IsEmpty && _bytesBeforeOverflow <= 0 && (_ordinary.IsEmpty || !_wasOverflowLast);
+        _wasOverflowLast = takesOverflow;
+        var batch = takesOverflow ? _overflow.Take() : _ordinary.Take();
+        if (takesOverflow)
         {
-            _full.Enqueue(_filling);
-            _filling = default;
+            _budget.Release(batch.Count);
+            _bytes += batch.Count;
+        }
+        else
+        {
+            _bytesBeforeOverflow -= batch.Count;
         }
 
-        var batch = _filling.Array ?? ArrayPool<byte>.Shared.Rent(Math.Max(BatchBytes, length));
-        _filling = new ArraySegment<byte>(batch, 0, _filling.Count + length);
-        return _filling.AsSpan()[^length..];
+        return batch;
+    }
+
+    /// <summary>Returns the space for a frame; empty if there is none.</summary>
+    private Span<byte> Reserve(int length, FrameKind kind)
+    {
+        // Results leave room for the entries that a follower gets on the same connection.
+        if (kind == FrameKind.CommandResult && (!_overflow.IsEmpty || _bytes > maxBytes / 2))
+        {
+            return ReserveOverflow(length);
+        }
+
+        // With less than a batch waiting, overtaking would gain nothing, and cost a system call.
+        var overtakes = kind == FrameKind.Urgent && (_urgent.Array is not null || _bytes > BatchBytes);
+        if ((overtakes ? _urgent.Count : _bytes) > maxBytes)
+        {
+            return [];
+        }
+
+        _bytes += length;
+        return overtakes ? ReserveUrgent(length) : _ordinary.Reserve(length);
+    }
+
+    private Span<byte> ReserveOverflow(int length)
+    {
+        // Results keep their order, so that the response to a retry does not overtake the result itself.
+        if (_overflow.IsEmpty)
+        {
+            _bytesBeforeOverflow = _ordinary.Bytes;
+        }
+
+        return _budget.TryReserve(length) ? _overflow.Reserve(length) : [];
     }
 
     private Span<byte> ReserveUrgent(int length)
@@ -136,5 +183,41 @@ internal sealed class SendQueue(long maxBytes, bool littleEndian)
 
         _urgent = new ArraySegment<byte>(batch, 0, total);
         return _urgent.AsSpan()[^length..];
+    }
+
+    private sealed class Batches
+    {
+        private readonly Queue<ArraySegment<byte>> _full = new();
+        private ArraySegment<byte> _filling;
+
+        public long Bytes { get; private set; }
+
+        public bool IsEmpty => Bytes == 0;
+
+        public Span<byte> Reserve(int length)
+        {
+            if (_filling.Array is { } last && last.Length - _filling.Count < length)
+            {
+                _full.Enqueue(_filling);
+                _filling = default;
+            }
+
+            var batch = _filling.Array ?? ArrayPool<byte>.Shared.Rent(Math.Max(BatchBytes, length));
+            _filling = new ArraySegment<byte>(batch, 0, _filling.Count + length);
+            Bytes += length;
+            return _filling.AsSpan()[^length..];
+        }
+
+        public ArraySegment<byte> Take()
+        {
+            if (!_full.TryDequeue(out var batch))
+            {
+                batch = _filling;
+                _filling = default;
+            }
+
+            Bytes -= batch.Count;
+            return batch;
+        }
     }
 }

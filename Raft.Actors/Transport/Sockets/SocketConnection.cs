@@ -5,6 +5,7 @@ using Akka.Remote.Transport;
 using Google.Protobuf;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Transport.Errors;
+using Raft.Actors.Transport.Frames;
 
 namespace Raft.Actors.Transport.Sockets;
 
@@ -105,9 +106,9 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
     /// <summary>Queues a payload that is given in two parts. Both are copied, so the caller may reuse its buffers.</summary>
     /// <param name="head">The first part of the payload.</param>
     /// <param name="tail">The second part of the payload.</param>
-    /// <param name="isUrgent">Whether the payload overtakes all others that have not begun to be sent.</param>
+    /// <param name="kind">How the payload waits if the connection is congested.</param>
     /// <returns><see langword="false"/> if the send queue is full or the connection is closing.</returns>
-    public bool Write(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail, bool isUrgent = false)
+    public bool Write(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail, FrameKind kind = FrameKind.Ordinary)
     {
         if (!_hasResponded)
         {
@@ -117,7 +118,7 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
             _transport.OnFirstWrite(this);
         }
 
-        if (!_sendQueue.Post(head, tail, isUrgent))
+        if (!_sendQueue.Post(head, tail, kind))
         {
             return false;
         }
@@ -167,7 +168,7 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
         }
 
         _isClosing = true;
-        _sendQueue.Close();
+        _sendQueue.Abort();
         _socket.Dispose();
         _transport.Untrack(this);
         _ended.TrySetResult();

@@ -74,6 +74,22 @@ public sealed class CommandBatchTests
         Assert.Equal([5L], batch.Results.ToArray());
     }
 
+    [Fact]
+    public void ApplyBatch_gets_fewer_commands_after_large_results()
+    {
+        var machine = new BatchingMachine();
+        var batch = new CommandBatch(static _ => new byte[2_000_000]);
+        batch.Add(CommandAt(1));
+        Assert.Null(batch.ApplyTo(machine));
+        batch.Clear();
+        batch.Add(CommandAt(2));
+        batch.Add(CommandAt(3));
+
+        Assert.Null(batch.ApplyTo(machine));
+
+        Assert.Equal([1, 1], machine.BatchSizes);
+    }
+
     private static CommandBatch BatchOf(params long[] indexes)
     {
         var batch = new CommandBatch(static result => result);

@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
+using System.Text;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Leader;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.FastPath;
+using Raft.Actors.Transport.Frames;
 using Raft.Tests.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;
 
@@ -101,6 +103,27 @@ public sealed class FastPathTests : IAsyncLifetime
         server.Tell(new Apply(1), sender);
 
         Assert.IsType<Akka.Remote.RemoteActorRef>(Next().Sender);
+    }
+
+    [Fact]
+    public async Task Large_result_refused_by_a_full_connection_becomes_a_failure_with_its_true_outcome()
+    {
+        var (here, there) = (Start(""), Start(""));
+        var client = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "client"));
+        await OpenAsync(here, client, ActorRefs.Nobody);
+        FastPathConnections.Of(here).Register(new FullConnection(AddressOf(there)));
+        var path = Encoding.UTF8.GetBytes(client.Path.ToString());
+        var replyTo = new RemoteResponseRef(path, Reference(here, there, "client"), ((ExtendedActorSystem)here).Provider);
+
+        Assert.Equal(Outcome.NotDone, Assert.IsType<Overloaded>(Respond(new ReadResult(1, new byte[5000]))).Outcome);
+        Assert.Equal(Outcome.Done, Assert.IsType<ResultNotRetained>(Respond(new Applied(1, 1, new byte[5000]))).Outcome);
+        Assert.IsType<Applied>(Respond(new Applied(1, 1, "small")));
+
+        object Respond(IRaftReply response)
+        {
+            replyTo.Tell(response, ActorRefs.NoSender);
+            return Next().Message;
+        }
     }
 
     [Fact]
@@ -230,7 +253,7 @@ public sealed class FastPathTests : IAsyncLifetime
 
         public bool IsOpen => true;
 
-        public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message, bool isUrgent)
+        public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message, FrameKind kind)
         {
             SendAttempts++;
             return false;

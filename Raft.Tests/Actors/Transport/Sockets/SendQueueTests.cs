@@ -1,5 +1,6 @@
 using CsCheck;
 using Google.Protobuf;
+using Raft.Actors.Transport.Frames;
 using Raft.Actors.Transport.Sockets;
 using Raft.Tests.Infrastructure;
 
@@ -11,13 +12,53 @@ public sealed class SendQueueTests
     private const int MaxFrame = 400_000;
 
     [Fact]
+    public void Command_results_keep_their_order_and_leave_room_for_other_frames()
+    {
+        var outbox = new SendQueue(maxBytes: MaxFrame, littleEndian: true, new ResultBudget(MaxFrame));
+        int[] results = [130_001, 130_002, 130_003, 130_004, 130_005, 7];
+        Assert.All(results, size => Assert.True(outbox.Post([], new byte[size], FrameKind.CommandResult)));
+
+        Assert.True(outbox.Post([], new byte[100_000]));
+
+        var sent = Drain(outbox, littleEndian: true).Select(static payload => payload.Length);
+        Assert.Equal([.. results[..3], 100_000, .. results[3..]], sent);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Connections_share_one_budget_for_results_and_return_their_part(bool isAborted)
+    {
+        var budget = new ResultBudget(3500);
+        var stuck = NewQueue();
+        Assert.Equal(4, Fill(stuck));
+        Assert.Equal(1, Fill(NewQueue()));
+
+        if (isAborted)
+        {
+            stuck.Abort();
+        }
+        else
+        {
+            Assert.NotEmpty(Drain(stuck, littleEndian: true));
+        }
+
+        Assert.Equal(4, Fill(NewQueue()));
+
+        SendQueue NewQueue() => new(maxBytes: 1000, littleEndian: true, budget);
+
+        static int Fill(SendQueue queue) =>
+            Enumerable.Range(0, 10).Count(_ => queue.Post([], new byte[1000], FrameKind.CommandResult));
+    }
+
+    [Fact]
     public void Urgent_payloads_overtake_a_full_queue_in_their_own_order()
     {
         var outbox = new SendQueue(maxBytes: MaxFrame, littleEndian: true);
         Assert.True(outbox.Post([], new byte[MaxFrame - 100]) && outbox.Post([], new byte[200]));
 
         Assert.False(outbox.Post([], new byte[3]));
-        Assert.True(outbox.Post([], new byte[1], isUrgent: true) && outbox.Post([], new byte[2], isUrgent: true));
+        Assert.True(outbox.Post([], new byte[1], FrameKind.Urgent) && outbox.Post([], new byte[2], FrameKind.Urgent));
 
         Assert.Equal([1, 2, MaxFrame - 100, 200], Drain(outbox, littleEndian: true).Select(static payload => payload.Length));
     }
