@@ -89,6 +89,42 @@ public sealed class LostPartitionTests
         });
 
     [Fact]
+    public void Recovery_waits_while_the_chosen_survivor_has_an_older_disk() =>
+        Run("sharded", 1, async (cluster, service) =>
+        {
+            var group = service.GroupOf(1);
+            var older = group[N1];
+            service.ProcessOf(N1).Kill();
+            service.State.MountEmptyDisk(older.Server);
+            service.ProcessOf(N1).StartProcess();
+            await cluster.DelayAsync(TimeSpan.FromSeconds(10));
+            service.IsClosed = true;
+            await cluster.UntilAsync(() => service.PendingCalls == 0);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(2));
+            var chosen = group[N1];
+            RecoveryActions.Lose(group, chosen);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(5));
+
+            await service.Partitions!.RecoverAsync(1, N1.Value);
+            RecoveryActions.Remount(older);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(10));
+
+            Assert.True(service.State.Map.Find(1)!.IsRecovering);
+            Assert.Null(group.Leader);
+            var repeated = await Assert.ThrowsAsync<RaftRequestException>(() => service.Partitions.RecoverAsync(1));
+            Assert.Contains("already being recovered", repeated.Message, StringComparison.Ordinal);
+
+            // An older copy of the same journal is refused too.
+            var seen = service.State.Map.Find(1)!.Chosen!;
+            var journal = chosen.Disk.Audit();
+            Assert.False(seen.Matches(journal with { Entries = journal.Entries.RemoveAll(entry => entry.Index >= seen.Index) }));
+
+            RecoveryActions.Remount(chosen);
+            await cluster.UntilAsync(() => service.State.Map.Find(1) is { IsRecovering: false, Chosen: null });
+            service.IsRecovering = false;
+        });
+
+    [Fact]
     public void Replica_that_lost_its_disk_and_caught_up_does_not_count_toward_a_majority() =>
         Run("sharded", 1, seconds: 20, script: async (_, service) =>
         {

@@ -33,13 +33,18 @@ public sealed partial class PartitionClient
     {
         var lost = await FindLostAsync(partition, cancellationToken).ConfigureAwait(false);
         var survivors = lost.Survivors.Select(static status => status.ServerId.Value).ToList();
+        if (server is null && survivors.Count == 0 && lost.Partition.IsRecovering)
+        {
+            throw Refused($"partition {partition} is already being recovered from {lost.Partition.Wanted[0]}; see that server's "
+                + "log. To recover whatever replica a server has now, name that server (--from)");
+        }
+
         server ??= survivors.FirstOrDefault()
             ?? throw Refused($"no replica of partition {partition} responds with data; start one, or reset the partition");
 
         // During a recovery the other replicas are stopped, and cannot respond.
         return survivors.Contains(server) || (lost.Partition.IsRecovering && lost.Partition.Replicas.Contains(server))
-            ? await ChangeAsync(new RecoverPartition(partition, lost.Partition.Changed, server), cancellationToken)
-                .ConfigureAwait(false)
+            ? await ChangeAsync(lost.RecoverFrom(server), cancellationToken).ConfigureAwait(false)
             : throw Refused($"{server} has no surviving replica of partition {partition}; use: {string.Join(", ", survivors)}");
     }
 
@@ -67,9 +72,9 @@ public sealed partial class PartitionClient
 
         var lost = await FindAllLostAsync(map, cancellationToken).ConfigureAwait(false);
         var undecided = lost.FindAll(static one => one.Survivors.IsEmpty || one.MayHaveStartingReplica);
-        foreach (var (partition, _, survivors) in lost.Except(undecided))
+        foreach (var partition in lost.Except(undecided))
         {
-            var recover = new RecoverPartition(partition.Id, partition.Changed, survivors[0].ServerId.Value);
+            var recover = partition.RecoverFrom(partition.Survivors[0].ServerId.Value);
             await ChangeAsync(recover, cancellationToken).ConfigureAwait(false);
         }
 

@@ -409,17 +409,39 @@ internal static class RecoveryActions
         await run.Cluster.UntilAsync(
             () => service.State.Map.Find(group.Id) is null or { IsRecovering: true } or { Replicas.Length: 1 });
 
-        // A server that has deleted the empty replica would have deleted the old one. One that has caught up meanwhile may be
-        // the chosen survivor, whose disk no operator would replace.
-        string[] chosen = service.State.Map.Find(group.Id) is { Wanted: [var survivor] } ? [survivor] : [];
-        foreach (var (old, _) in lost.Where(one => group[one.Old.Id] == one.Empty && !chosen.Contains(one.Old.Id.Value)))
+        // A server that has deleted the empty replica would have deleted the old one.
+        Replica? chosen = null;
+        foreach (var (old, current) in lost.Where(one => group[one.Old.Id] == one.Empty))
         {
+            // A server that has caught up meanwhile may be the chosen survivor. Once recovered, its disk is the only copy.
+            if (service.State.Map.Find(group.Id) is { Wanted: [var survivor] } partition && survivor == old.Id.Value)
+            {
+                if (partition.Chosen?.Term != current.Disk.Audit().LastTerm)
+                {
+                    continue;
+                }
+
+                chosen = current;
+            }
+
             run.Cluster.Coverage.Count("old disk returned", $"{group.Name} {old.Id}");
-            var process = service.ProcessOf(old.Id);
-            process.Kill();
-            old.Server.Mount(old.Disk, run.Cluster.World.Now);
-            process.StartProcess();
+            Remount(old);
         }
+
+        if (chosen is not null)
+        {
+            // The recovery is refused until the operator puts the chosen disk back.
+            await run.WaitAsync();
+            Remount(chosen);
+        }
+    }
+
+    public static void Remount(Replica replica)
+    {
+        var process = replica.Group.Service.ProcessOf(replica.Id);
+        process.Kill();
+        replica.Server.Mount(replica.Disk, replica.Cluster.World.Now);
+        process.StartProcess();
     }
 
     public static void RecoverOffline(Replica survivor)

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Messages;
 
@@ -88,7 +89,8 @@ internal sealed record AbandonReshaping(long Move, string Reason) : MapCommand;
 internal sealed record FinishMove(int Partition, long Move) : MapCommand;
 
 /// <summary>Orders a server to make its replica the only member of a partition that has lost its majority.</summary>
-internal sealed record RecoverPartition(int Id, long Changed, string Server) : PartitionChange(Id, Changed);
+internal sealed record RecoverPartition(int Id, long Changed, string Server, ChosenReplica? Chosen = null)
+    : PartitionChange(Id, Changed);
 
 /// <summary>Replaces a lost partition with an empty one that has a new ID.</summary>
 internal sealed record ResetPartition(int Id, long Changed) : PartitionChange(Id, Changed);

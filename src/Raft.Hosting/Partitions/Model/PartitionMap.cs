@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
+using Raft.Partitions.Model;
 
 namespace Raft.Partitions;
 
@@ -151,6 +152,11 @@ public sealed record Partition(int Id)
     /// <summary>Whether the partition began empty in place of a lost one.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsReset { get; init; }
+
+    /// <summary>The replica that a recovery must find; null if the operator named a server without seeing it.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal ChosenReplica? Chosen { get; init; }
 
     /// <summary>The name of a partition's group, such as <c>stock.p7</c>.</summary>
     internal static string GroupOf(string group, int id) => id == MapId ? group : $"{group}.p{id}";

@@ -1,3 +1,6 @@
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+
 namespace Raft.Partitions.Planning;
 
 /// <summary>A partition that has lost its majority, and what is left of it.</summary>
@@ -8,6 +11,13 @@ internal sealed record LostPartition(Partition Partition, int Slots, ImmutableAr
 {
     /// <summary>Whether a running server's replica is silent. It may have the newest log, and still be reading it.</summary>
     public bool MayHaveStartingReplica { get; init; }
+
+    /// <summary>Returns the command that recovers the partition from a server's replica, as the survey saw it.</summary>
+    public RecoverPartition RecoverFrom(string server)
+    {
+        var seen = Survivors.FirstOrDefault(status => status.ServerId.Value == server);
+        return new RecoverPartition(Partition.Id, Partition.Changed, server, seen is null ? null : ChosenReplica.Of(seen));
+    }
 
     /// <summary>Returns what is left of a partition, or null with the reason why it does not count as lost.</summary>
     public static LostPartition? Find(PartitionMap map, Survey survey, int id, out string refusal)

@@ -81,7 +81,7 @@ internal static class SurveyReport
 
         if (partition.IsRecovering)
         {
-            return $"recover from the replica on {partition.Wanted[0]}";
+            return $"recover from the replica on {partition.Wanted[0]}; if this lasts, see that server's log";
         }
 
         if (map.IsUnused(partition.Id))

@@ -67,6 +67,14 @@ internal interface IReplicaRepairs
     /// <summary>Plans the journal events that make a stopped replica the only member of its partition.</summary>
     static RecoveryPlan PlanRecovery(ServerId server, JournalReport journal, PartitionMap map, Partition partition)
     {
+        if (partition.Chosen is { } chosen && !chosen.Matches(journal))
+        {
+            var found = new ChosenReplica(journal.Journal, journal.LastTerm, journal.LastIndex);
+            throw new RecoveryRefusedException(
+                $"it was chosen with {chosen}, but now has {found}, so writes could be lost. Put the chosen disk back, or "
+                + $"accept what a server has now with 'raftctl partition recover {partition.Id} --from SERVER'");
+        }
+
         var self = new Server(server, map.FindServer(server.Value)!.Address);
         var plan = RecoveryPlan.Create(server, journal, new Configuration([self]));
         if (map.IsRebuilding)

@@ -1,4 +1,5 @@
 using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
 
 namespace Raft.Partitions.StateMachine;
 
@@ -28,10 +29,10 @@ internal static partial class MapRules
         };
     }
 
-    private static PartitionMap Recover(PartitionMap map, int id, string survivor)
+    private static PartitionMap Recover(PartitionMap map, int id, string survivor, ChosenReplica? chosen)
     {
         map = EndReshapingOf(map, id);
-        return Replace(map, map.Find(id)!, map.Find(id)! with { Wanted = [survivor], IsRecovering = true });
+        return Replace(map, map.Find(id)!, map.Find(id)! with { Wanted = [survivor], IsRecovering = true, Chosen = chosen });
     }
 
     // No deletion is ordered, because the replicas that survive may hold the only copy of the data.

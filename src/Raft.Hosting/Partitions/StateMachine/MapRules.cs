@@ -218,7 +218,8 @@ internal static partial class MapRules
     {
         WantReplicas { Servers: var wanted } when IsValidPlacement(map, partition, wanted) =>
             new(Replace(map, partition, partition with { Wanted = wanted, Replicas = [.. partition.Replicas.Union(wanted)] })),
-        ConfirmReplicas => new(Replace(map, partition, partition with { Replicas = partition.Wanted, IsRecovering = false })),
+        ConfirmReplicas =>
+            new(Replace(map, partition, partition with { Replicas = partition.Wanted, IsRecovering = false, Chosen = null })),
         ConfirmBootstrap when !partition.Replicas.IsEmpty =>
             new(Replace(map, partition, partition with { IsBootstrapped = true })),
         RestartBootstrap when !partition.IsBootstrapped =>
@@ -230,7 +231,7 @@ internal static partial class MapRules
         RecoverPartition recover when map.FindServer(recover.Server) is not { IsMember: true } =>
             Refuse($"{recover.Server} is not a member of the map's group; add it again first"),
         RecoverPartition recover when map.IsNeeded(partition) && partition.Replicas.Contains(recover.Server) =>
-            new(Recover(map, partition.Id, recover.Server)),
+            new(Recover(map, partition.Id, recover.Server, recover.Chosen)),
         ResetPartition when map.IsNeeded(partition) => new(Reset(map, partition.Id)),
         RetirePartition when map.IsUnused(partition.Id) => new(Replace(map, partition, null)),
         _ => Outdated,
