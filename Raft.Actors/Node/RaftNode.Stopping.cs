@@ -85,9 +85,15 @@ internal sealed partial class RaftNode
     /// <summary>Keeps the next build from changing the outcome of the commands since the last consistency check.</summary>
     private void RecordStopIfNeeded(bool wouldReplay)
     {
-        var hasBacklog = _machine.IsReplaying || (_machine.Lag.IsBehind && _machine.LastApplied < _machine.LastDispatched);
-        if (!(wouldReplay || _machine.IsDurable) || hasBacklog || _machine.StallReason is not null)
+        // While the replay check is pending, the recorded hash is newer than the state.
+        if (!(wouldReplay || _machine.IsDurable) || _machine.ReplayCheck.IsPending)
         {
+            return;
+        }
+
+        if (_machine.StallReason is { } stall)
+        {
+            _logger.Warning("{Server} failed to record its state for the next start: {Reason}", PersistenceId, stall);
             return;
         }
 
@@ -99,7 +105,10 @@ internal sealed partial class RaftNode
         }
 
         _isStopWaitingForRecord = true;
-        _machine.Tell(new RecordStop(_state.Identity.Journal, _machine.HasUncheckedResponses));
+        var dueAt = _state.Now + (_state.Settings.Journal.StallTimeout / 2);
+        var request = new RecordStop(_state.Identity.Journal, _machine.HasUncheckedResponses, dueAt);
+        _machine.Busy.PendingStop = request;
+        _machine.Tell(request);
     }
 
     private void Stopping(object message)

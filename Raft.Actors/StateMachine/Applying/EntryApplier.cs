@@ -67,6 +67,7 @@ internal sealed class EntryApplier(
                 state.ReportApplied(lastIndex, committed.Expected.Term);
             }
 
+            replayHashes.RecordIfStopIsOverdue(committed);
             state.ScheduleCommit();
             replica.Metrics.RecordApplied(elapsed, commands);
             if (state.Router is null)

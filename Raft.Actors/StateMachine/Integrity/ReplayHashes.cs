@@ -10,6 +10,7 @@ internal sealed class ReplayHashes(
     ReplicaContext replica, StateCondition condition, AppliedState state, StoredMarks marks, BackgroundReaders readers)
 {
     private (IActorRef Reader, RecordedHash Position, StateHasher Hasher)? _stop;
+    private bool _hasRecordedBacklog;
 
     /// <summary>Returns false, and stops the state machine, if the state differs from the recorded one.</summary>
     public bool TryVerify(RecordedHash expected)
@@ -38,11 +39,27 @@ internal sealed class ReplayHashes(
     /// </summary>
     public void RecordBeforeFailure(ApplyCommitted committed)
     {
-        var isDue = state.LastApplied + 1 == replica.Failed?.First && !(committed.Expected?.Index >= state.LastApplied);
-        if (isDue && state is { Disk: null, Router: null } && replica.Settings.AreChecksEnabled && HashNow() is { } hash)
+        if (state.LastApplied + 1 == replica.Failed?.First && !(committed.Expected?.Index >= state.LastApplied))
         {
-            var recorded = new RecordedHash(state.LastApplied, state.LastAppliedTerm, hash) { Journal = committed.Journal };
-            marks.Save(marks.Current with { LastStop = recorded });
+            _ = TryRecordNow(committed.Journal, isAcknowledged: false);
+        }
+    }
+
+    /// <summary>Stores the hash between two batches, because the node may stop before a backlog has been applied.</summary>
+    public void RecordIfStopIsOverdue(ApplyCommitted committed)
+    {
+        if (replica.Busy.PendingStop is not { } stop || replica.Clock.HighResMonotonicClock < stop.DueAt
+            || _hasRecordedBacklog || committed.Expected?.Index >= state.LastApplied)
+        {
+            return;
+        }
+
+        _hasRecordedBacklog = true;
+        if (TryRecordNow(stop.Journal, stop.IsAcknowledged))
+        {
+            replica.Log.Warning(
+                "{Server} was still applying a backlog at its stop; its next replay may be checked only up to entry {Index}",
+                replica.Settings.PersistenceId, state.LastApplied);
         }
     }
 
@@ -85,6 +102,22 @@ internal sealed class ReplayHashes(
         }
 
         replica.Node.Tell(new StopRecorded(NeedsSnapshot: stop.Hasher.Hash is null || !marks.AreStored));
+    }
+
+    private bool TryRecordNow(JournalIdentity journal, bool isAcknowledged)
+    {
+        if (state is not { Disk: null, Router: null } || !replica.Settings.AreChecksEnabled || HashNow() is not { } hash)
+        {
+            return false;
+        }
+
+        var recorded = new RecordedHash(state.LastApplied, state.LastAppliedTerm, hash)
+        {
+            Journal = journal,
+            IsAcknowledged = isAcknowledged,
+        };
+        marks.Save(marks.Current with { LastStop = recorded });
+        return true;
     }
 
     // This blocks the actor on purpose: no query, snapshot or backup may see the state before the result is known.

@@ -11,7 +11,7 @@ internal sealed record RecordedHash(long Index, long Term, StateHash Hash)
 }
 
 /// <summary>From the node, at a graceful stop: store the hash of a state in memory, or commit a state on disk.</summary>
-internal sealed record RecordStop(JournalIdentity Journal, bool IsAcknowledged);
+internal sealed record RecordStop(JournalIdentity Journal, bool IsAcknowledged, TimeSpan DueAt);
 
 /// <summary>The response to <see cref="RecordStop"/>.</summary>
 /// <param name="NeedsSnapshot">Whether no hash was stored, so that only a snapshot protects the state from a new build.</param>

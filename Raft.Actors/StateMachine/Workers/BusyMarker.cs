@@ -1,8 +1,10 @@
+using Raft.Actors.StateMachine.Messages;
+
 namespace Raft.Actors.StateMachine.Workers;
 
 /// <summary>
 /// Shows what the state machine actor is doing, and since when. An actor that the application's code blocks can send nothing,
-/// so the node reads this for its status. Only the actor writes it.
+/// so the node reads this for its status.
 /// </summary>
 internal sealed class BusyMarker
 {
@@ -15,6 +17,13 @@ internal sealed class BusyMarker
 
     /// <summary>The time that commands take.</summary>
     public CommandMeter Commands { get; } = new();
+
+    /// <summary>The request of a stopping node, which may wait behind a backlog of entries. Only the node writes it.</summary>
+    public RecordStop? PendingStop
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
 
     /// <summary>Whether the handlers of commands are running. They have a time limit of their own.</summary>
     public bool IsEvaluating

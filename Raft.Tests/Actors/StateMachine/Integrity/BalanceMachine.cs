@@ -10,6 +10,8 @@ internal sealed class BalanceMachineBuild
 {
     public Action? BeforeCommit { get; set; }
 
+    public Action? BeforeApply { get; set; }
+
     public long Fee { get; set; }
 
     /// <summary>The balance at which the next command throws; null if none does.</summary>
@@ -44,8 +46,11 @@ internal class BalanceMachine(BalanceMachineBuild build) : IStateMachine
 {
     protected long Balance { get; set; }
 
-    public object? Apply(in Command command) =>
-        Balance += Balance == build.ThrowsAt ? throw new InvalidOperationException("a poison command") : 100 - build.Fee;
+    public object? Apply(in Command command)
+    {
+        build.BeforeApply?.Invoke();
+        return Balance += Balance == build.ThrowsAt ? throw new InvalidOperationException("a poison command") : 100 - build.Fee;
+    }
 
     public virtual object? Query(object query) => Balance;
 

@@ -143,6 +143,29 @@ public sealed class ReplayCheckTests(ITestOutputHelper output) : IntegrityTest(o
         }
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Stop_with_a_backlog_records_what_was_applied(bool finishesBacklog)
+    {
+        Integrity = Integrity with { CheckInterval = TimeSpan.FromHours(1) };
+        var (leader, follower, _) = await StartThree();
+        await Pay(awaitsCheck: false);
+        var machine = MachineOf(follower);
+        machine.Suspend();
+        await Apply(leader, "pay");
+        await ElapseTime(follower.Settings.MaxLag + TimeSpan.FromSeconds(1));
+
+        var stop = Send(follower, string.Empty, new Shutdown());
+        await ElapseTime(follower.Settings.Journal.StallTimeout * (finishesBacklog ? 0.25 : 0.75));
+        BuildOf(follower.Id).BeforeApply = finishesBacklog ? null : machine.Suspend;
+        machine.Resume();
+        await ResponseTo(stop);
+        await Deploy(fee: 3, isGraceful: false, follower.Id);
+
+        await AwaitMismatch(this[NumberOf(follower.Id)]);
+    }
+
     [Fact]
     public async Task Fix_of_a_poison_command_cannot_change_earlier_commands()
     {
