@@ -129,13 +129,12 @@ internal sealed class NodeMessageQueue : IMessageQueue, IUnboundedDequeBasedMess
         }
     }
 
-    /// <summary>Lets the senders' threads encode the requests for a supervisor.</summary>
-    public static void AttachEncoder(IActorContext supervisor, RequestEncoder encoder)
+    /// <summary>Lets the senders' threads encode the requests for a supervisor. Returns false for another mailbox.</summary>
+    public static bool TryAttachEncoder(IActorContext supervisor, RequestEncoder encoder)
     {
-        if (supervisor is ActorCell { Mailbox.MessageQueue: NodeMessageQueue queue })
-        {
-            queue._encoder = encoder;
-        }
+        var queue = (supervisor as ActorCell)?.Mailbox?.MessageQueue as NodeMessageQueue;
+        queue?._encoder = encoder;
+        return queue is not null;
     }
 
     /// <inheritdoc />

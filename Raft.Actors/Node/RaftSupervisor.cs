@@ -37,6 +37,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     private bool _staysUntilSystemStops;
     private bool _isShutDown;
 
+    // Set if a custom mailbox-type leaves the encoding of requests to this actor.
+    private RequestEncoder? _encoder;
+
     // The reason why the state is out of service, in which case watches must not be served; null while the state is trusted.
     private string? _isolation;
     private readonly LogRateLimiter _refusalLogLimiter = new();
@@ -190,7 +193,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 break;
             case IPeerMessage peerMessage:
                 // Peers address the supervisor rather than the node; see RemotePeerResolver.
-                _node?.Forward(peerMessage);
+                ForwardToNode(peerMessage);
                 break;
             case SurvivorDiscovered or RecoveryDiscovered:
                 _node?.Forward(message);
@@ -211,7 +214,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 Sender.Tell(NotDoneFailure(), Self);
                 break;
             case IRaftRequest request when _node is not null && _health.HasRecovered:
-                _node.Forward(request);
+                ForwardToNode(request);
                 break;
             case IRaftRequest:
                 Sender.Tell(NotDoneFailure(), Self);
@@ -222,9 +225,24 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         }
     }
 
+    private void ForwardToNode(object message)
+    {
+        RaftFailure? refusal = null;
+        var encoded = _encoder?.Encode(message, out refusal) ?? message;
+        if (refusal is null)
+        {
+            _node?.Forward(encoded);
+        }
+        else
+        {
+            Sender.Tell(refusal, Self);
+        }
+    }
+
     private void StartNode()
     {
-        NodeMessageQueue.AttachEncoder(Context, new RequestEncoder(_environment.Codec, Settings.Admission.MaxCommandBytes));
+        var encoder = new RequestEncoder(_environment.Codec, Settings.Admission.MaxCommandBytes);
+        _encoder = NodeMessageQueue.TryAttachEncoder(Context, encoder) ? null : encoder;
         _health.OnStarted(Now);
         _isolation = _environment.IntegrityHistory.Suspension;
         var environment = _environment with { Seed = _random.Next(), PreviousFailure = _health.PreviousFailure };

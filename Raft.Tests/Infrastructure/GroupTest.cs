@@ -44,6 +44,8 @@ public abstract class GroupTest : IDisposable
 
     protected TestNetwork Network { get; }
 
+    protected string SupervisorMailbox { get; set; } = NodeMailbox.Id;
+
     protected ImmutableArray<TestServer> Servers => [.. Volatile.Read(ref _servers).Values];
 
     protected TestServer this[int number] => _servers[Id(number).Value];
@@ -123,7 +125,7 @@ public abstract class GroupTest : IDisposable
             Changes = ChangesOf(settings.ServerId),
             ArePeersAuthenticated = ArePeersAuthenticated,
         };
-        var supervisor = Sys.ActorOf(RaftSupervisor.Props(_time.Adapt(Customize(environment))));
+        var supervisor = Sys.ActorOf(RaftSupervisor.Props(_time.Adapt(Customize(environment))).WithMailbox(SupervisorMailbox));
         Network.Attach(settings.ServerId, new CurrentNodeRef(supervisor, Sys));
         var server = new TestServer(settings, supervisor, applied, FaultyJournal.Control.Of(Sys, settings.ServerId.Value))
         {

@@ -98,6 +98,18 @@ public sealed class QueryFairnessTests(ITestOutputHelper output) : GroupTest(out
         await AskActor<InvalidRequest>(node, new Apply(valid with { Bytes = valid.Bytes[..^1] }));
     }
 
+    [Fact]
+    public async Task Object_commands_are_checked_and_applied_with_a_custom_mailbox()
+    {
+        SupervisorMailbox = "akka.actor.mailbox.unbounded-deque-based";
+        var leader = await StartAsync();
+
+        await Ask<Applied>(leader, new Apply(new Report()));
+        var refused = await Ask<InvalidRequest>(leader, new Apply(new Version()));
+
+        Assert.Contains("not listed", refused.Message, StringComparison.Ordinal);
+    }
+
     protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied) => new Recorder(_queries);
 
     private protected override RaftEnvironment Customize(RaftEnvironment environment) =>
