@@ -43,8 +43,8 @@ internal sealed class PeerValidator(NodeState state, NodeEffects effects)
         return true;
     }
 
-    /// <summary>Rejects a request that could not be deserialized, and logs it at a limited rate.</summary>
-    public void RejectUnreadable(UnreadableRequest unreadable)
+    /// <summary>Logs a request that could not be deserialized, at a limited rate.</summary>
+    public void LogUnreadable(UnreadableRequest unreadable)
     {
         if (effects.ShouldLog(default, "unreadable"))
         {
@@ -52,8 +52,6 @@ internal sealed class PeerValidator(NodeState state, NodeEffects effects)
                 "{Server} rejected a request from {Sender}: {Reason}",
                 state.Name, LogText.Sanitize(effects.Sender.Path.ToString()), unreadable.Reason);
         }
-
-        effects.Reply(new InvalidRequest($"{unreadable.Reason} (on server {state.Self})"));
     }
 
     /// <summary>

@@ -66,7 +66,8 @@ internal sealed partial class RaftNode
                 OnWatchFromNow();
                 break;
             case UnreadableRequest unreadable:
-                _peerValidator.RejectUnreadable(unreadable);
+                _peerValidator.LogUnreadable(unreadable);
+                Refuse(unreadable);
                 break;
             case Shutdown { IsRemote: true }:
                 _effects.Reply(RaftSupervisor.RefusedShutdown);
@@ -99,7 +100,11 @@ internal sealed partial class RaftNode
         var isNonMember = !_state.Configuration.IsEmpty && !_state.Configuration.Contains(_state.Self);
         RaftFailure refusal = request switch
         {
-            UnreadableRequest unreadable => new InvalidRequest($"{unreadable.Reason} (on server {_state.Self})"),
+            // Only the leader knows whether a deploy is under way, after which a retry may succeed.
+            UnreadableRequest { IsCommand: true } command when _leader?.Types.HasFollowerWithOtherTypes() == true =>
+                new CommandNotSupported($"server {_state.Self}, the leader, may need an upgrade: it {command.Reason}"),
+            UnreadableRequest unreadable when _leader is not null || !unreadable.IsCommand =>
+                new InvalidRequest($"{unreadable.Reason} (on server {_state.Self})"),
             _ when _state.Leader.Id.IsNone && isNonMember => new Unavailable(
                 $"server {_state.Self} is not in the group's configuration at index {_state.Configurations.LatestIndex}: it "
                 + "was removed, or has not been added yet"),

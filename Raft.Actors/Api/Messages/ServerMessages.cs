@@ -61,7 +61,11 @@ public sealed record ShutdownComplete : IRaftReply;
 
 /// <summary>
 /// A placeholder for a received request that could not be deserialized, because of an unlisted type or malformed bytes. The
-/// node logs it, responds with <see cref="InvalidRequest"/> and changes nothing. It is never sent.
+/// node logs it, refuses it and changes nothing. It is never sent.
 /// </summary>
 /// <param name="Reason">The deserialization error.</param>
-internal sealed record UnreadableRequest(string Reason) : IRaftRequest;
+internal sealed record UnreadableRequest(string Reason) : IRaftRequest
+{
+    /// <summary>Whether only the application's command is unreadable, so that another build may read it.</summary>
+    public bool IsCommand { get; init; }
+}

@@ -110,7 +110,7 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
         return null;
     }
 
-    private bool HasFollowerWithOtherTypes()
+    public bool HasFollowerWithOtherTypes()
     {
         foreach (var follower in followers.Members)
         {

@@ -53,11 +53,11 @@ internal sealed class LeaderRole
         Reads = new LeaderReads(state, effects, _leadership, Followers, leadershipTransfer, machine);
         _versionGate = new CommandVersionGate(state, effects, machine, Followers);
         var reader = new LogReader(state.Settings, effects.Self, (props, name) => effects.Spawn(props, $"{name}-{state.Term}"));
-        var types = new CommandTypeValidator(state, machine, Followers, reader);
+        Types = new CommandTypeValidator(state, machine, Followers, reader);
         var disks = new DiskReserveGate(state, machine, _leadership, Followers);
         _evaluation = new EvaluationQueue(state, machine, _leadership, proposals);
-        Admission = new(state, effects, machine, _leadership, proposals, types, _versionGate, disks, _evaluation);
-        Changes = new ConfigurationChanges(state, effects, _leadership, Followers, leadershipTransfer, Admission, types, machine);
+        Admission = new(state, effects, machine, _leadership, proposals, Types, _versionGate, disks, _evaluation);
+        Changes = new ConfigurationChanges(state, effects, _leadership, Followers, leadershipTransfer, Admission, Types, machine);
         _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);
         Monitor = new FollowerMonitor(state, machine, _leadership, Followers, observations);
         Clocks = new ClockComparison(state, effects, Followers, machine.GroupClock);
@@ -77,6 +77,9 @@ internal sealed class LeaderRole
 
     /// <summary>The followers and their replication state.</summary>
     public Followers Followers { get; }
+
+    /// <summary>Compares the types that the members can read.</summary>
+    public CommandTypeValidator Types { get; }
 
     /// <summary>Admission control for proposals.</summary>
     public AdmissionController Admission { get; }

@@ -36,7 +36,8 @@ internal sealed class RequestEncoder(PayloadCodec codec, int maxBytes)
         catch (PayloadException cause) when (message is Apply { Command: EncodedPayload })
         {
             // The sender could serialize it, so the two releases differ. The node logs that for the operator.
-            return new UnreadableRequest($"failed to deserialize {nameof(Apply)}: {LogText.Sanitize(cause.Message)}");
+            var reason = $"failed to deserialize {nameof(Apply)}: {LogText.Sanitize(cause.Message)}";
+            return new UnreadableRequest(reason) { IsCommand = true };
         }
         catch (PayloadException cause)
         {

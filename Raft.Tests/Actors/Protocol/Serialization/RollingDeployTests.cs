@@ -59,7 +59,7 @@ public sealed class RollingDeployTests
             if (leader == 2)
             {
                 // This leader cannot even read the command.
-                Assert.IsType<InvalidRequest>(response);
+                Assert.IsType<CommandNotSupported>(response);
                 continue;
             }
 
