@@ -59,6 +59,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <summary>When the last attempt was sent.</summary>
     public TimeSpan SentAt { get; private set; }
 
+    /// <summary>Like <see cref="SentAt"/>, but not moved by <see cref="OnStillRunning"/>.</summary>
+    public TimeSpan AttemptStartedAt { get; private set; }
+
     /// <summary>Until when the last attempt counts as running on its server, so that it is not moved to another.</summary>
     public TimeSpan RunningUntil { get; private set; }
 
@@ -116,6 +119,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     {
         Address = address;
         SentAt = now;
+        AttemptStartedAt = now;
         RunningUntil = default;
         IsBackingOff = false;
         IsParked = false;

@@ -191,9 +191,10 @@ internal sealed partial class RaftClientActor
 
         if (status.HasQueryBacklog)
         {
-            AwaitQueuedReads(address, status.Role == RaftRole.Leader);
+            AwaitQueuedReads(address, status.Role == RaftRole.Leader, status.OwnQueryWait);
         }
-        else if (status.QueryDuration >= CheckInterval / 2)
+
+        if (status.QueryDuration >= CheckInterval / 2)
         {
             AwaitRunningReads(address, status.QueryDuration.Value);
         }
@@ -240,10 +241,14 @@ internal sealed partial class RaftClientActor
     }
 
     /// <summary>Keeps waiting for the reads in a server's queue. Sent again, they would run twice, and lengthen it.</summary>
-    private void AwaitQueuedReads(string address, bool isLeader)
+    private void AwaitQueuedReads(string address, bool isLeader, TimeSpan? longestWait)
     {
         var now = Now;
-        KeepWaiting(call => call.MayBeRunning(TimeSpan.Zero, now) && (call.Address == address || MayBeForwarded(call)));
+        KeepWaiting(call =>
+            call.MayBeRunning(TimeSpan.Zero, now) && (call.Address == address ? MayBeQueued(call) : MayBeForwarded(call)));
+
+        // A read that is much older than all of this process's queued ones was lost, or its response was.
+        bool MayBeQueued(ClientCall call) => now - call.AttemptStartedAt <= longestWait + (_settings.AttemptTimeout / 2);
 
         bool MayBeForwarded(ClientCall call) => isLeader && call.IsForLeader && !_servers.IsAvoided(call.Address, now);
     }

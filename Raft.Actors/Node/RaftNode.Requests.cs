@@ -158,5 +158,8 @@ internal sealed partial class RaftNode
         }
     }
 
-    private RaftStatus Status() => _reports.Status(_leader);
+    private RaftStatus Status() => _reports.Status(_leader) with
+    {
+        OwnQueryWait = _state.Now - _machine.Queries.FindOldest(_effects.Sender),
+    };
 }

@@ -118,6 +118,9 @@ public sealed record RaftStatus(
     /// <summary>Whether the state machine is working through a queue of queries, each of which will get a response.</summary>
     internal bool HasQueryBacklog { get; init; }
 
+    /// <summary>How long the oldest query of the requester's process has been in that queue; null if it has none there.</summary>
+    internal TimeSpan? OwnQueryWait { get; init; }
+
     /// <summary>On a follower, the voters of which it will know within a heartbeat timeout whether it can reach them.</summary>
     internal ImmutableArray<ServerId> UnconfirmedPeers { get; init; } = [];
 

@@ -148,6 +148,7 @@ internal static class ReplyFormat
         writer.Bool(message.NeedsRestart);
         writer.Duration(message.QueryDuration);
         writer.Bool(message.HasQueryBacklog);
+        writer.Duration(message.OwnQueryWait);
         writer.Index(message.LeaderPriority);
         WriteServers(ref writer, message.UnreachablePeers);
         WriteServers(ref writer, message.UnconfirmedPeers);
@@ -201,6 +202,7 @@ internal static class ReplyFormat
         NeedsRestart = reader.Bool(),
         QueryDuration = reader.Duration(),
         HasQueryBacklog = reader.Bool(),
+        OwnQueryWait = reader.Duration(),
         LeaderPriority = reader.Int(),
         UnreachablePeers = ReadServers(ref reader),
         UnconfirmedPeers = ReadServers(ref reader),

@@ -1,5 +1,5 @@
-using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Workers;
 
 namespace Raft.Actors.StateMachine.Queries;
 
@@ -22,9 +22,7 @@ internal sealed class QueryQueue
 
     public void Enqueue(QueuedQuery query, string? typeName)
     {
-        var client = query.Request.Client;
-        var path = client is IResponseRef response ? response.Client : client.Path;
-        var flow = new Flow(path.Address, typeName);
+        var flow = new Flow(QueryBacklog.ProcessOf(query.Request.Client), typeName);
         if (!_flows.TryGetValue(flow, out var queries))
         {
             queries = new Queue<QueuedQuery>();
@@ -52,6 +50,22 @@ internal sealed class QueryQueue
         }
 
         return query;
+    }
+
+    /// <summary>Returns when the oldest query of each process reached the node.</summary>
+    public Dictionary<Address, TimeSpan> FindOldest()
+    {
+        var oldest = new Dictionary<Address, TimeSpan>();
+        foreach (var (flow, queries) in _flows)
+        {
+            var since = queries.Peek().Request.Since;
+            if (since < oldest.GetValueOrDefault(flow.Process, TimeSpan.MaxValue))
+            {
+                oldest[flow.Process] = since;
+            }
+        }
+
+        return oldest;
     }
 
     private readonly record struct Flow(Address Process, string? TypeName);

@@ -154,7 +154,8 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             Run(_queue.Dequeue(Now), log: null);
         }
 
-        replica.Queries.IsDelaying = _queue.Count > 0 && Now - _queuedSince > NotableDelay;
+        var isDelaying = _queue.Count > 0 && Now - _queuedSince > NotableDelay;
+        replica.Queries.SetDelayed(isDelaying ? _queue.FindOldest() : null);
         SendQueryResponses();
         if (_startedQueries.Count > 0)
         {

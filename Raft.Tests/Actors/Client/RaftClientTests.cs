@@ -326,6 +326,24 @@ public sealed partial class RaftClientTests : FakeServerTest
         await _caller.ExpectMsgAsync<TooLarge>();
     }
 
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData(10, true)]
+    [InlineData(5000, false)]
+    public async Task Read_is_resent_during_a_backlog_unless_it_may_be_queued(int? ownWaitMs, bool isResent)
+    {
+        var status = Statuses.Of("n1", RaftRole.Leader, 1, new Server(new ServerId("n1"), Settings.Contacts[0])) with
+        {
+            HasQueryBacklog = true,
+            OwnQueryWait = ownWaitMs * TimeSpan.FromMilliseconds(1),
+        };
+        var client = StartClient(Settings with { Contacts = [Settings.Contacts[0]] }, one => one is GetStatus ? status : null);
+
+        client.Tell(new ClientRequest(new Read("lost"), TimeSpan.FromSeconds(2)), _caller);
+
+        Assert.Equal(isResent, (await _caller.ExpectMsgAsync<DeadlineExceeded>()).Attempts > 1);
+    }
+
     public static TheoryData<object> Permanent =>
     [
         new TooLarge(10, 5), new InvalidRequest("a type that is not listed"),

@@ -440,6 +440,7 @@ internal static class Samples
             NeedsRestart = true,
             QueryDuration = TimeSpan.FromSeconds(4),
             HasQueryBacklog = true,
+            OwnQueryWait = TimeSpan.FromSeconds(2),
             LeaderPriority = 2,
             UnreachablePeers = [new ServerId("n2")],
             UnconfirmedPeers = [new ServerId("n3")],
