@@ -8,6 +8,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Transport.Tls;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
@@ -53,6 +54,20 @@ public sealed class AddRaftGroupTests
 
         string Certificate(string kind) => "Tls:Certificate=" + authority.WriteServer(
             directory[$"{kind}.pfx"], CertificateFault.None, $"raft://north/{kind}/n1", $"raft://south/{kind}/n1");
+    }
+
+    /// <summary>In a turn, an endpoint that serializes a backlog of large messages would hold up the heartbeats.</summary>
+    [Fact]
+    public async Task Endpoints_of_Akka_Remote_do_not_run_in_turns()
+    {
+        await using var runtime = RaftRuntime.Start(static raft => raft.UseTemporaryServer().AddLocks());
+        var system = runtime.ActorSystem;
+        var dispatcher = system.Dispatchers.Lookup(system.Settings.Config.GetString("akka.remote.use-dispatcher"));
+        var turn = new TaskCompletionSource<Turn?>(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        dispatcher.Schedule(() => turn.SetResult(Turn.Current));
+
+        Assert.Null(await turn.Task);
     }
 
     [Fact]

@@ -15,12 +15,16 @@ internal sealed class RuntimeSettings
     public const string SectionName = "Raft";
 
     // Dead letters and lost connections are normal in a Raft group, so Akka's logging of them is disabled. Raft logs them
-    // itself when they matter. Akka.Remote's actors run in the turns of the connections that feed them.
+    // itself when they matter. Akka.Remote's actors stay out of turns: an endpoint serializes its whole buffer in one run,
+    // which would keep the scheduler's thread, or a connection's, from the heartbeats.
     private const string OwnSystemDefaults = """
         akka {
           log-dead-letters = off
           remote.log-remote-lifecycle-events = off
-          remote.default-remote-dispatcher.executor = "Raft.Actors.Common.Dispatch.TurnExecutor, Raft.Actors"
+          remote.default-remote-dispatcher {
+            executor = "Raft.Actors.Common.Dispatch.DedicatedThreadsExecutor, Raft.Actors"
+            dedicated-threads.count = 4
+          }
         }
         """;
 

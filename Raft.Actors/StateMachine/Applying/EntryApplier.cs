@@ -469,10 +469,7 @@ internal sealed class EntryApplier(
         }
     }
 
-    /// <summary>
-    /// Applies the batch. Large results are sent on the way: a whole batch of them can fill gigabytes, and the garbage collector
-    /// then pauses the process for longer than an election timeout.
-    /// </summary>
+    /// <summary>Applies the batch. Large results are sent on the way, because a batch of them can fill gigabytes.</summary>
     private bool TryApply(ApplyCommitted committed, long lastIndex, ref int nextReply, out TimeSpan elapsed)
     {
         _responded = 0;
