@@ -69,13 +69,13 @@ internal sealed class ClockComparison(NodeState state, NodeEffects effects, Foll
             return ClockBounds.Unknown;
         }
 
-        // The element at index n is the bound that n followers support.
-        double[] reached =
-            [double.PositiveInfinity, .. voters.Select(static one => one.Lowest).OrderDescending(), double.NegativeInfinity];
-        double[] notPassed =
-            [double.NegativeInfinity, .. voters.Select(static one => one.Highest).Order(), double.PositiveInfinity];
+        voters.Sort(static (one, other) => other.Lowest.CompareTo(one.Lowest));
+        var reachedByQuorum = voters.Count < quorum ? double.NegativeInfinity : voters[quorum - 1].Lowest;
+        var reachedWithLeader = quorum == 1 ? double.PositiveInfinity : voters[quorum - 2].Lowest;
+        voters.Sort(static (one, other) => one.Highest.CompareTo(other.Highest));
+        var notPassed = voters.Count < quorum ? double.PositiveInfinity : voters[quorum - 1].Highest;
         var validUntil = quorum == 1 ? TimeSpan.MaxValue : state.Now + MaxAge;
-        return new ClockBounds(reached[quorum], reached[quorum - 1], notPassed[quorum], validUntil);
+        return new ClockBounds(reachedByQuorum, reachedWithLeader, notPassed, validUntil);
     }
 
     private string? FindProblem()
@@ -89,7 +89,7 @@ internal sealed class ClockComparison(NodeState state, NodeEffects effects, Foll
         }
 
         Sample[] all = [own, .. _samples.Values];
-        var reference = all.MaxBy(CountAgreeingVoters);
+        var reference = all.MaxBy(CountAgreeingVoters)!;
         var wrong = all.Where(sample => !Agree(sample, reference)).ToList();
         if (wrong.Count == 0)
         {
@@ -110,5 +110,6 @@ internal sealed class ClockComparison(NodeState state, NodeEffects effects, Foll
         Math.Max(one.Lowest - other.Highest, other.Lowest - one.Highest) <= state.Settings.MaxClockSkew.TotalMilliseconds;
 
     /// <summary>The bounds of a server's wall clock, as offsets from the leader's monotonic clock, in milliseconds.</summary>
-    private readonly record struct Sample(ServerId Server, double Lowest, double Highest, TimeSpan At);
+    /// <remarks>A class, because LINQ over a struct or a double is JIT-compiled while a new leader's first write waits.</remarks>
+    private sealed record Sample(ServerId Server, double Lowest, double Highest, TimeSpan At);
 }

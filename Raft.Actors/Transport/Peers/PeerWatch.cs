@@ -42,7 +42,7 @@ internal sealed class PeerWatch(ExtendedActorSystem system) : IExtension
     public void Watch(IActorRef watcher, string? address, bool onlyResets = false)
     {
         var order = Interlocked.Increment(ref _registrations);
-        _watchers[watcher] = new Registration(address, order, onlyResets);
+        _watchers[watcher] = new Registration(watcher, address, order, onlyResets);
         if (order == 1 && system.Provider is Akka.Remote.IRemoteActorRefProvider)
         {
             system.SystemActorOf(Props.Create(static () => new ConnectionWatcher()), "raft-connection-watcher");
@@ -78,10 +78,15 @@ internal sealed class PeerWatch(ExtendedActorSystem system) : IExtension
         }
     }
 
-    private List<IActorRef> Find(Func<Registration, bool> matches) =>
-        [.. _watchers.Where(pair => matches(pair.Value)).OrderBy(static pair => pair.Value.Order).Select(static one => one.Key)];
+    private List<IActorRef> Find(Func<Registration, bool> matches)
+    {
+        // LINQ over the dictionary's pairs would be JIT-compiled while the group has no leader.
+        var found = _watchers.Values.Where(matches).ToList();
+        found.Sort(static (one, other) => one.Order.CompareTo(other.Order));
+        return found.ConvertAll(static one => one.Watcher);
+    }
 
-    private sealed record Registration(string? Address, long Order, bool OnlyResets);
+    private sealed record Registration(IActorRef Watcher, string? Address, long Order, bool OnlyResets);
 
     private sealed class Provider : ExtensionIdProvider<PeerWatch>
     {
