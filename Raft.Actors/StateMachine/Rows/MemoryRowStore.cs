@@ -1,10 +1,15 @@
+using System.Runtime.CompilerServices;
+
 namespace Raft.Actors.StateMachine.Rows;
 
 /// <summary>
 /// Keeps rows in memory. The small rows of tables and indexes are packed into slabs and overwritten in place, so the garbage
 /// collector neither traces them nor lets their old versions pile up. Readers get copies of those.
 /// </summary>
-/// <remarks>One thread at a time may call the methods. Any thread may read a view.</remarks>
+/// <remarks>
+/// One thread at a time may call the methods. Any thread may read a view. What runs for each row is optimized at once, because
+/// .NET optimizes nothing while a process starts, and that is when all rows are loaded.
+/// </remarks>
 internal sealed class MemoryRowStore : IRowStore
 {
     private const int MaxPackedBytes = 2048;
@@ -23,6 +28,7 @@ internal sealed class MemoryRowStore : IRowStore
 
     public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode) => _rows.Seek(key, mode) is { } row ? Unpack(row) : null;
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public int Put(StoredRow row)
     {
         lock (_lock)
@@ -31,7 +37,11 @@ internal sealed class MemoryRowStore : IRowStore
             NotifyViews(row.KeySpan, replaced, isDeletion: false);
             if (replaced is { } old && CellBytesOf(old) is { } size && size == CellBytesOf(row))
             {
-                _rows.Put(row.CopyOver(old));
+                var packed = row.CopyOver(old);
+                if (packed.Length != old.Length)
+                {
+                    _rows.Put(packed);
+                }
             }
             else
             {
@@ -82,6 +92,7 @@ internal sealed class MemoryRowStore : IRowStore
     /// Returns the size of a row's cell; null if it keeps its own array. The library's rows do, because the queues of timers and
     /// messages refer to them.
     /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static int? CellBytesOf(StoredRow row) =>
         row.Length <= MaxPackedBytes && RowKeys.KindOf(row.KeySpan) is RowKind.Table or RowKind.Index
             ? (row.Length + CellAlignment - 1) / CellAlignment * CellAlignment
@@ -93,6 +104,7 @@ internal sealed class MemoryRowStore : IRowStore
     private static StoreView? GetOpen(WeakReference<StoreView> weak) =>
         weak.TryGetTarget(out var view) && view.IsOpen ? view : null;
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private StoredRow Pack(StoredRow row)
     {
         if (CellBytesOf(row) is not { } size)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace Raft.Actors.StateMachine.Rows;
@@ -57,6 +58,7 @@ internal static class RowKeys
     public static byte[] TablePrefix(string table) => [.. Named(RowKind.Table, table), 0];
 
     /// <summary>Returns the part of a key that names its table, or the root row; empty for the library's own rows.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static ReadOnlySpan<byte> TablePrefixOf(ReadOnlySpan<byte> key) => KindOf(key) switch
     {
         RowKind.Root => Root,

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Raft.Actors.StateMachine.Rows;
 
 /// <summary>
@@ -23,6 +25,7 @@ internal sealed class RowSlabs(int cellBytes)
     public StoredRow Last => new(_slabs[^1], _usedOfLast - cellBytes, cellBytes);
 
     /// <summary>Copies a row to a new last cell, and returns that copy.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public StoredRow Push(StoredRow row)
     {
         if (_count == 0 || _usedOfLast == _slabs[^1].Length)

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace Raft.Actors.StateMachine.Rows;
 
@@ -54,6 +55,7 @@ internal sealed class RowSnapshot(IStoreView view) : ICanonicalSnapshot
 
         public bool HasEnded { get; private set; }
 
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         public void Add(ReadOnlyMemory<byte> block)
         {
             var rest = _hasBegun ? block.Span : SkipSignature(block.Span);

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Raft.Actors.StateMachine.Rows;
 
 /// <summary>A B+ tree of rows. Damaged memory makes a search throw, but never return a wrong result.</summary>
@@ -44,6 +46,7 @@ internal sealed class RowTree : IRowReader
     }
 
     /// <summary>Stores a row, and returns the one that it replaces.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public StoredRow? Put(StoredRow row)
     {
         var (leaf, position, isFound) = Locate(row.KeySpan);
@@ -60,6 +63,7 @@ internal sealed class RowTree : IRowReader
 
     /// <summary>Adds a row of a snapshot to a tree from which nothing was deleted, without a search.</summary>
     /// <exception cref="InvalidDataException">The row's key is not above all others.</exception>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Append(StoredRow row)
     {
         var leaf = _root;
@@ -114,6 +118,7 @@ internal sealed class RowTree : IRowReader
     }
 
     /// <summary>Returns the position at which a key is, or would be inserted.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private (TreeNode Leaf, int Position, bool IsFound) Locate(ReadOnlySpan<byte> key)
     {
         var node = _root;
@@ -140,6 +145,7 @@ internal sealed class RowTree : IRowReader
         return (node, position, false);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Insert(TreeNode leaf, int position, StoredRow row)
     {
         leaf.Insert(position, row);
@@ -221,6 +227,7 @@ internal sealed class RowTree : IRowReader
         public TreeNode? Next { get; set; }
 
         /// <summary>Returns the row at a position, which may be one step outside of this leaf.</summary>
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         public StoredRow? RowAt(int position)
         {
             if (position < 0)

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
 namespace Raft.Actors.StateMachine.Rows;
@@ -25,6 +26,7 @@ internal class SortedPage
     private Span<Entry> Entries => CollectionsMarshal.AsSpan(_entries);
 
     /// <summary>Returns the position at which a key is, or would be inserted.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public int Search(ReadOnlySpan<byte> key, out bool isFound)
     {
         isFound = false;
@@ -64,6 +66,7 @@ internal class SortedPage
         return low;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Insert(int position, StoredRow row)
     {
         // Doubling would leave a large table's pages half empty.
@@ -100,6 +103,7 @@ internal class SortedPage
     }
 
     /// <summary>Guesses the position of a key. For consecutive numbers, the most common keys, the guess is right.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static int Interpolate(ReadOnlySpan<Entry> entries, ulong abbreviation)
     {
         if (entries.IsEmpty || abbreviation <= entries[0].Abbreviation)
@@ -112,6 +116,7 @@ internal class SortedPage
         return (int)((fraction * (entries.Length - 1)) + 0.5);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void UpdatePrefix()
     {
         if (Count == 0)
@@ -127,6 +132,7 @@ internal class SortedPage
         }
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private ulong Abbreviate(ReadOnlySpan<byte> key)
     {
         var rest = key[Math.Min(_prefix.Length, key.Length)..];

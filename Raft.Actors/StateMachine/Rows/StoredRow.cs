@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.StateMachine.Rows;
@@ -33,7 +34,11 @@ internal readonly struct StoredRow(byte[] array, int offset, int length)
 
     public ReadOnlyMemory<byte> Key => Bytes.Slice(KeyOffset, KeyLength);
 
-    public ReadOnlySpan<byte> KeySpan => new(_array, _offset + KeyOffset, KeyLength);
+    public ReadOnlySpan<byte> KeySpan
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => new(_array, _offset + KeyOffset, KeyLength);
+    }
 
     public ReadOnlyMemory<byte> Value => Bytes[(KeyOffset + KeyLength)..];
 
@@ -48,19 +53,24 @@ internal readonly struct StoredRow(byte[] array, int offset, int length)
     /// <summary>The memory that the row takes in a store, in bytes.</summary>
     public int MemoryBytes => length + MemoryOverhead;
 
-    private ReadOnlySpan<byte> Span => new(_array, _offset, length);
+    private ReadOnlySpan<byte> Span
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => new(_array, _offset, length);
+    }
 
-    private int LengthField => BinaryPrimitives.ReadUInt16LittleEndian(Span[LengthOffset..]);
+    private int LengthField
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => BinaryPrimitives.ReadUInt16LittleEndian(Span[LengthOffset..]);
+    }
 
     // A damaged length must show as a wrong checksum, and not as an index out of range.
-    private int KeyLength => Math.Min(LengthField & ~TombstoneFlag, length - KeyOffset);
-
-    private uint KeyChecksum => Crc32C.Of(Span.Slice(LengthOffset, sizeof(ushort) + KeyLength));
-
-    private bool IsKeyIntact => BinaryPrimitives.ReadUInt32LittleEndian(Span) == KeyChecksum;
-
-    private bool IsValueIntact =>
-        BinaryPrimitives.ReadUInt32LittleEndian(Span[ValueChecksumOffset..]) == Crc32C.Of(Span[(KeyOffset + KeyLength)..]);
+    private int KeyLength
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => Math.Min(LengthField & ~TombstoneFlag, length - KeyOffset);
+    }
 
     /// <exception cref="ArgumentException">The key is too long.</exception>
     public static StoredRow Of(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Create(key, value, flags: 0);
@@ -69,10 +79,11 @@ internal readonly struct StoredRow(byte[] array, int offset, int length)
 
     /// <summary>Copies a row from a snapshot.</summary>
     /// <exception cref="InvalidDataException">The bytes are not an intact row.</exception>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static StoredRow Parse(ReadOnlySpan<byte> bytes)
     {
         var row = new StoredRow(bytes.ToArray());
-        if (bytes.Length <= KeyOffset || row.IsTombstone || !row.IsKeyIntact || !row.IsValueIntact)
+        if (bytes.Length <= KeyOffset || row.IsTombstone || !row.IsKeyIntact() || !row.IsValueIntact())
         {
             throw new InvalidDataException("a row of the snapshot does not match its checksum");
         }
@@ -88,6 +99,7 @@ internal readonly struct StoredRow(byte[] array, int offset, int length)
     public StoredRow ToSeparator() => new(Span[..(KeyOffset + KeyLength)].ToArray());
 
     /// <summary>Overwrites the cell of a packed row, which must be large enough, and returns the copy.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public StoredRow CopyOver(StoredRow packed)
     {
         Span.CopyTo(packed._array.AsSpan(packed._offset));
@@ -98,14 +110,25 @@ internal readonly struct StoredRow(byte[] array, int offset, int length)
 
     /// <summary>Returns this row if it matches its checksums.</summary>
     /// <exception cref="StateDamagedException">It does not.</exception>
-    public StoredRow Verify() => IsKeyIntact && IsValueIntact ? this : throw Damaged();
+    public StoredRow Verify() => IsKeyIntact() && IsValueIntact() ? this : throw Damaged();
 
     /// <summary>Returns the key if it matches its checksum.</summary>
     /// <exception cref="StateDamagedException">It does not.</exception>
-    public ReadOnlySpan<byte> VerifyKey() => IsKeyIntact ? KeySpan : throw Damaged();
+    public ReadOnlySpan<byte> VerifyKey() => IsKeyIntact() ? KeySpan : throw Damaged();
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private uint ComputeKeyChecksum() => Crc32C.Of(Span.Slice(LengthOffset, sizeof(ushort) + KeyLength));
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private bool IsKeyIntact() => BinaryPrimitives.ReadUInt32LittleEndian(Span) == ComputeKeyChecksum();
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private bool IsValueIntact() =>
+        BinaryPrimitives.ReadUInt32LittleEndian(Span[ValueChecksumOffset..]) == Crc32C.Of(Span[(KeyOffset + KeyLength)..]);
 
     private static StateDamagedException Damaged() => new("a row in memory does not match its checksum");
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static StoredRow Create(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int flags)
     {
         if (key.Length > MaxKeyBytes)
@@ -119,7 +142,7 @@ internal readonly struct StoredRow(byte[] array, int offset, int length)
         BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(LengthOffset), (ushort)(key.Length | flags));
         key.CopyTo(bytes.AsSpan(KeyOffset));
         value.CopyTo(bytes.AsSpan(KeyOffset + key.Length));
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes, row.KeyChecksum);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes, row.ComputeKeyChecksum());
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(ValueChecksumOffset), Crc32C.Of(value));
         return row;
     }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
 namespace Raft.Actors.StateMachine.Rows;
@@ -16,6 +17,7 @@ internal sealed class TableSizes
 
     public void Remove(ReadOnlySpan<byte> key, int bytes) => Count(key, bytes, sign: -1);
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Count(ReadOnlySpan<byte> key, int bytes, int sign)
     {
         var prefix = RowKeys.TablePrefixOf(key);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
@@ -33,6 +34,7 @@ internal sealed class AppliedRows
     public bool IsKnownCompatible { get; set; }
 
     /// <summary>Applies a write, and returns the new row or a tombstone; null if there was nothing to delete.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public StoredRow? Apply(RowWrite write)
     {
         if (write.Value is not { } value)
@@ -111,6 +113,7 @@ internal sealed class AppliedRows
         return StoredRow.TombstoneOf(key);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void OnStored(StoredRow row)
     {
         Sizes.Add(row);
