@@ -192,7 +192,7 @@ internal sealed class SnapshotCoordinator(
 
     private bool IsDueByPolicy() => machine.IsStaging
         ? _policy.IsDueWhileStaging(state.Now, state.ExemptLogBytes)
-        : _policy.IsDue(machine.LastApplied, state.Now, retained.Newest?.Content.Bytes ?? 0);
+        : _policy.IsDue(machine.LastApplied, state.Now, retained.Newest?.Content.Bytes ?? 0, machine.Replay.LoadTime);
 
     /// <summary>
     /// Takes a snapshot to release the log and the deleted data on a low disk. It must leave a margin, because a full disk

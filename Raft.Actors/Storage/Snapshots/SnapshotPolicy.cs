@@ -7,6 +7,8 @@ namespace Raft.Actors.Storage.Snapshots;
 /// </summary>
 internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBackoff, TimeSpan maxBackoff)
 {
+    private const int PauseFactor = 2;
+
     private static readonly TimeSpan ShortestTick = TimeSpan.FromMilliseconds(10);
 
     private TimeSpan _checkedAt;
@@ -58,7 +60,7 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
     /// <see cref="SnapshotSettings.Interval"/>; otherwise a small state would be written many times per second under load.
     /// The byte threshold applies immediately, because it bounds memory and disk use.
     /// </summary>
-    public bool IsDue(long lastApplied, TimeSpan now, long lastSnapshotBytes = 0)
+    public bool IsDue(long lastApplied, TimeSpan now, long lastSnapshotBytes = 0, TimeSpan lastDuration = default)
     {
         var entries = lastApplied - SnapshotIndex;
         if (entries <= 0 || IsBackingOff(now))
@@ -66,8 +68,10 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
             return false;
         }
 
-        // A large state is not rewritten for a little log (dissertation, section 5.1.2).
-        var proportional = Math.Min(lastSnapshotBytes / 4, Settings.EffectiveMaxLogBytes / 2);
+        // A large state is not rewritten for a little log (dissertation, section 5.1.2). A bulk load writes a quarter of it
+        // about as fast as a snapshot is taken, so it waits for half: snapshots would otherwise run without a pause.
+        var divisor = now - _takenAt < PauseFactor * lastDuration ? 2 : 4;
+        var proportional = Math.Min(lastSnapshotBytes / divisor, Settings.EffectiveMaxLogBytes / 2);
         if (BytesSinceSnapshot >= Math.Max(Settings.ThresholdBytes, proportional) || IsTooOld(now))
         {
             return true;

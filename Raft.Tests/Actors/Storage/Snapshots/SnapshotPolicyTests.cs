@@ -46,6 +46,18 @@ public sealed class SnapshotPolicyTests
     }
 
     [Fact]
+    public void Large_state_waits_for_a_pause_or_for_half_of_its_size()
+    {
+        var duration = TimeSpan.FromSeconds(2);
+        _policy.OnSnapshotTaken(100, bytesSince: 31_999, TimeSpan.FromSeconds(50));
+        Assert.False(_policy.IsDue(500, TimeSpan.FromSeconds(53), lastSnapshotBytes: 64_000, duration));
+        Assert.True(_policy.IsDue(500, TimeSpan.FromSeconds(54), lastSnapshotBytes: 64_000, duration));
+
+        _policy.OnSnapshotTaken(500, bytesSince: 32_000, TimeSpan.FromSeconds(56));
+        Assert.True(_policy.IsDue(900, TimeSpan.FromSeconds(56), lastSnapshotBytes: 64_000, duration));
+    }
+
+    [Fact]
     public void Maximum_age_triggers_a_snapshot_only_if_there_are_new_entries()
     {
         var policy = Policy(new SnapshotSettings { MaxAge = TimeSpan.FromSeconds(5) });
