@@ -21,6 +21,9 @@ internal static class QuotaCommand
         };
         await group.StartAsync();
         var full = await AskAsync("fill-quota 0");
+
+        // The follower will restart with all rows, which is when installing a snapshot takes the most memory.
+        await group.SnapshotFollowerAsync();
         Report($"the quota refused more than {full:N0} orders");
 
         group.Kill(group.Follower);

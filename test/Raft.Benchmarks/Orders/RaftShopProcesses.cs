@@ -51,6 +51,12 @@ internal sealed class RaftShopProcesses(string directory, string executable) : S
         return clock.Elapsed;
     }
 
+    public async Task SnapshotFollowerAsync()
+    {
+        using var response = await Http.PostAsync($"{UrlOf(Follower)}/snapshots", null);
+        response.EnsureSuccessStatusCode();
+    }
+
     public string UrlOf(int server) => $"http://127.0.0.1:{_httpPorts[server]}/raft";
 
     protected override string[] CommandOf(int index) =>
