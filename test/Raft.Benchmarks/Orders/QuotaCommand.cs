@@ -23,7 +23,7 @@ internal static class QuotaCommand
         var full = await AskAsync("fill-quota 0");
 
         // The follower will restart with all rows, which is when installing a snapshot takes the most memory.
-        await group.SnapshotFollowerAsync();
+        await group.SnapshotAsync(group.Follower);
         Report($"the quota refused more than {full:N0} orders");
 
         group.Kill(group.Follower);
@@ -31,7 +31,8 @@ internal static class QuotaCommand
         Report($"deleting left {left:N0} orders", left == full - Deletions);
         var refilled = await AskAsync($"fill-quota {full}");
         Report($"filling again ended at {refilled:N0} orders", refilled > left);
-        Report($"a snapshot has {await AskAsync("snapshot") >> 20} MiB");
+        await group.SnapshotAsync(group.Leader);
+        Report("the leader took a snapshot");
 
         var archive = Path.Combine(group.DirectoryOf(group.Leader), "archive");
         ProcessGroup.RunHostCommand("backup", "create", archive, "--url", group.UrlOf(group.Leader));

@@ -51,11 +51,12 @@ internal sealed class RaftShopProcesses(string directory, string executable) : S
         return clock.Elapsed;
     }
 
-    public async Task SnapshotFollowerAsync()
+    /// <summary>Takes a snapshot on a server. It repeats the request, which is refused during an automatic snapshot.</summary>
+    public Task SnapshotAsync(int server) => HttpHosts.UntilAsync(async () =>
     {
-        using var response = await Http.PostAsync($"{UrlOf(Follower)}/snapshots", null);
-        response.EnsureSuccessStatusCode();
-    }
+        using var response = await Http.PostAsync($"{UrlOf(server)}/snapshots", null);
+        return response.IsSuccessStatusCode;
+    });
 
     public string UrlOf(int server) => $"http://127.0.0.1:{_httpPorts[server]}/raft";
 
