@@ -33,7 +33,7 @@ public sealed class PartitionFormatTests
         """{"$type":"moved","Move":1}""",
         """{"$type":"abandon","Move":1,"Reason":"r"}""",
         """{"$type":"finish","Partition":2,"Move":1}""",
-        """{"$type":"recover","Server":"a","Id":1,"Changed":2}""",
+        """{"$type":"recover","Server":"a","Chosen":{"Journal":7,"Term":3,"Index":4},"Id":1,"Changed":2}""",
         """{"$type":"reset","Id":1,"Changed":2}""",
         """{"$type":"found","Found":{"Map":"ab","Partitions":[1],"Terms":[3]},"Server":"a"}""",
         """{"$type":"adopt"}""",

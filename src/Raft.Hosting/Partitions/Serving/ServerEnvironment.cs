@@ -69,7 +69,7 @@ internal interface IReplicaRepairs
     {
         if (partition.Chosen is { } chosen && !chosen.Matches(journal))
         {
-            var found = new ChosenReplica(journal.Journal, journal.LastTerm, journal.LastIndex);
+            var found = new ChosenReplica(journal.Journal.Value, journal.LastTerm, journal.LastIndex);
             throw new RecoveryRefusedException(
                 $"it was chosen with {chosen}, but now has {found}, so writes could be lost. Put the chosen disk back, or "
                 + $"accept what a server has now with 'raftctl partition recover {partition.Id} --from SERVER'");
