@@ -8,6 +8,10 @@ namespace Raft.Actors.Replication;
 /// <param name="Skips">The entries that must not be applied.</param>
 internal sealed record LogAdvanced(LogView Log, long CommitIndex, ImmutableArray<SkippedEntry> Skips);
 
+/// <summary>Makes a replicator send the commit index at once.</summary>
+/// <param name="Then">A message of the node that must reach the follower afterwards, or null.</param>
+internal sealed record FlushCommitIndex(TimeoutNow? Then = null);
+
 /// <summary>Reports a follower's replication progress from its replicator to the node.</summary>
 /// <param name="Follower">The follower.</param>
 /// <param name="Term">The leader's term.</param>

@@ -85,6 +85,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case WriteTimeChanged changed:
                 _writeTime = changed.WriteTime;
                 break;
+            case FlushCommitIndex flush:
+                OnFlushCommitIndex(flush);
+                break;
             case FinishAt finish:
                 _finishAt = finish.Index;
                 break;
@@ -319,6 +322,15 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         if (_commitIndexSent < _commitIndex && !Timers.IsTimerActive(Tick.CommitIndexIsDue))
         {
             Timers.StartSingleTimer(Tick.CommitIndexIsDue, Tick.CommitIndexIsDue, _commitTimeout);
+        }
+    }
+
+    private void OnFlushCommitIndex(FlushCommitIndex flush)
+    {
+        SendWithoutEntries();
+        if (flush.Then is not null)
+        {
+            _link.Peer.Tell(flush.Then, Sender);
         }
     }
 

@@ -294,6 +294,20 @@ internal sealed class LeadershipTransferInitiator(
     private void SendTimeoutNow(Server target)
     {
         leadership.OnTimeoutNowSent();
-        effects.Tell(target, new TimeoutNow(state.HeaderTo(target.Id)));
+        var timeoutNow = new TimeoutNow(state.HeaderTo(target.Id));
+        if (!leadershipTransfer.IsShutdownRequested || !(machine.ReplaysCommands || machine.IsDurable))
+        {
+            effects.Tell(target, timeoutNow);
+            return;
+        }
+
+        // The followers may be stopping too. They must first apply what was acknowledged, so that their replay check covers it.
+        followers.Publish();
+        foreach (var other in followers.Members.Where(follower => follower.Server.Id != target.Id))
+        {
+            effects.Tell(other.Replicator, new FlushCommitIndex());
+        }
+
+        effects.Tell(followers.Find(target.Id)!.Replicator, new FlushCommitIndex(Then: timeoutNow));
     }
 }

@@ -1,4 +1,5 @@
 using Raft.Actors.Servers.Health;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Integrity;
@@ -6,6 +7,8 @@ namespace Raft.Tests.Actors.StateMachine.Integrity;
 /// <summary>Tests that a new build cannot change the outcome of acknowledged commands by replaying them.</summary>
 public sealed class ReplayCheckTests(ITestOutputHelper output) : IntegrityTest(output)
 {
+    private TimeSpan _commitTimeout = TimeSpan.FromMilliseconds(10);
+
     private ServerId[] All => [.. Servers.Select(static server => server.Id)];
 
     [Theory]
@@ -127,13 +130,22 @@ public sealed class ReplayCheckTests(ITestOutputHelper output) : IntegrityTest(o
         await AwaitMismatch(this[NumberOf(leader.Id)]);
     }
 
-    [Fact]
-    public async Task Stop_of_all_servers_right_after_a_write_covers_that_write_on_each()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(100)]
+    public async Task Stop_of_all_servers_right_after_a_write_covers_that_write_on_each(int followersDelayMilliseconds)
     {
+        // The followers stop before or during the transfer's election, and before the commit index is due.
+        _commitTimeout = TimeSpan.FromMilliseconds(300);
         var (leader, _, _) = await StartThree();
+        await ElapseTime(TimeSpan.FromSeconds(2));
+        Network.Drop(static message => message is VoteResponse);
         await Apply(leader, "pay");
-        Servers.ToList().ForEach(static server => server.Supervisor.Tell(new Shutdown(), ActorRefs.NoSender));
+        leader.Supervisor.Tell(new Shutdown(), ActorRefs.NoSender);
+        await ElapseTime(TimeSpan.FromMilliseconds(followersDelayMilliseconds));
+        Servers.Remove(leader).ToList().ForEach(static server => server.Supervisor.Tell(new Shutdown(), ActorRefs.NoSender));
         await ElapseTime(TimeSpan.FromSeconds(5));
+        Network.Drop(static _ => false);
 
         await Deploy(fee: 3, isGraceful: false, All);
 
@@ -198,6 +210,9 @@ public sealed class ReplayCheckTests(ITestOutputHelper output) : IntegrityTest(o
 
         await AwaitBalance(100);
     }
+
+    protected override RaftSettings SettingsOf(int number, int size) =>
+        base.SettingsOf(number, size) with { CommitTimeout = _commitTimeout };
 
     private async Task Pay(bool awaitsCheck)
     {
