@@ -42,6 +42,7 @@ internal sealed class ValueModel
 
     private readonly Lazy<bool> _isImmutable;
     private readonly bool _hasFinalizer;
+    private readonly bool _isPrimitive;
 
     private ValueModel(Type type)
     {
@@ -63,6 +64,7 @@ internal sealed class ValueModel
         IsMutable = hasMutableField && !type.IsValueType && !JsonContract.IsFSharpType(type);
         HasIdentity = IsMutable || !(type.IsValueType || IsFramework || overridesEquals || Collection is not null);
         HasConverter = PayloadConverters.Exists(type);
+        _isPrimitive = IsPrimitive(type);
         _hasFinalizer = LevelsOf(type).Any(static one => one != typeof(object) && one.GetMember("Finalize", Declared) is not []);
         _isImmutable = new(() => HoldsOnlyImmutable(type, []), LazyThreadSafetyMode.PublicationOnly);
     }
@@ -157,10 +159,11 @@ internal sealed class ValueModel
     }
 
     /// <summary>Returns whether two instances differ in a number, string, time or enum of their own that is no cache.</summary>
-    public bool HasChangedPrimitive(object instance, object original) => !HaveEqualVisiblePrimitives(instance, original);
+    public bool HasChangedPrimitive(object instance, object original) =>
+        _isPrimitive ? !instance.Equals(original) : !HaveEqualVisiblePrimitives(instance, original);
 
-    /// <summary>Copies an instance's fields; null if it has a finalizer, which would then run twice.</summary>
-    public object? CopyShallow(object instance) => _hasFinalizer ? null : CloneMembers(instance);
+    /// <summary>Copies an instance's fields; null if it has none, or a finalizer, which would then run twice.</summary>
+    public object? CopyShallow(object instance) => _hasFinalizer || Fields is [] ? null : CloneMembers(instance);
 
     /// <summary>Uses an instance as a reader would, so that it computes the fields that it fills on first use.</summary>
     public void FillCaches(object instance)

@@ -225,9 +225,7 @@ internal sealed class OpenTable
             var version = _transaction.Level.Version;
             var isOwnRow = row.Origin?.Json.Equals(row.Stored?.Json) == true;
             var moved = isOwnRow ? null : row.Origin;
-            var updated = moved is null && row is { AsLoaded: { } original, Stored: { } stored }
-                ? Definition.Rows.TryUpdate(row.Value, original, stored)
-                : null;
+            var updated = moved is null ? Definition.Rows.TryUpdate(row.Value, row.AsLoaded, row.Stored) : null;
             if ((updated ?? Definition.Rows.Write(row.Value, moved ?? row.Stored, version) ?? moved) is { } changed)
             {
                 var next = changed with { IndexKeys = Indexes.GetKeys(row.Value) };

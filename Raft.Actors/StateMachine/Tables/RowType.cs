@@ -92,8 +92,9 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     }
 
     /// <summary>Serializes an object like <see cref="Write"/>; null unless <see cref="RowCodec.TryUpdate"/> can.</summary>
-    public RowValue? TryUpdate(object value, object original, RowValue replaced) =>
-        replaced.Version == LatestVersion && Codec.TryUpdate(value, original, replaced.Json.Span) is { } json
+    public RowValue? TryUpdate(object value, object? original, RowValue? replaced) =>
+        original is not null && replaced is { } old && old.Version == LatestVersion
+        && Codec.TryUpdate(value, original, old.Json.Span) is { } json
             ? new RowValue(LatestVersion, [], json)
             : null;
 

@@ -133,7 +133,9 @@ internal sealed class StateSchema
     public void Save(Transaction transaction)
     {
         transaction.SaveTables();
-        if (transaction.Root is { } state && state != FindDecoded(transaction))
+
+        // Only an immutable state is remembered as itself.
+        if (transaction.Root is { } state && state != transaction.RootAsLoaded)
         {
             RequireSameTables(state);
             WriteRoot(transaction, state);
@@ -186,13 +188,17 @@ internal sealed class StateSchema
     private object ReadRoot(Transaction transaction)
     {
         _rootLayouts!.RequireCompatible(transaction);
-        if (FindDecoded(transaction) is { } decoded)
+        var row = transaction.Seek(RowKeys.Root, SeekMode.At);
+        if (_immutableRoot is var (decodedRow, decoded) && row?.IsSameInstance(decodedRow) == true)
         {
+            transaction.RootAsLoaded = decoded;
             return decoded;
         }
 
         // There is no root row if the state of an earlier release was a single table.
-        var stored = FindRoot(transaction) ?? new RowValue(Root!.LatestVersion, [], Root.Codec.Write(_initial));
+        var stored = row is { } found
+            ? RowValue.Decode(found.Value)
+            : new RowValue(Root!.LatestVersion, [], Root.Codec.Write(_initial));
         object state;
         try
         {
@@ -208,28 +214,25 @@ internal sealed class StateSchema
             field!.SetValue(state, table);
         }
 
-        if (Root.Codec.IsImmutable && transaction.Seek(RowKeys.Root, SeekMode.At) is { } row)
+        if (row is not null)
         {
-            _immutableRoot = new DecodedRoot(row, state);
+            transaction.RootAsLoaded = Root.Codec.Remember(state);
+            _immutableRoot = Root.Codec.IsImmutable ? new DecodedRoot(row.Value, state) : null;
         }
 
         return state;
     }
-
-    private object? FindDecoded(Transaction transaction) =>
-        _immutableRoot is { } root && transaction.Seek(RowKeys.Root, SeekMode.At)?.IsSameInstance(root.Row) == true
-            ? root.State
-            : null;
 
     private void WriteRoot(Transaction transaction, object state)
     {
         try
         {
             var stored = FindRoot(transaction);
-            if (Root?.Write(state, stored, transaction.Level.Version) is { } changed)
+            var updated = Root?.TryUpdate(state, transaction.RootAsLoaded, stored);
+            if ((updated ?? Root?.Write(state, stored, transaction.Level.Version)) is { } changed)
             {
                 transaction.Put(RowKeys.Root, changed.Encode());
-                transaction.UnknownData.Add(Root, stored, changed);
+                transaction.UnknownData.Add(Root!, stored, changed, mayHaveUnknown: updated is null);
                 _rootLayouts!.Record(transaction, changed);
             }
         }

@@ -48,6 +48,9 @@ internal sealed class Transaction : IRowReader
     /// <summary>The state as the handler sees it; null until it is used.</summary>
     public object? Root { get; set; }
 
+    /// <summary>The state as it was read, for <see cref="RowType.TryUpdate"/>; null if that is not known.</summary>
+    public object? RootAsLoaded { get; set; }
+
     public UnknownDataGuard UnknownData { get; } = new();
 
     public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
