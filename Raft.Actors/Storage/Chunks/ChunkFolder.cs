@@ -73,8 +73,8 @@ internal sealed class ChunkFolder(IFileSystem fileSystem, string path)
     /// <exception cref="IOException">The file cannot be read.</exception>
     public StoredObject Read(long sequenceNr)
     {
-        var (buffer, length) = fileSystem.ReadPooled(FileOf(sequenceNr));
-        var content = buffer.Memory[..length];
+        var buffer = fileSystem.ReadPooled(FileOf(sequenceNr));
+        var content = buffer.Memory;
         if (content.Length <= sizeof(uint)
             || BinaryPrimitives.ReadUInt32LittleEndian(content.Span) != Crc32C.Of(content.Span[sizeof(uint)..]))
         {

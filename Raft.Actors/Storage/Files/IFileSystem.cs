@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace Raft.Actors.Storage.Files;
 
 /// <summary>
@@ -74,15 +72,12 @@ internal static class FileSystemExtensions
 {
     public static byte[] ReadAllBytes(this IFileSystem fileSystem, string path)
     {
-        var (buffer, length) = fileSystem.ReadPooled(path);
-        using (buffer)
-        {
-            return buffer.Memory[..length].ToArray();
-        }
+        using var buffer = fileSystem.ReadPooled(path);
+        return buffer.Memory.ToArray();
     }
 
-    /// <summary>Reads a whole file into the start of a pooled buffer, which the caller may dispose.</summary>
-    public static (IMemoryOwner<byte> Buffer, int Length) ReadPooled(this IFileSystem fileSystem, string path)
+    /// <summary>Reads a whole file into a pooled buffer, which the caller may dispose.</summary>
+    public static ChunkBuffer ReadPooled(this IFileSystem fileSystem, string path)
     {
         using var file = fileSystem.Open(path, FileAccess.Read, FileShare.Read);
         var length = file.Length;
@@ -91,9 +86,9 @@ internal static class FileSystemExtensions
             throw new IOException($"{path} has {length} bytes, which is too large");
         }
 
-        var buffer = MemoryPool<byte>.Shared.Rent((int)length);
-        return file.Read(buffer.Memory.Span[..(int)length], 0) == length
-            ? (buffer, (int)length)
+        var buffer = ChunkBuffer.Rent((int)length);
+        return file.Read(buffer.Memory.Span, 0) == length
+            ? buffer
             : throw new EndOfStreamException($"{path} ends before byte {length}");
     }
 }

@@ -1,12 +1,12 @@
-using System.Buffers;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Snapshots;
 
 /// <summary>Splits a snapshot's content into fixed-size chunks, and tracks its length and checksum.</summary>
 internal sealed class ChunkPacker(long number, int chunkBytes)
 {
-    private IMemoryOwner<byte>? _buffer;
+    private ChunkBuffer? _buffer;
     private int _length;
     private uint _checksum;
 
@@ -33,7 +33,7 @@ internal sealed class ChunkPacker(long number, int chunkBytes)
             // Grow the first chunk on demand: many states are small, and a full-size buffer would be allocated on the large
             // object heap.
             var size = Chunks > 0 ? chunkBytes : (int)Math.Min(chunkBytes, 2L * (_length + count));
-            var larger = MemoryPool<byte>.Shared.Rent(size);
+            var larger = ChunkBuffer.Rent(size);
             _buffer?.Memory[.._length].CopyTo(larger.Memory);
             _buffer?.Dispose();
             _buffer = larger;
