@@ -154,9 +154,10 @@ internal sealed class RowTree : IRowReader
             return;
         }
 
-        // Ascending keys never return to this leaf, so it stays full for them.
+        // Ascending keys never return to this leaf, so it stays nearly full. If it stayed full, descending keys
+        // at its end would get a leaf each.
         var right = new TreeNode { Previous = leaf, Next = leaf.Next };
-        leaf.MoveTo(right, from: position == leaf.Count - 1 ? position : leaf.Count / 2);
+        leaf.MoveTo(right, from: position == leaf.Count - 1 ? leaf.Count * 7 / 8 : leaf.Count / 2);
         leaf.Next?.Previous = right;
         leaf.Next = right;
         AddToParent(leaf, right[0].ToSeparator(), right);
