@@ -32,8 +32,8 @@ internal sealed class RowCodec
         }
     }
 
-    /// <summary>Whether a value certainly cannot change in place, at any depth. A root's tables do not count.</summary>
-    public bool IsImmutable => ValueModel.Of(_type).IsImmutable;
+    /// <summary>Whether a value may change in place. Even a record may, because object mappers call its init accessors.</summary>
+    public bool MayChangeInPlace => !ValueModel.Of(_type).IsPrimitiveValue;
 
     public JsonShape Shape => _contract.ShapeOf(_type);
 
@@ -108,7 +108,7 @@ internal sealed class RowCodec
     }
 
     /// <summary>Returns what <see cref="TryUpdate"/> needs to know about a value before a handler changes it.</summary>
-    public object? Remember(object value) => IsImmutable ? value : ValueModel.Of(value.GetType()).CopyShallow(value);
+    public object? Remember(object value) => MayChangeInPlace ? ValueModel.Of(value.GetType()).CopyShallow(value) : value;
 
     /// <summary>
     /// Does the work of <see cref="Rewrite"/> for the most common change, without decoding the stored row again: one of the

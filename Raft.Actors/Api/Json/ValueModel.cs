@@ -42,7 +42,6 @@ internal sealed class ValueModel
 
     private readonly Lazy<bool> _isImmutable;
     private readonly bool _hasFinalizer;
-    private readonly bool _isPrimitive;
 
     private ValueModel(Type type)
     {
@@ -61,10 +60,13 @@ internal sealed class ValueModel
             ? []
             : [.. LevelsOf(type).Where(level => Collection is null || !JsonContract.IsFrameworkType(level)).SelectMany(FieldsOf)];
         var hasMutableField = Array.Exists(Fields, static field => field.IsMutable);
-        IsMutable = hasMutableField && !type.IsValueType && !JsonContract.IsFSharpType(type);
+
+        // F#'s lists and maps have fields that only their construction assigns. Its ref cell has a setter.
+        var onlySeemsMutable = JsonContract.IsFSharpType(type) && type.GetProperties().All(static p => p.GetSetMethod() is null);
+        IsMutable = hasMutableField && !type.IsValueType && !onlySeemsMutable;
         HasIdentity = IsMutable || !(type.IsValueType || IsFramework || overridesEquals || Collection is not null);
         HasConverter = PayloadConverters.Exists(type);
-        _isPrimitive = IsPrimitive(type);
+        IsPrimitiveValue = IsPrimitive(type);
         _hasFinalizer = LevelsOf(type).Any(static one => one != typeof(object) && one.GetMember("Finalize", Declared) is not []);
         _isImmutable = new(() => HoldsOnlyImmutable(type, []), LazyThreadSafetyMode.PublicationOnly);
     }
@@ -75,6 +77,9 @@ internal sealed class ValueModel
 
     /// <summary>Whether instances are compared as a whole, because their fields are the private matter of a library.</summary>
     public bool IsScalar { get; }
+
+    /// <summary>Whether the type is a number, a string, a time or an enum.</summary>
+    public bool IsPrimitiveValue { get; }
 
     public CollectionModel? Collection { get; }
 
@@ -160,7 +165,7 @@ internal sealed class ValueModel
 
     /// <summary>Returns whether two instances differ in a number, string, time or enum of their own that is no cache.</summary>
     public bool HasChangedPrimitive(object instance, object original) =>
-        _isPrimitive ? !instance.Equals(original) : !HaveEqualVisiblePrimitives(instance, original);
+        IsPrimitiveValue ? !instance.Equals(original) : !HaveEqualVisiblePrimitives(instance, original);
 
     /// <summary>Copies an instance's fields; null if it has none, or a finalizer, which would then run twice.</summary>
     public object? CopyShallow(object instance) => _hasFinalizer || Fields is [] ? null : CloneMembers(instance);

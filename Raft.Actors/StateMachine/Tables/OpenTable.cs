@@ -74,7 +74,7 @@ internal sealed class OpenTable
             tracked.AsLoaded = Definition.Rows.Codec.Remember(value);
             _transaction.OnLoaded(value, Definition.Rows, tracked.Stored.Value);
             _tracked.Add(row.Key, tracked);
-            if (!Definition.Rows.Codec.IsImmutable)
+            if (Definition.Rows.Codec.MayChangeInPlace)
             {
                 MarkUnsaved(tracked);
             }
@@ -241,7 +241,7 @@ internal sealed class OpenTable
                 row.AsLoaded = null;
             }
 
-            row.IsUnsaved = !Definition.Rows.Codec.IsImmutable;
+            row.IsUnsaved = Definition.Rows.Codec.MayChangeInPlace;
         }
         catch (Exception cause)
         {

@@ -19,8 +19,8 @@ internal sealed class StateSchema
     private readonly List<string> _knownNames;
     private readonly StoredLayouts? _rootLayouts;
 
-    // A state that cannot change in place, such as one with only tables, is decoded once for each root row.
-    private DecodedRoot? _immutableRoot;
+    // A state that has nothing but tables is decoded once for each root row.
+    private DecodedRoot? _tablesOnlyRoot;
 
     /// <param name="type">The state's type.</param>
     /// <param name="initial">The initial state. It is only ever copied.</param>
@@ -133,12 +133,15 @@ internal sealed class StateSchema
     public void Save(Transaction transaction)
     {
         transaction.SaveTables();
-
-        // Only an immutable state is remembered as itself.
-        if (transaction.Root is { } state && state != transaction.RootAsLoaded)
+        if (transaction.Root is { } state)
         {
             RequireSameTables(state);
-            WriteRoot(transaction, state);
+
+            // A state that has anything to change in place is remembered as a copy.
+            if (state != transaction.RootAsLoaded)
+            {
+                WriteRoot(transaction, state);
+            }
         }
 
         transaction.UnknownData.RequireNoneDropped();
@@ -166,6 +169,9 @@ internal sealed class StateSchema
         }
     }
 
+    private static bool HasOnlyTables(object state) =>
+        ValueModel.Of(state.GetType()).Fields is [_, ..] fields && Array.TrueForAll(fields, static one => one.IsTable);
+
     private static RowValue? FindRoot(Transaction transaction) =>
         transaction.Seek(RowKeys.Root, SeekMode.At) is { } row ? RowValue.Decode(row.Value) : null;
 
@@ -189,10 +195,10 @@ internal sealed class StateSchema
     {
         _rootLayouts!.RequireCompatible(transaction);
         var row = transaction.Seek(RowKeys.Root, SeekMode.At);
-        if (_immutableRoot is var (decodedRow, decoded) && row?.IsSameInstance(decodedRow) == true)
+        if (_tablesOnlyRoot is var (decodedRow, decoded) && row?.IsSameInstance(decodedRow) == true)
         {
             transaction.RootAsLoaded = decoded;
-            return decoded;
+            return WithTables(decoded);
         }
 
         // There is no root row if the state of an earlier release was a single table.
@@ -209,15 +215,20 @@ internal sealed class StateSchema
             throw new NotSupportedException($"the state cannot be read: {cause.Message}", cause);
         }
 
-        foreach (var (field, _, table) in _members)
-        {
-            field!.SetValue(state, table);
-        }
-
         if (row is not null)
         {
             transaction.RootAsLoaded = Root.Codec.Remember(state);
-            _immutableRoot = Root.Codec.IsImmutable ? new DecodedRoot(row.Value, state) : null;
+            _tablesOnlyRoot = HasOnlyTables(state) ? new DecodedRoot(row.Value, state) : null;
+        }
+
+        return WithTables(state);
+    }
+
+    private object WithTables(object state)
+    {
+        foreach (var (field, _, table) in _members)
+        {
+            field!.SetValue(state, table);
         }
 
         return state;

@@ -30,7 +30,6 @@ public sealed class RowCodecTests
         Assert.Equal("""{"Count":5}""", Encoding.UTF8.GetString(json));
         Assert.Equal(5, ((Root)codec.Read(json)).Count);
         Assert.Null(codec.Rewrite(root, json));
-        Assert.True(codec.IsImmutable);
     }
 
     [Theory]
@@ -87,7 +86,7 @@ public sealed class RowCodecTests
     [InlineData(typeof(Box<IPEndPoint>), false)]
     [InlineData(typeof(IMark), false)]
     public void Type_is_immutable_only_if_none_of_its_values_can_change(Type type, bool isImmutable) =>
-        Assert.Equal(isImmutable, RowCodec.Of(type).IsImmutable);
+        Assert.Equal(isImmutable, ValueModel.Of(type).IsImmutable);
 
     [Theory]
     [InlineData(typeof(Box<Stage>), "7")]
