@@ -5,7 +5,7 @@ using Raft.Persistence;
 namespace Raft.Tests.Persistence.Journal;
 
 /// <summary>
-/// Tests the journal protocol message by message. docs/guide/testing.md lists the corresponding Akka specs.
+/// Tests the journal protocol message by message.
 /// </summary>
 [Collection(SharedEntityGroup.Name)]
 public sealed class JournalTests(EntityGroup group)

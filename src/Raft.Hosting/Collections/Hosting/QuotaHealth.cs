@@ -12,7 +12,7 @@ internal sealed class QuotaHealth(IReadOnlyList<string> dictionaries, long heapB
 {
     private const int WarningPercent = 75;
 
-    // The default quota is a sixth of the heap that it was measured with (docs/guide/collections.md, Quota).
+    // The default quota is a sixth of the heap that it was measured with.
     private const int HeapShare = 6;
 
     /// <summary>Checks the replicas of a group and of its partitions. Returns a description of each problem, or null.</summary>
