@@ -32,6 +32,9 @@ internal sealed class RowCodec
         }
     }
 
+    /// <summary>Whether only reflection can change a value in place, at any depth.</summary>
+    public bool IsImmutable => ValueModel.Of(_type).IsImmutable;
+
     /// <summary>Whether a value may change in place. Even a record may, because object mappers call its init accessors.</summary>
     public bool MayChangeInPlace => !ValueModel.Of(_type).IsPrimitiveValue;
 

@@ -74,7 +74,7 @@ internal sealed class OpenTable
             tracked.AsLoaded = Definition.Rows.Codec.Remember(value);
             _transaction.OnLoaded(value, Definition.Rows, tracked.Stored.Value);
             _tracked.Add(row.Key, tracked);
-            if (Definition.Rows.Codec.MayChangeInPlace)
+            if (!Definition.Rows.Codec.IsImmutable)
             {
                 MarkUnsaved(tracked);
             }
@@ -153,6 +153,15 @@ internal sealed class OpenTable
     /// </param>
     public void Save(IndexDefinition? onlyFor = null)
     {
+        // Immutable objects are compared only at the end, or each read of an index would visit them all.
+        if (onlyFor is null && Definition.Rows.Codec.MayChangeInPlace)
+        {
+            foreach (var tracked in _tracked.Values)
+            {
+                MarkUnsaved(tracked);
+            }
+        }
+
         for (var i = 0; i < _unsaved.Count; i++)
         {
             if (_unsaved[i].IsUnsaved && (onlyFor is null || !KeepsItsPlace(_unsaved[i], onlyFor)))
@@ -241,7 +250,7 @@ internal sealed class OpenTable
                 row.AsLoaded = null;
             }
 
-            row.IsUnsaved = Definition.Rows.Codec.MayChangeInPlace;
+            row.IsUnsaved = !Definition.Rows.Codec.IsImmutable;
         }
         catch (Exception cause)
         {

@@ -26,6 +26,24 @@ public sealed class ChangeInPlaceTests
         void Map(Pricing pricing, int cents) => typeof(Price).GetProperty(nameof(Price.Cents))!.SetValue(PriceOf(pricing), cents);
     }
 
+    [Fact]
+    public void Index_reads_do_not_revisit_the_records_of_a_bulk_command()
+    {
+        var calls = 0;
+        var group = new ScriptedGroup(1, () => new IndexedPricing(() => calls++));
+
+        group.Do(static (IndexedPricing pricing) =>
+        {
+            for (var cents = 0; cents < 200; cents++)
+            {
+                Assert.False(pricing.ByCents.Contains(cents));
+                pricing.Data.Rows[cents] = new Price(cents);
+            }
+        });
+
+        Assert.InRange(calls, 200, 2000);
+    }
+
     private sealed record Price(int Cents);
 
     private sealed class Prices
@@ -36,4 +54,15 @@ public sealed class ChangeInPlaceTests
     }
 
     private sealed class Pricing : Scripted<Prices>;
+
+    private sealed class IndexedPricing : Scripted<Prices>
+    {
+        public IndexedPricing(Action onCall) => ByCents = Index(static prices => prices.Rows, "by-cents", price =>
+        {
+            onCall();
+            return price.Cents;
+        });
+
+        public TableIndex<int, int, Price> ByCents { get; }
+    }
 }
