@@ -7,8 +7,7 @@ namespace Raft.Actors.Api.Json;
 
 /// <summary>
 /// Computes a 64-bit digest of JSON that is equal for equal states, incrementally and without copying. The hashes of the
-/// members of sets, dictionaries and records are summed, so their order does not matter. docs/guide/serialization.md lists what
-/// else is ignored.
+/// members of sets, dictionaries and records are summed, so their order does not matter.
 /// </summary>
 /// <remarks>
 /// Replicas of different releases compare digests, so any change to the result requires a new <see cref="Version"/>.

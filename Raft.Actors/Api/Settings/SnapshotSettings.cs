@@ -96,7 +96,7 @@ public sealed record SnapshotSettings
 
     /// <summary>
     /// The size of a stored snapshot chunk, in bytes. Each is one row or file, and costs a sync. With its header, it fits into a
-    /// pooled buffer of 1 MiB.
+    /// pooled <c>ChunkBuffer</c>.
     /// </summary>
     internal int ChunkBytes { get; init; } = 960 * 1024;
 

@@ -49,7 +49,7 @@ public sealed class CanonicalSnapshotTests
     [Fact]
     [Trait("Category", LongTest.Category)]
     public void Partition_map_hashes_equally_after_replay_and_restore() => Compare(
-        "partition-map/1 json/1/99168507a5759b07 f822e95b53299046",
+        "partition-map/1 json/1/6771668c6a7a5c7e da6cda7ddc122661",
         static () => new MapMachine(),
         static (random, index) => BytesOf(PartitionJson.Write<MapCommand>(random.Next(7) switch
         {

@@ -111,6 +111,18 @@ public sealed class RowStoreTests
     }
 
     [Fact]
+    public void Descending_keys_after_a_full_leaf_do_not_get_a_leaf_each()
+    {
+        var store = StoreOf(127);
+        var rows = Enumerable.Range(1000, 5000).Reverse().Select(RowOf).ToList();
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        rows.ForEach(row => store.Put(row));
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, rows.Count * 240);
+    }
+
+    [Fact]
     public void Search_that_a_wrong_abbreviation_misleads_throws()
     {
         var store = StoreOf(126);
