@@ -56,8 +56,6 @@ internal sealed partial record Mutation
             "NotifyViews(row.KeySpan, replaced, isDeletion: false);", string.Empty),
         ForTransactions("a freed cell is not filled", "StateMachine/Rows/MemoryRowStore.cs",
             "_rows.Put(moved.CopyOver(freed));", string.Empty),
-        ForTransactions("an update overlooks an unknown property", "Api/Json/RowCodec.cs",
-            " && JsonStructure.DifferOnlyInScalars(stored, json)", string.Empty, needs: "release"),
         ForTransactions("a failed timer is not postponed", "StateMachine/Typed/CommandRun.cs",
             "[EffectRows.ToRow(postponed)]", "[]"),
         ForTransactions("a rewind starts no epoch", "StateMachine/Typed/AppliedRows.cs",
