@@ -41,12 +41,20 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
     [Trait("Category", LongTest.Category)]
     public async Task Command_that_throws_stops_every_replica_at_its_entry_and_none_skips_it()
     {
+        _timeout = TimeSpan.FromSeconds(2);
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "a");
         await AwaitAllApplied("a");
+
+        // A command that is not in the log when the leader fails is refused as not done, so delay the failure until both are.
+        var before = (await StatusOf(leader)).CommitIndex;
+        _gate.Close();
         var poison = Send(leader, "throw");
         var behind = Send(leader, "behind");
+        await Eventually(async () => Assert.Equal(before + 2, (await StatusOf(leader)).CommitIndex));
+        _gate.Open();
+
         var failure = Assert.IsType<StateMachineFailed>(await ResponseTo(poison));
         Assert.Equal(Outcome.Unknown, failure.Outcome);
         Assert.Contains("the test's state machine throws", failure.Message, StringComparison.Ordinal);
