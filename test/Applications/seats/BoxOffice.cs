@@ -1,6 +1,6 @@
 using Raft;
 
-namespace Samples.Seats;
+namespace Seats;
 
 public sealed record Hold(int Seat, string Customer) : ICommand<HoldResult>;
 

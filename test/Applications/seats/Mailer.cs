@@ -1,6 +1,6 @@
 using Raft;
 
-namespace Samples.Seats;
+namespace Seats;
 
 /// <summary>Stands in for a mail service. A message may arrive twice, so its ID names the file.</summary>
 public sealed class Mailer(IConfiguration configuration) : IOutboxHandler<Ticket>

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Raft;
 using Raft.Hosting;
-using Samples.Seats;
+using Seats;
 
 var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddRaft(raft => raft.AddGroup<BoxOffice>("seats").AddOutboxHandler<Ticket, Mailer>());
