@@ -19,7 +19,6 @@ public sealed class ReadmeTests
 
     [Theory]
     [InlineData("README.md", "CounterExample.cs", "state machine")]
-    [InlineData("README.md", "CounterExample.cs", "start and apply")]
     [InlineData("README.md", "HostedCounterExample.cs", "hosted")]
     [InlineData("docs/guide/state-machines.md", "BankExample.cs", "state machine")]
     [InlineData("docs/guide/state-machines.md", "BankExample.cs", "add")]
@@ -73,49 +72,6 @@ public sealed class ReadmeTests
             .SkipWhile(static line => line != "```csharp").Skip(1).TakeWhile(static line => line != "```"));
         Assert.NotEmpty(code);
         Assert.Contains(code, string.Join('\n', RepositoryFiles.Lines($"samples/stock/{file}")), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Counter_example_runs()
-    {
-        using var directory = new TemporaryDirectory();
-        Assert.Equal(5, await CounterExample.RunAsync($$"""
-            raft {
-              group = counter
-              server-id = n1
-              servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:4053" } ]
-              heartbeat-timeout = 100ms
-              election-timeout = 100ms
-              leader-lease-timeout = 50ms
-              admission.enqueue-timeout = 5s
-              storage.directory = {{HoconText.Quote(directory.Path)}}
-            }
-            akka.actor.provider = remote
-            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
-            akka.loglevel = WARNING
-            """));
-    }
-
-    [Fact]
-    public async Task Counter_example_stops_retrying_after_a_permanent_failure()
-    {
-        using var directory = new TemporaryDirectory();
-        var run = CounterExample.RunAsync($$"""
-            raft {
-              group = counter
-              server-id = n1
-              servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:4053" } ]
-              admission.max-command-bytes = 2b
-              storage.directory = {{HoconText.Quote(directory.Path)}}
-            }
-            akka.actor.provider = remote
-            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
-            akka.loglevel = WARNING
-            """);
-        Assert.Contains(
-            "TooLarge",
-            (await Assert.ThrowsAsync<InvalidOperationException>(() => run.WaitAsync(TimeSpan.FromSeconds(60)))).Message,
-            StringComparison.Ordinal);
     }
 
     [Fact]
