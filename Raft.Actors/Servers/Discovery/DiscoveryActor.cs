@@ -39,8 +39,8 @@ internal sealed record DiscoveryEnvironment(
 
 /// <summary>
 /// Discovers the servers of a group, at <c>/user/raft-{group}-discovery</c>. It asks the cluster's members to identify
-/// themselves, bootstraps the group when allowed, and on the leader reconciles the configuration with the discovered servers.
-/// It changes the group only through requests that are also available to an operator.
+/// themselves, and passes what it finds to <see cref="DiscoveryBootstrap"/> and <see cref="MembershipReconciler"/>.
+/// They change the group only through requests that are also available to an operator.
 /// </summary>
 internal sealed class DiscoveryActor : UntypedActor, IWithTimers
 {
@@ -50,37 +50,23 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     private readonly DiscoveryEnvironment _environment;
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private readonly DiscoveredServers _discovered;
-    private readonly SortedSet<string> _bootstrapVotes = new(StringComparer.Ordinal);
-    private readonly DiscoveryPolicy _policy;
+    private readonly DiscoveryLog _log;
+    private readonly DiscoveryBootstrap _bootstrap;
+    private readonly MembershipReconciler _membership;
     private ClusterView _view;
     private RaftStatus? _status;
     private ConfigurationInfo? _configuration;
     private TimeSpan _statusAt;
-    private TimeSpan _leaderSince;
-    private long _leaderTerm;
     private bool _hasKnownLeader;
-    private BootstrapPlan _plan = new(null, string.Empty);
-    private TimeSpan _planSince;
-    private TimeSpan _retryBootstrapAt;
-    private MembershipRequest? _pending;
-    private TimeSpan _pendingUntil;
-    private TimeSpan _notBefore;
-    private string? _lastInfo;
-    private string? _lastWarning;
 
     public DiscoveryActor(DiscoveryEnvironment environment)
     {
         _environment = environment;
         _view = new ClusterView(string.Empty, []);
         _discovered = new DiscoveredServers(FreshIntervals * Settings.Interval);
-        _policy = new DiscoveryPolicy(
-            Settings.JoinAs,
-            Settings.StableFor,
-            Settings.RemoveAfter > TimeSpan.Zero ? Settings.RemoveAfter : null,
-            Settings.MinVoters)
-        {
-            Readmits = Settings.Hosts.Length > 0,
-        };
+        _log = new DiscoveryLog(_logger, environment.Settings.PersistenceId);
+        _bootstrap = new DiscoveryBootstrap(environment, Self, DiscoveryActorAt, _log);
+        _membership = new MembershipReconciler(environment, Self, _log);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -121,14 +107,14 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
                 _discovered.Add(description, _view, Now);
                 break;
             case DiscoveryVoteRequest request:
-                OnBootstrapVoteRequest(request);
+                _bootstrap.OnVoteRequest(request, Sender);
                 break;
             case DiscoveryVoteGranted vote:
-                OnBootstrapVote(vote);
+                _bootstrap.OnVote(vote, Now);
                 break;
             case ConfigurationChanged changed:
-                LogOnce($"changed the configuration to {changed.Configuration}");
-                _pending = null;
+                _log.Info($"changed the configuration to {changed.Configuration}");
+                _membership.OnChanged();
 
                 // Update the configuration now, or the next round would plan from the old one and request this change again.
                 OnConfiguration(new ConfigurationInfo(changed.Index, changed.Configuration, IsCommitted: true));
@@ -166,35 +152,33 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         _environment.Resolver.Update(discovered, _configuration?.Configuration ?? Configuration.Empty);
         if (IsStatusFresh && _status is { } status)
         {
-            var nonmembers = status.Role == RaftRole.Leader && Settings.JoinAs == JoinPolicy.None
-                ? ListedServers.FindNonmembers(_environment.Settings.InitialConfiguration, status.Configuration)
-                : null;
-            var report = new DiscoveryReport(
-                MissedRemoval.FindEvidence(status, discovered), OtherHistory.Find(status, discovered))
-            {
-                // The list of a larger group is outdated after each removal, and the deploy that updates it waits for health.
-                Nonmembers = status.Configuration.Servers.Length == 1 ? nonmembers : null,
-            };
-            _environment.Report?.Invoke(report);
-            Warn(report.OtherHistory ?? report.MissedRemoval ?? LostMajority.FindRemedy(status, discovered) ?? nonmembers);
-            if (OtherHistory.FindRecovery(status, discovered) is { } recovery)
-            {
-                _environment.Raft.Tell(recovery, Self);
-            }
+            ReportProblems(status, discovered);
+            _bootstrap.Advance(status, _view, discovered, now);
+            _membership.Reconcile(status, _configuration, discovered, now);
+        }
+    }
 
-            AdvanceBootstrap(status, discovered, now);
-            ReconcileMembership(status, discovered, now);
+    private void ReportProblems(RaftStatus status, ImmutableArray<DiscoveredServer> discovered)
+    {
+        var nonmembers = status.Role == RaftRole.Leader && Settings.JoinAs == JoinPolicy.None
+            ? ListedServers.FindNonmembers(_environment.Settings.InitialConfiguration, status.Configuration)
+            : null;
+        var report = new DiscoveryReport(MissedRemoval.FindEvidence(status, discovered), OtherHistory.Find(status, discovered))
+        {
+            // The list of a larger group is outdated after each removal, and the deploy that updates it waits for health.
+            Nonmembers = status.Configuration.Servers.Length == 1 ? nonmembers : null,
+        };
+        _environment.Report?.Invoke(report);
+        _log.Warn(report.OtherHistory ?? report.MissedRemoval ?? LostMajority.FindRemedy(status, discovered) ?? nonmembers);
+        if (OtherHistory.FindRecovery(status, discovered) is { } recovery)
+        {
+            _environment.Raft.Tell(recovery, Self);
         }
     }
 
     private void OnStatus(RaftStatus status)
     {
-        if (status.Role == RaftRole.Leader && (_status?.Role != RaftRole.Leader || _leaderTerm != status.Term))
-        {
-            _leaderSince = Now;
-            _leaderTerm = status.Term;
-        }
-
+        _membership.OnStatus(status, Now);
         _status = status;
         _hasKnownLeader |= !status.LeaderId.IsNone;
         _statusAt = Now;
@@ -217,176 +201,29 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             return null;
         }
 
-        return new ServerDescription(
-            status.ServerId, _view.Self, Settings.BootstrapExpect, IsEmpty(status), status.Configuration)
+        var isEmpty = DiscoveryBootstrap.IsEmpty(status);
+        return new ServerDescription(status.ServerId, _view.Self, Settings.BootstrapExpect, isEmpty, status.Configuration)
         {
-            BootstrapVotedFor = IsEmpty(status) ? status.VotedFor : default,
+            BootstrapVotedFor = isEmpty ? status.VotedFor : default,
             IsNewcomer = !_hasKnownLeader || TermLimits.IsRecoveryBetween(status.LastLogTerm, status.Term),
             Journal = status.Journal,
             LastEntry = (status.LastLogTerm, status.LastLogIndex),
         };
     }
 
-    /// <summary>
-    /// Returns whether a server has no state. Term 1 counts as empty, because it holds only bootstrap votes and never has a
-    /// leader.
-    /// </summary>
-    private static bool IsEmpty(RaftStatus status) =>
-        status.LastLogIndex == 0 && status.Configuration.IsEmpty && status.Term <= 1;
-
-    /// <summary>Advances the bootstrap if this server is empty and expects to form a group with others.</summary>
-    private void AdvanceBootstrap(RaftStatus status, ImmutableArray<DiscoveredServer> discovered, TimeSpan now)
-    {
-        if (Settings.BootstrapExpect == 0 || !IsEmpty(status))
-        {
-            return;
-        }
-
-        foreach (var survivor in discovered.Where(static server => !server.Configuration.IsEmpty))
-        {
-            _environment.Raft.Tell(new SurvivorDiscovered(survivor.Id), Self);
-        }
-
-        var plan = BootstrapPlan.Create(Settings.BootstrapExpect, _view, discovered);
-        if (!Equals(plan.Configuration, _plan.Configuration))
-        {
-            _planSince = now;
-            _retryBootstrapAt = TimeSpan.Zero;
-            _bootstrapVotes.Clear();
-        }
-
-        _plan = plan;
-        if (plan.Configuration is not { } configuration)
-        {
-            LogOnce($"is waiting for {plan.WaitingFor}");
-        }
-        else if (plan.Coordinator == status.ServerId && now - _planSince >= Settings.StableFor)
-        {
-            BootstrapIfAllVoted(configuration);
-            foreach (var server in configuration.Servers.Where(server => !_bootstrapVotes.Contains(server.Id.Value)))
-            {
-                DiscoveryActorAt(server.Address).Tell(new DiscoveryVoteRequest(status.ServerId, configuration), Self);
-            }
-        }
-    }
-
-    /// <summary>
-    /// Handles a coordinator's request for a bootstrap vote. It is forwarded to the node only if this server has computed the
-    /// same plan.
-    /// </summary>
-    private void OnBootstrapVoteRequest(DiscoveryVoteRequest request)
-    {
-        if (request.Configuration.Equals(_plan.Configuration) && request.Coordinator == _plan.Coordinator)
-        {
-            _environment.Raft.Forward(request);
-        }
-        else
-        {
-            var ownPlan = _plan.Configuration is { } configuration
-                ? $"would bootstrap with {configuration}"
-                : $"is waiting for {_plan.WaitingFor}";
-            Sender.Tell(new ConfigurationRefused($"server {_environment.Settings.ServerId} {ownPlan}"), Self);
-        }
-    }
-
-    private void OnBootstrapVote(DiscoveryVoteGranted vote)
-    {
-        if (vote.Coordinator != _environment.Settings.ServerId || _plan.Configuration is not { } configuration)
-        {
-            return;
-        }
-
-        // Ignore a duplicate vote, caused by a repeated request, so that the node is asked to bootstrap only once.
-        if (_bootstrapVotes.Add(vote.ServerId.Value))
-        {
-            BootstrapIfAllVoted(configuration);
-        }
-    }
-
-    /// <summary>
-    /// Asks the node to bootstrap once all servers have voted. The request is repeated after a long delay, because it is lost
-    /// if the node restarts.
-    /// </summary>
-    private void BootstrapIfAllVoted(Configuration configuration)
-    {
-        if (Now >= _retryBootstrapAt && configuration.Servers.All(server => _bootstrapVotes.Contains(server.Id.Value)))
-        {
-            LogOnce($"received bootstrap votes from all {configuration.Servers.Length} servers and is bootstrapping the group");
-            _retryBootstrapAt = Now + _environment.Settings.Membership.CatchUpTimeout;
-            _environment.Raft.Tell(new Bootstrap(configuration), Self);
-        }
-    }
-
-    /// <summary>On the leader, reconciles the configuration with the discovered servers, one change at a time.</summary>
-    private void ReconcileMembership(RaftStatus status, ImmutableArray<DiscoveredServer> discovered, TimeSpan now)
-    {
-        if (status.Role != RaftRole.Leader || now < _notBefore || (_pending is not null && now < _pendingUntil))
-        {
-            return;
-        }
-
-        var healthyWithin = _environment.Settings.HeartbeatTimeout;
-        var contacts = status.Followers
-            .Select(follower => new MemberContact(follower.ServerId, follower.LastContact ?? now - _leaderSince))
-            .Append(new MemberContact(status.ServerId, TimeSpan.Zero))
-            .ToImmutableArray();
-        if (_configuration is { } current
-            && DiscoveryPlanner.PlanNextChange(_policy, status.ServerId, current, discovered, contacts, healthyWithin)
-                is { } change)
-        {
-            LogOnce($"requested {change}");
-            _pending = change;
-            _pendingUntil = now + _environment.Settings.Membership.CatchUpTimeout + Settings.StableFor;
-            _environment.Raft.Tell(change, Self);
-        }
-    }
-
     private void OnFailure(RaftFailure failure)
     {
         if (failure is not (Unavailable or NotLeader))
         {
-            LogOnce(failure.Message);
+            _log.Info(failure.Message);
         }
 
-        if (_pending is not null)
-        {
-            _pending = null;
-            _notBefore = Now + Settings.StableFor;
-        }
+        _membership.OnFailed(Now);
     }
 
     private ICanTell DiscoveryActorAt(string address) =>
         address == _view.Self ? Self : _environment.Resolve?.Invoke(address)
             ?? Context.ActorSelection($"{address}/user/{NameOf(_environment.Settings.Group)}");
-
-    /// <summary>Logs a message unless it repeats the previous one.</summary>
-    private void LogOnce(string message)
-    {
-        if (message != _lastInfo)
-        {
-            _lastInfo = message;
-            _logger.Info("{Server} {Message}", _environment.Settings.PersistenceId, message);
-        }
-    }
-
-    /// <summary>Logs a new problem, and takes the advice back when the problem has ended.</summary>
-    private void Warn(string? problem)
-    {
-        if (problem == _lastWarning)
-        {
-            return;
-        }
-
-        _lastWarning = problem;
-        if (problem is null)
-        {
-            _logger.Info("{Server} no longer sees the problem that discovery reported", _environment.Settings.PersistenceId);
-        }
-        else
-        {
-            _logger.Warning("{Server} {Message}", _environment.Settings.PersistenceId, problem);
-        }
-    }
 
     private enum Tick
     {
