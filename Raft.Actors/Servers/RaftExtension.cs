@@ -172,8 +172,7 @@ public sealed class RaftExtension : IExtension
     /// </summary>
     internal IEnumerable<ServerMetrics> MetricsOf(string group) => Servers
         .Where(server => server.Settings.Group == group)
-        .Concat(DynamicServers.Values.Where(
-            server => server.Settings.Group.AsSpan().TrimEnd("0123456789").SequenceEqual($"{group}.p")))
+        .Concat(DynamicServers.Values.Where(server => server.PartitionOf == group))
         .Select(static server => server.Metrics)
         .OfType<ServerMetrics>();
 

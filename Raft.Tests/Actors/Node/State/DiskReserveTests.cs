@@ -194,6 +194,7 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
         RaftExtension.Get(system).DynamicServers["raft.p1"] =
             new StartedServer(system, SettingsOf(1, 1) with { Group = "raft.p1" }, ActorRefs.Nobody, static () => null)
             {
+                PartitionOf = "raft",
                 Metrics = metrics,
             };
         Assert.Null(health.GetDiskSpace());

@@ -128,6 +128,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
             RaftExtension.Get(_system).DynamicServers[storage.Group] = new StartedServer(
                 _system, environment.Settings, _supervisors[partition], () => Volatile.Read(ref stateMachineType))
             {
+                PartitionOf = _settings.Group,
                 Metrics = environment.Metrics,
             };
         }
