@@ -30,13 +30,6 @@ internal sealed class EventCodec(ExtendedActorSystem system)
         return Body(serializer.Identifier, manifest, persistent.WriterGuid ?? string.Empty, payload);
     }
 
-    /// <summary>Encodes a row from another journal as a record body.</summary>
-    public static EventBody WriteRow(JournalRow row) => Body(
-        row.Serializer ?? throw new InvalidDataException($"event {row.SequenceNr} has no serializer id"),
-        row.Manifest,
-        row.Writer,
-        row.Bytes);
-
     /// <summary>Decodes a record body into a row, without deserializing the event.</summary>
     public static JournalRow ReadRow(long sequenceNr, ReadOnlyMemory<byte> body)
     {
@@ -57,7 +50,7 @@ internal sealed class EventCodec(ExtendedActorSystem system)
         return new Persistent(payload, sequenceNr, persistenceId, manifest, isDeleted: false, ActorRefs.NoSender, writer);
     }
 
-    private static EventBody Body(int serializer, string manifest, string writer, ReadOnlyMemory<byte> payload)
+    public static EventBody Body(int serializer, string manifest, string writer, ReadOnlyMemory<byte> payload)
     {
         var metadata = new WireWriter(MetadataSizeHint);
         metadata.Signed(serializer);

@@ -99,9 +99,6 @@ internal sealed class SimulatedDisk
 
     public long Writes { get; private set; }
 
-    /// <summary>The number of writes lost in crashes.</summary>
-    public long LostWrites { get; private set; }
-
     /// <summary>Crashes an incarnation. Called while a write is in flight.</summary>
     public required Action<Incarnation> Crash { get; init; }
 
@@ -119,12 +116,6 @@ internal sealed class SimulatedDisk
     /// everything on the disk, and its next write fails.
     /// </summary>
     public bool HasUnreplayedWrite { get; private set; }
-
-    /// <summary>
-    /// The number of writes that became durable only after a subsequent journal replay, or were refused because their
-    /// sequence number was taken.
-    /// </summary>
-    public long LateWrites { get; private set; }
 
     public bool IsFailing => FailingUntil > _world.Now;
 
@@ -293,16 +284,9 @@ internal sealed class SimulatedDisk
     public void OnCrash()
     {
         var survivors = Faults.LosesWritesInACrash || _random.Chance(0.5) ? 0 : _random.Next(_pending.Count + 1);
-        for (var i = 0; i < _pending.Count; i++)
+        for (var i = 0; i < survivors; i++)
         {
-            if (i < survivors)
-            {
-                Store(_pending[i]);
-            }
-            else
-            {
-                LostWrites++;
-            }
+            Store(_pending[i]);
         }
 
         _pending.Clear();
@@ -346,7 +330,6 @@ internal sealed class SimulatedDisk
         if (write.Rows[0].SequenceNr <= HighestSequenceNr)
         {
             write.IsRefused = true;
-            LateWrites++;
             TraceLine($"  disk refuses #{write.Rows[0].SequenceNr}: it has another one");
             return;
         }
@@ -354,7 +337,6 @@ internal sealed class SimulatedDisk
         if (write.ReplayCount != _replays)
         {
             HasUnreplayedWrite = true;
-            LateWrites++;
             TraceLine("  a late write is made");
         }
 

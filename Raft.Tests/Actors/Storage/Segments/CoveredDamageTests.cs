@@ -132,8 +132,8 @@ public sealed class CoveredDamageTests : IDisposable
 
     private static void Append(SegmentedLog log, IJournalEvent written)
     {
-        var row = new JournalRow(0, Serializer.Identifier, Serializer.Manifest(written), Serializer.ToBinary(written), "w");
-        log.Append(log.LastSequenceNr + 1, [EventCodec.WriteRow(row)]);
+        var body = EventCodec.Body(Serializer.Identifier, Serializer.Manifest(written), "w", Serializer.ToBinary(written));
+        log.Append(log.LastSequenceNr + 1, [body]);
     }
 
     /// <summary>Writes the journal, and returns where the snapshot's own entry ends.</summary>

@@ -58,8 +58,6 @@ internal sealed record InstallSlotChunk(SlotChunk Chunk) : PartitionCommand;
 /// </summary>
 internal sealed record ConcludeMove(long Move, bool IsCommitted) : PartitionCommand;
 
-internal sealed record RunTimedCommand(int Slot, ReadOnlyMemory<byte> Bytes) : PartitionCommand;
-
 /// <summary>The result of a <see cref="PartitionCommand"/>.</summary>
 /// <param name="IsDone">Whether the partition has reached the state that the command asked for.</param>
 /// <param name="Taken">

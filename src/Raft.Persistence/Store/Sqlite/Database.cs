@@ -74,9 +74,6 @@ internal sealed class Database : IDisposable
         }
     }
 
-    /// <summary>Returns whether a statement failed because of a duplicate key.</summary>
-    public static bool IsDuplicate(Exception error) => error is IOException { HResult: raw.SQLITE_CONSTRAINT };
-
     /// <summary>Begins a write transaction.</summary>
     public void BeginWrite()
     {
