@@ -221,7 +221,9 @@ internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPe
 /// <param name="Header">The header, with the leader's term. A follower in a different term ignores the message.</param>
 internal sealed record TimeoutNow(PeerHeader Header) : IPeerMessage;
 
-/// <summary>A client request that a follower forwards to the leader. The leader responds to the client directly.</summary>
+/// <summary>
+/// A client request that a follower forwards to the leader. Its <see cref="ForwardingMode"/> determines the response's route.
+/// </summary>
 /// <param name="Header">The header, with the follower's term.</param>
 /// <param name="Request">The client's request. It is never forwarded a second time.</param>
 internal sealed record ForwardedRequest(PeerHeader Header, IRaftRequest Request) : IPeerMessage

@@ -48,7 +48,7 @@ internal sealed class JsonContract
 
     /// <summary>
     /// The contract of commands, queries and results. It never yields null in a non-nullable string or collection, because that
-    /// would make a state machine throw on every server.
+    /// would make a low-level state machine throw on every server.
     /// </summary>
     public static JsonContract Payloads { get; } = new(isState: false);
 

@@ -25,7 +25,8 @@ internal sealed class JsonDefaults
     // Stated for a property that always holds data, because its default is unknown. It matches no real value.
     private static readonly JsonElement NoDefault = JsonElement.Parse("""{"@none":true}""");
 
-    // The types whose defaults this thread is serializing. A default may contain an object of the same type.
+    // The types whose defaults this thread is serializing. A default may contain an object of the same type, and the
+    // recursion passes through System.Text.Json, whose getters take no argument that could end it.
     [ThreadStatic]
     private static HashSet<JsonDefaults>? _inProgress;
 

@@ -2,7 +2,8 @@ namespace Raft.Messages;
 
 /// <summary>Transfers leadership to another voter (dissertation 3.10).</summary>
 /// <param name="To">
-/// The server that should become leader. The default value selects the reachable voter with the most up-to-date log.
+/// The server that should become leader. The default value selects a reachable voter: a healthy one if possible, then by
+/// <c>raft.leader-priority</c>, and then the most up-to-date.
 /// </param>
 /// <remarks>
 /// The leader stops accepting commands, brings the target's log up to date and instructs it to start an election immediately.

@@ -12,7 +12,7 @@ public enum ApplyOnFollower : byte
     /// <summary>Respond with <see cref="NotLeader"/>, which carries the leader's id and address.</summary>
     Redirect = 0,
 
-    /// <summary>Forward the request to the leader, which responds directly to the sender.</summary>
+    /// <summary>Forward the request to the leader, and relay its response to the sender.</summary>
     Forward = 1,
 }
 
@@ -192,8 +192,8 @@ public sealed record RaftSettings
     /// (<c>raft.apply-on-follower</c>). The default is to redirect.
     /// </summary>
     /// <remarks>
-    /// Forwarding spares the client from finding the leader. It costs an extra message, and the outcome is unknown if the
-    /// leader fails.
+    /// Forwarding spares the client from finding the leader. It costs two extra messages. If the leader fails, an idempotent
+    /// request goes to the next leader, and any other fails with an unknown outcome.
     /// </remarks>
     public ApplyOnFollower ApplyOnFollower { get; init; }
 

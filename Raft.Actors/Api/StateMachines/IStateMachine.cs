@@ -53,8 +53,8 @@ public readonly record struct Command(
 }
 
 /// <summary>
-/// The application state that a Raft group replicates. Each server creates its own instance from a factory, and every
-/// instance receives the same commands in the same order.
+/// A low-level state machine. Each server creates its own instance from a factory, and every instance receives the same
+/// commands in the same order. The rules below do not apply to the handlers of a <see cref="StateMachine{TState}"/>.
 /// </summary>
 /// <remarks>
 /// Calls are never concurrent, so an implementation needs no locks. They do arrive on varying threads of the state machine
