@@ -26,7 +26,7 @@ public sealed class RecordedReleaseTests(ITestOutputHelper output)
         if (Environment.GetEnvironmentVariable("RAFT_TEST_RECORD_RELEASE") == "1")
         {
             var kept = Path.Combine(RecordedRelease.Root, Capabilities.LocalVersion.Split('+')[0]);
-            Assert.False(Directory.Exists(kept), $"{kept} already exists, and a release's recording must never change");
+            Assert.False(Directory.Exists(kept), $"{kept} already exists; delete it first, unless that version is tagged");
             Directory.CreateDirectory(kept);
             Array.ForEach(Directory.GetFiles(fresh.Path), file => File.Copy(file, Path.Combine(kept, Path.GetFileName(file))));
         }

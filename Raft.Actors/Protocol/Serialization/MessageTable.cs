@@ -6,7 +6,7 @@ using static Raft.Actors.Protocol.Serialization.MessageFormat;
 namespace Raft.Actors.Protocol.Serialization;
 
 /// <summary>
-/// Maps every message and journal event to its manifest and format. A manifest must never change, because it is stored in
+/// Maps every message and journal event to its manifest and format. A released manifest is fixed, because it is stored in
 /// journals and sent by older versions. Its first letter gives the category, so that a type added by a later version can
 /// still be rejected appropriately: p for peer messages, q for requests, r for replies, f for failures, j for journal events
 /// and s for snapshot store rows.

@@ -6,7 +6,7 @@ namespace Raft.Tests.Persistence.Store;
 
 /// <summary>
 /// Tests the binary encoding of entity commands and queries. Encoded commands persist in logs, so add golden bytes here but
-/// never change existing ones.
+/// never change those of a tagged version.
 /// </summary>
 public sealed class EntityEncodingTests
 {

@@ -4,7 +4,7 @@ namespace Raft.Persistence.Messages;
 
 /// <summary>
 /// The binary format of commands, queries and results: a version byte, a kind byte and the fields. Commands remain in logs,
-/// so a kind's number and fields must never change. Decoding throws only <see cref="MalformedMessageException"/>.
+/// so a kind's number and fields are fixed once released. Decoding throws only <see cref="MalformedMessageException"/>.
 /// </summary>
 internal static class EntityCodec
 {

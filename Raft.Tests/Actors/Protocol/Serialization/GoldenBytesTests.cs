@@ -4,8 +4,8 @@ using Raft.Actors.Protocol.Serialization;
 namespace Raft.Tests.Actors.Protocol.Serialization;
 
 /// <summary>
-/// Compares the serialized form of every message with a golden file. Existing lines must never change, because other servers
-/// and old journals depend on those bytes. Each line holds a sample's name, manifest and bytes.
+/// Compares the serialized form of every message with a golden file. A tagged version's lines must never change, because
+/// other servers and old journals depend on those bytes. Each line holds a sample's name, manifest and bytes.
 /// </summary>
 public sealed class GoldenBytesTests
 {
@@ -67,7 +67,7 @@ public sealed class GoldenBytesTests
         {
             Assert.True(MessageTable.ByType.ContainsKey(type), $"{type.Name} has no manifest in MessageTable");
 
-            // A sample keeps its name when its type is renamed, because golden lines never change.
+            // A sample keeps its name when its type is renamed, so that its golden line stays the same.
             Assert.True(
                 Samples.All.Any(sample => sample.Message.GetType() == type && Golden.ContainsKey(sample.Name)),
                 $"{type.Name} has no golden bytes");
