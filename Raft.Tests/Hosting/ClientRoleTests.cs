@@ -74,7 +74,7 @@ public sealed class ClientRoleTests
                     .ConfigureClients(static client => client with { Timeout = TimeSpan.FromMinutes(1) })
                     .AddDictionary<string, int>("plain", "plain")
                     .AddGroup<Commands.DataCommandTests.Shop>("typed")
-                    .AddDictionary<string, int>("sharded", "sharded", partitions: 1),
+                    .AddDictionary<string, int>("sharded", partitions: 1, "sharded"),
                 new ConfigurationBuilder().AddInMemoryCollection(settings).Build());
         }
 

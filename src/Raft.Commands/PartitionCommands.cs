@@ -41,7 +41,7 @@ internal static class PartitionCommands
         var from = CommandHelpers.NonEmpty<string>("--from", "The server whose replica is kept; by default the newest");
         var force = new Option<bool>("--force") { Description = "Finish although partitions or slots are missing" };
         use.AcceptOnlyFromAmong(PartitionEndpoints.Uses);
-        var command = new CliCommand("partition", "Show and change an application's partitions")
+        var command = new CliCommand("partition", "Show and change an application's partitions (preview)")
         {
             options.WithRequest(new("split", "Move half of a partition's slots to a new partition") { id }, parsed =>
                 (HttpMethod.Post, $"partitions/{parsed.GetValue(id)}/split")),

@@ -1,8 +1,10 @@
+using System.Diagnostics.CodeAnalysis;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Raft.Actors.Common;
 using Raft.Collections;
 using Raft.Collections.Client;
 using Raft.Collections.Hosting;
@@ -123,12 +125,14 @@ public sealed class RaftBuilder
     /// <param name="partitions">The initial number of partitions, 1 to 256. Partitions can be split or merged later.</param>
     /// <param name="types">For a low-level state machine, the types of commands, queries and results.</param>
     /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
+    [Experimental(Preview.Partitions)]
     public RaftBuilder AddPartitionedGroup<TStateMachine>(string name, int partitions, params Type[] types)
         where TStateMachine : class, IStateMachine =>
         AddCustom(name, partitions, CreateInjected<TStateMachine>, TakesFeed<TStateMachine>(), types);
 
     /// <summary>Adds a partitioned group whose state machines a factory creates, one for each slot.</summary>
     /// <inheritdoc cref="AddPartitionedGroup{TStateMachine}(string, int, Type[])"/>
+    [Experimental(Preview.Partitions)]
     public RaftBuilder AddPartitionedGroup<TStateMachine>(
         string name, int partitions, Func<TStateMachine> stateMachine, params Type[] types)
         where TStateMachine : class, IStateMachine
@@ -139,6 +143,7 @@ public sealed class RaftBuilder
 
     /// <summary>Adds a partitioned group whose low-level state machines publish their changes to watchers.</summary>
     /// <inheritdoc cref="AddPartitionedGroup{TStateMachine}(string, int, Type[])"/>
+    [Experimental(Preview.Partitions)]
     public RaftBuilder AddPartitionedGroup<TStateMachine>(
         string name, int partitions, Func<ChangeFeed, TStateMachine> stateMachine, params Type[] types)
         where TStateMachine : class, IStateMachine
@@ -209,15 +214,25 @@ public sealed class RaftBuilder
     /// <param name="group">
     /// The group that stores the dictionary. This method adds the group, and several dictionaries may share it.
     /// </param>
+    /// <exception cref="ArgumentException">A name is invalid or already in use.</exception>
+    /// <exception cref="NotSupportedException">The key or value type is not supported.</exception>
+    public RaftBuilder AddDictionary<TKey, TValue>(string name, string group = DefaultDictionaryGroup)
+        where TKey : notnull
+        where TValue : notnull =>
+        AddDictionary<TKey, TValue>(name, partitions: 0, group);
+
+    /// <summary>Adds a replicated dictionary to a partitioned group, which stores each dictionary in one partition.</summary>
+    /// <param name="name">The dictionary's name. It must not be empty or contain <c>/</c>.</param>
     /// <param name="partitions">
-    /// The group's initial number of partitions, or 0 (the default) for an unpartitioned group. Each dictionary is stored
-    /// entirely in one partition. It is enough to set this for one dictionary of the group.
+    /// The group's initial number of partitions, or 0 for none. It is enough to set this for one dictionary of the group.
     /// </param>
+    /// <param name="group">The group that stores the dictionary.</param>
     /// <exception cref="ArgumentException">
     /// A name is invalid or already in use, or two dictionaries of the group specify different numbers of partitions.
     /// </exception>
     /// <exception cref="NotSupportedException">The key or value type is not supported.</exception>
-    public RaftBuilder AddDictionary<TKey, TValue>(string name, string group = DefaultDictionaryGroup, int partitions = 0)
+    [Experimental(Preview.Partitions)]
+    public RaftBuilder AddDictionary<TKey, TValue>(string name, int partitions, string group = DefaultDictionaryGroup)
         where TKey : notnull
         where TValue : notnull
     {
@@ -268,12 +283,18 @@ public sealed class RaftBuilder
     /// <param name="settings">
     /// The time to live and the timeouts of this process's locks; <see langword="null"/> for the defaults.
     /// </param>
-    /// <param name="partitions">
-    /// The group's initial number of partitions, or 0 (the default) for an unpartitioned group.
-    /// </param>
     /// <exception cref="ArgumentException">The group's name is invalid or already in use.</exception>
     /// <exception cref="InvalidOperationException">This method was already called on this builder.</exception>
-    public RaftBuilder AddLocks(string group = DefaultLockGroup, CoordinationSettings? settings = null, int partitions = 0)
+    public RaftBuilder AddLocks(string group = DefaultLockGroup, CoordinationSettings? settings = null) =>
+        AddLocks(partitions: 0, group, settings);
+
+    /// <summary>Adds locks in a partitioned group, which shards them by name.</summary>
+    /// <param name="partitions">The group's initial number of partitions, or 0 for none.</param>
+    /// <param name="group">The group that stores the locks.</param>
+    /// <param name="settings">The settings of this process's locks; <see langword="null"/> for the defaults.</param>
+    /// <inheritdoc cref="AddLocks(string, CoordinationSettings)"/>
+    [Experimental(Preview.Partitions)]
+    public RaftBuilder AddLocks(int partitions, string group = DefaultLockGroup, CoordinationSettings? settings = null)
     {
         if (_locks is { } existing)
         {

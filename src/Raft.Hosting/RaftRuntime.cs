@@ -69,7 +69,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     public bool IsClientOnly => Settings.IsClientOnly;
 
     /// <summary>
-    /// This process's client for the distributed locks that <see cref="RaftBuilder.AddLocks"/> added. It stops with the
+    /// This process's client for the distributed locks that <c>AddLocks</c> added. It stops with the
     /// runtime.
     /// </summary>
     /// <exception cref="InvalidOperationException"><c>AddLocks</c> was not called on the builder.</exception>
@@ -132,7 +132,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     public PartitionClient GetPartitionClient(string group) => ClientOf(Require(group)) as PartitionClient
         ?? throw new InvalidOperationException($"Group '{group}' is not partitioned; inject RaftClient or call GetClient.");
 
-    /// <summary>Returns a dictionary that was added with <see cref="RaftBuilder.AddDictionary"/>.</summary>
+    /// <summary>Returns a dictionary that was added with <c>AddDictionary</c>.</summary>
     /// <param name="name">The dictionary's name.</param>
     /// <exception cref="InvalidOperationException">The builder has no such dictionary.</exception>
     public IReplicatedDictionary<TKey, TValue> GetDictionary<TKey, TValue>(string name)

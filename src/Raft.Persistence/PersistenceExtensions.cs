@@ -1,6 +1,8 @@
+using System.Diagnostics.CodeAnalysis;
 using Akka.Persistence.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry.Metrics;
+using Raft.Actors.Common;
 using Raft.Partitions;
 using Raft.Persistence;
 
@@ -17,20 +19,13 @@ public static class PersistenceExtensions
     /// <param name="journal">
     /// Adds event adapters, as for any journal of Akka.Persistence.Hosting; null (the default) for none.
     /// </param>
-    /// <param name="partitions">
-    /// 0 (the default) stores all entities in one group. A value from 1 to 256 shards them by persistence ID over that many
-    /// groups (docs/guide/entities.md). The number can never change, and is appended to the group's name:
-    /// <c>entities-16</c>.
-    /// </param>
     /// <param name="group">The group's name.</param>
     /// <param name="isDefaultPlugin">
     /// Whether to make these the default plugins. If false, only actors that name <see cref="RaftPersistence.JournalPlugin"/>
     /// use them.
     /// </param>
     /// <returns>The same builder, for chaining.</returns>
-    /// <exception cref="ArgumentException">
-    /// The name is malformed or already in use, or the number of partitions is out of range.
-    /// </exception>
+    /// <exception cref="ArgumentException">The name is malformed or already in use.</exception>
     /// <exception cref="InvalidOperationException">The method was already called on this builder.</exception>
     /// <remarks>
     /// The health check <c>raft-persistence</c> is unhealthy while the group does not respond. It has the tag <c>ready</c>,
@@ -48,7 +43,26 @@ public static class PersistenceExtensions
     public static RaftBuilder AddPersistence(
         this RaftBuilder raft,
         Action<AkkaPersistenceJournalBuilder>? journal = null,
-        int partitions = 0,
+        string group = "entities",
+        bool isDefaultPlugin = true) =>
+        raft.AddPersistence(partitions: 0, journal, group, isDefaultPlugin);
+
+    /// <summary>Stores the events and snapshots of persistent actors in several groups, sharded by persistence ID.</summary>
+    /// <param name="raft">The builder.</param>
+    /// <param name="partitions">
+    /// The number of partitions, up to 256, or 0 for none. It can never change, and is appended to the group's name:
+    /// <c>entities-16</c>.
+    /// </param>
+    /// <param name="journal">Adds event adapters; null (the default) for none.</param>
+    /// <param name="group">The group's name.</param>
+    /// <param name="isDefaultPlugin">Whether to make these the default plugins.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The number of partitions is out of range.</exception>
+    /// <inheritdoc cref="AddPersistence(RaftBuilder, Action{AkkaPersistenceJournalBuilder}, string, bool)"/>
+    [Experimental(Preview.Partitions)]
+    public static RaftBuilder AddPersistence(
+        this RaftBuilder raft,
+        int partitions,
+        Action<AkkaPersistenceJournalBuilder>? journal = null,
         string group = "entities",
         bool isDefaultPlugin = true)
     {

@@ -15,7 +15,7 @@ using Raft.Settings;
 namespace Raft.Persistence;
 
 /// <summary>
-/// The group, plugins and health check that <see cref="PersistenceExtensions.AddPersistence"/> adds to a runtime and to the
+/// The group, plugins and health check that <c>AddPersistence</c> adds to a runtime and to the
 /// application.
 /// </summary>
 internal sealed class PersistenceFeature(

@@ -1,5 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
 using Akka.Event;
 using Raft.Actors.Client;
+using Raft.Actors.Common;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Partitions;
@@ -35,6 +37,7 @@ namespace Raft.TestKit;
 /// Assert.Equal(1L, orders.Read("ann", new CountOrders("ann")));
 /// </code>
 /// </example>
+[Experimental(Preview.Partitions)]
 public sealed class RaftTestPartitionedGroup
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(60);

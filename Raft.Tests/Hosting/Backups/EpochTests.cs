@@ -328,7 +328,7 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
               storage.directory = {{HoconText.Quote(_directory[name])}}
             }
             """)
-        .AddDictionary<string, string>("names", "keys", partitions)
+        .AddDictionary<string, string>("names", partitions, "keys")
         .AddLocks(partitions: partitions)
         .ConfigureClients(static client => client with { Timeout = Store.WaitTimeout })
         .AddPersistence(partitions: partitions));

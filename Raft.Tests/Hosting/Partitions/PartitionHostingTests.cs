@@ -261,7 +261,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         Assert.True(await AcquireTokenAsync() > before);
 
         static void AddLocks(IServiceCollection services) =>
-            services.AddRaft(static raft => raft.AddLocks("locks", partitions: 1));
+            services.AddRaft(static raft => raft.AddLocks(partitions: 1));
 
         async Task<long> AcquireTokenAsync()
         {

@@ -8,7 +8,7 @@ public static class LeaseExtensions
 {
     /// <summary>
     /// Adds an Akka lease for Cluster Singleton and Cluster Sharding to the Akka.Hosting actor system, backed by the lock
-    /// group of <see cref="RaftBuilder.AddLocks"/>.
+    /// group of <c>AddLocks</c>.
     /// </summary>
     /// <param name="raft">The builder, on which <c>AddLocks</c> must also be called.</param>
     /// <param name="lease">
@@ -28,7 +28,7 @@ public static class LeaseExtensions
 
     /// <summary>
     /// Configures Akka.Cluster's split brain resolver with the <c>lease-majority</c> strategy, so that the lock group of
-    /// <see cref="RaftBuilder.AddLocks"/> decides which side of a network partition survives.
+    /// <c>AddLocks</c> decides which side of a network partition survives.
     /// </summary>
     /// <param name="raft">The builder, on which <c>AddLocks</c> must also be called.</param>
     /// <param name="role">

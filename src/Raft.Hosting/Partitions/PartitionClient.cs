@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Partitions.Client;
@@ -12,6 +14,7 @@ namespace Raft.Partitions;
 /// partition's leader. Thread-safe.
 /// </summary>
 /// <example><code>await stock.For("apples").ApplyAsync(new Reserve("apples", 3));</code></example>
+[Experimental(Preview.Partitions)]
 public sealed partial class PartitionClient
 {
     private readonly ActorSystem _system;

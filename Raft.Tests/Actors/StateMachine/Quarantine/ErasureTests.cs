@@ -138,7 +138,7 @@ public sealed class ErasureTests : IDisposable
             """)
         .ConfigureClients(static client => client with { Timeout = TimeSpan.FromMinutes(1) })
         .AddDictionary<string, string>("plain", "plain")
-        .AddDictionary<string, string>("sharded", "sharded", partitions: 1)
+        .AddDictionary<string, string>("sharded", partitions: 1, "sharded")
         .AddGroup("echo", static () => new Echo()));
 
     private sealed class Echo : IStateMachine

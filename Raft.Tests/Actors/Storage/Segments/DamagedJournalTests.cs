@@ -146,7 +146,7 @@ public sealed class DamagedJournalTests : IAsyncLifetime, IDisposable
                     }
                     """)
                 .ConfigureClients(static client => client with { Timeout = WaitTimeout })
-                .AddDictionary<int, string>("names", "keys", partitions: Group == "keys.p1" ? 1 : 0)
+                .AddDictionary<int, string>("names", partitions: Group == "keys.p1" ? 1 : 0, "keys")
                 .AddPersistence());
         }
     }
