@@ -51,18 +51,6 @@ internal sealed class RemoteWarnings
         return log is Error ? new Error(null, log.LogSource, log.LogClass, text) : new Warning(log.LogSource, log.LogClass, text);
     }
 
-    /// <summary>
-    /// Returns the constant part of a warning. It drops the port and channel, which differ for each inbound connection, so
-    /// that a client that keeps reconnecting cannot flood the log.
-    /// </summary>
-    public static string StripConnectionDetails(string text)
-    {
-        var position = text.IndexOf(" channel [", StringComparison.Ordinal);
-        position = position >= 0 ? position : text.IndexOf(" connection from [", StringComparison.Ordinal);
-        position = position >= 0 ? position : text.IndexOf(" validation failed for [", StringComparison.Ordinal);
-        return position >= 0 ? text[..position] : text;
-    }
-
     public static bool IsFromRemoting(LogEvent log) =>
         log.LogClass?.Namespace?.StartsWith("Akka.Remote", StringComparison.Ordinal) == true
         || log.LogSource.StartsWith("remoting", StringComparison.Ordinal)
@@ -87,9 +75,9 @@ internal sealed class RemoteWarnings
             return false;
         }
 
-        var text = StripConnectionDetails(GetText(log));
-        var template = (log.Message as LogMessage)?.Format ?? text;
-        return ShouldLog(template, text, log.Timestamp, out suppressed);
+        // A message that arrives already formatted has no template, so it shares the limit of the class that logged it.
+        var template = (log.Message as LogMessage)?.Format ?? $"{log.LogClass}";
+        return ShouldLog(template, GetText(log), log.Timestamp, out suppressed);
     }
 
     /// <summary>Returns whether to log a warning.</summary>
@@ -103,7 +91,7 @@ internal sealed class RemoteWarnings
     {
         if (!_kinds.TryGetValue(template, out var kind))
         {
-            // Akka.Remote has few message templates, so this limit is reached only if messages arrive already formatted.
+            // Akka.Remote has few message templates, so this limit is reached only if a template contains variable text.
             if (_kinds.Count >= MaxKinds)
             {
                 _kinds.Clear();

@@ -34,16 +34,12 @@ public sealed class LogLineTests
     }
 
     [Fact]
-    public void Remoting_warnings_are_deduplicated_across_connections_but_not_across_peers()
+    public void Preformatted_remoting_warnings_are_rate_limited_whatever_their_wording()
     {
-        Assert.Equal(
-            RemoteWarnings.StripConnectionDetails(
-                "TLS handshake failed on channel [[::ffff:127.0.0.1]:29481->[::ffff:127.0.0.1]:56098](Id=449c6667)"),
-            RemoteWarnings.StripConnectionDetails(
-                "TLS handshake failed on channel [[::ffff:127.0.0.1]:29481->[::ffff:127.0.0.1]:56110](Id=10c41749)"));
-        Assert.NotEqual(
-            RemoteWarnings.StripConnectionDetails("Association with remote system akka.tcp://raft@127.0.0.1:4053 has failed"),
-            RemoteWarnings.StripConnectionDetails("Association with remote system akka.tcp://raft@127.0.0.1:4054 has failed"));
+        var warnings = new RemoteWarnings();
+        var events = Enumerable.Range(0, 1000).Select(static port => new Warning("remoting", typeof(LogLineTests), $"at {port}"));
+
+        Assert.Equal(RemoteWarnings.MaxMessagesPerTemplate, events.Count(log => warnings.ShouldLog(log, out _)));
     }
 
     [Fact]
