@@ -25,7 +25,15 @@ internal sealed class JsonContract
 
     private const int MaxNameLength = 256;
 
+    // The limit is not configurable, because all replicas must reject the same objects.
+    private const int MaxDepth = 64;
+
+    // The public key tokens with which .NET's own libraries are signed.
+    private static readonly string[] FrameworkKeys =
+        ["7CEC85D7BEA7798E", "B03F5F7F11D50A3A", "CC7B13FFCD2DDD51", "B77A5C561934E089", "31BF3856AD364E35"];
+
     private static readonly ConcurrentDictionary<Type, Type[]> Implementations = [];
+    private static readonly ConcurrentDictionary<Assembly, bool> FrameworkAssemblies = [];
     private static readonly ConcurrentBag<JsonContract> Contracts = [];
 
     private readonly ConcurrentDictionary<Type, JsonShape> _shapes = [];
@@ -110,6 +118,7 @@ internal sealed class JsonContract
     }
 
     /// <summary>Returns the message of a System.Text.Json exception without its path and position.</summary>
+    /// <remarks>No property has that part alone. If the wording changes, our message merely repeats the path.</remarks>
     public static string ReasonOf(Exception cause) => cause.Message.Split(" Path: ")[0];
 
     /// <summary>Returns the member at which reading a type failed, such as <c>Order.Lines[2]</c>, and the reason.</summary>
@@ -118,7 +127,7 @@ internal sealed class JsonContract
 
     /// <summary>Returns whether a type belongs to .NET or F#, so that no release of the application can change it.</summary>
     public static bool IsFrameworkType(Type type) =>
-        $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal) || IsFSharpType(type);
+        FrameworkAssemblies.GetOrAdd(type.Assembly, IsFrameworkAssembly) || IsFSharpType(type);
 
     public static bool IsFSharpType(Type type) =>
         type.Namespace?.StartsWith("Microsoft.FSharp.", StringComparison.Ordinal) == true;
@@ -195,6 +204,14 @@ internal sealed class JsonContract
         return StaticInstances.Resolve(Deserialize(json, _sharing.Value.GetTypeInfo(type)));
     }
 
+    // Other Microsoft packages have the same keys, and anyone can choose the name.
+    private static bool IsFrameworkAssembly(Assembly assembly)
+    {
+        var name = assembly.GetName();
+        var key = Convert.ToHexString(name.GetPublicKeyToken() ?? []);
+        return FrameworkKeys.Contains(key) && name.FullName.StartsWith("System.", StringComparison.Ordinal);
+    }
+
     private static object Deserialize(ReadOnlySpan<byte> json, JsonTypeInfo info) =>
         JsonSerializer.Deserialize(json, info) ?? throw new JsonException("the value is null");
 
@@ -226,9 +243,7 @@ internal sealed class JsonContract
             IncludeFields = true,
             NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
             Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-
-            // The depth limit is not configurable, because all replicas must reject the same objects.
-            MaxDepth = 64,
+            MaxDepth = MaxDepth,
         };
         options.MakeReadOnly();
         return options;
@@ -276,12 +291,26 @@ internal sealed class JsonContract
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
             // The serializer's own advice for a cycle names an option that applications cannot set here.
-            var isTooDeep = cause.Message.Contains("object cycle", StringComparison.Ordinal);
-            var reason = isTooDeep && cause is JsonException { Path: { } path }
-                ? $"it has a cycle or more than 64 levels at {path}; keep a key instead of a reference, or add [NotStored]"
+            var reason = cause is JsonException { Path: { } path } && IsTooDeep(value, info)
+                ? $"it has a cycle or more than {MaxDepth} levels at {path}; keep a key instead of a reference, or add [NotStored]"
                 : cause.Message;
             var advice = PayloadConverters.AdviceFor(info.Type);
             throw new RoundTripException($"failed to serialize an object of type '{info.Type}': {reason}{advice}", cause);
+        }
+    }
+
+    /// <summary>Repeats a failed write to see how deep it gets, because the depth limit has no exception of its own.</summary>
+    private static bool IsTooDeep(object value, JsonTypeInfo info)
+    {
+        using var writer = new Utf8JsonWriter(Stream.Null);
+        try
+        {
+            JsonSerializer.Serialize(writer, value, info);
+            return false;
+        }
+        catch (Exception repeated) when (repeated is not OutOfMemoryException)
+        {
+            return writer.CurrentDepth >= MaxDepth;
         }
     }
 

@@ -81,6 +81,10 @@ public sealed class RoundTripTests
     }
 
     [Fact]
+    public void Application_type_in_a_System_namespace_is_stored_like_any_other() =>
+        Assert.Equal(5, Restored(System.Billing.SystemNamespaceType.Of(5)).Total);
+
+    [Fact]
     public void String_command_with_half_of_a_surrogate_pair_is_refused() =>
         Assert.Throws<PayloadException>(() => new PayloadCodec([]).EncodeReadable("\U0001F600"[..1]));
 
