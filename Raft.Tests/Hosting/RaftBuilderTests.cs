@@ -36,6 +36,7 @@ public sealed class RaftBuilderTests : IDisposable
             static raft => raft.AddLocks().AddAkkaLease(new() { OperationTimeout = TimeSpan.FromSeconds(1) }),
         ["partitions require the 'files' provider"] = static raft =>
             raft.AddHocon("raft.storage.provider = sqlite").AddPersistence(partitions: 2),
+        ["unique index 'by-email' of Customers"] = static raft => raft.AddPartitionedGroup<ShopExample.Shop>("shop", 2),
         ["on disk"] = static raft => raft.AddPartitionedGroup("visits", 2, static () => new VisitsExample.Visits()),
         ["can be located only through Contacts"] =
             static raft => raft.AddLocks(partitions: 2).ConfigureClients(static client => client with { ClusterRole = "raft" }),

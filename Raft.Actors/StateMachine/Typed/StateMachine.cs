@@ -74,8 +74,8 @@ public abstract class StateMachine<TState> : TypedStateMachine
     /// <param name="name">The index's name within its table.</param>
     /// <param name="value">Computes the indexed value from a row alone. Null leaves the row out.</param>
     /// <param name="unique">
-    /// Whether a command fails, with a <see cref="System.Data.ConstraintException"/>, if it gives a row the value of another. In
-    /// a partitioned group, that holds only within a hash slot.
+    /// Whether a command fails, with a <see cref="System.Data.ConstraintException"/>, if it gives a row the value of another. A
+    /// partitioned group refuses to start with a unique index, because it would hold only within each slot.
     /// </param>
     /// <param name="source">Leave this to the compiler. The index is rebuilt when the function's text changes.</param>
     /// <returns>The index, for use in handlers.</returns>

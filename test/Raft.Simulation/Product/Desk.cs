@@ -79,7 +79,7 @@ internal abstract class Desk<TFolder> : StateMachine<Drawer<TFolder>>
         Query<GetWrites, long[]>(query => [.. State.Folders.GetValueOrDefault(query.Key)?.Writes ?? []]);
         if (release > 0)
         {
-            Index(static drawer => drawer.Cards, "seat", static card => card.Seat, unique: true);
+            Index(static drawer => drawer.Cards, "seat", static card => card.Seat, unique: HasUniqueSeats);
             _byColor = release == 1
                 ? Index(static drawer => drawer.Cards, "color", static card => card.Color)
                 : Index(static drawer => drawer.Cards, "color", static card => -card.Color);
@@ -87,6 +87,8 @@ internal abstract class Desk<TFolder> : StateMachine<Drawer<TFolder>>
     }
 
     protected SeededRandom Random => _service.HandlerRandom;
+
+    private bool HasUniqueSeats => _release > 0 && !_service.IsPartitioned;
 
     protected override void OnEpochStarted(Epoch epoch) => State.LastTicket = epoch.ContinueAfter(State.LastTicket);
 
@@ -160,7 +162,7 @@ internal abstract class Desk<TFolder> : StateMachine<Drawer<TFolder>>
             ReplaceCard(id, usedSeats, mayCollide: true);
         }
 
-        return _release > 0 && State.Cards.GetValueOrDefault(id)?.Seat is { } seat && seat != seatBefore
+        return HasUniqueSeats && State.Cards.GetValueOrDefault(id)?.Seat is { } seat && seat != seatBefore
             && usedSeats.Contains(seat);
     }
 

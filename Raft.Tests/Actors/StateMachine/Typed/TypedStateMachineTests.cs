@@ -23,6 +23,7 @@ public sealed class TypedStateMachineTests
         { static () => new Scripted<Table<int[], int>>(), "cannot be a key" },
         { static () => new Scripted<Table<int, Agenda>>().Validate(), "Agenda.Rung" },
         { static () => new RaftTestPartitionedGroup(1, 1, static () => new Scripted<Guid>(Guid.NewGuid())), "a random value" },
+        { static () => new RaftTestPartitionedGroup(1, 1, static () => new Tables.Depot()), "index 'by-label' of Parcels" },
         { static () => new WithoutInitialState(), "pass the initial state to the base constructor" },
     };
 

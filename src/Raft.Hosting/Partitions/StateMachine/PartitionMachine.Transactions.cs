@@ -87,6 +87,11 @@ internal sealed partial class PartitionMachine : ITransactionRouter
     private bool HasVaryingInitialState() =>
         HasTransactions && !GetInitialBytes(_blank).SequenceEqual(GetInitialBytes(_factory()));
 
+    private string? FindUniqueIndex() => FindTyped(_blank)?.Schema.Tables
+        .SelectMany(static table =>
+            table.Indexes.Where(static one => one.IsUnique).Select(one => $"'{one.Name}' of {table.Name}"))
+        .FirstOrDefault();
+
     private static IEnumerable<byte> GetInitialBytes(IStateMachine machine) =>
         FindTyped(machine)!.GetInitialRows().SelectMany(static row => row.Bytes.ToArray());
 }

@@ -32,6 +32,8 @@ internal sealed partial class PartitionMachine
             : ReferenceEquals(_blank, factory()) ? "the factory returns one instance, and each slot needs its own"
             : HasVaryingInitialState() ? "its initial state has a random value or a time, so a query could see one that its "
                 + "slot never gets; set those in a command"
+            : FindUniqueIndex() is { } index ? $"the unique index {index} would hold only within each slot; make that value "
+                + "the partition key and the table's key, or keep the table in an ordinary group"
             : null;
         if (reason is not null)
         {
