@@ -292,7 +292,7 @@ internal sealed class JsonContract
         {
             // The serializer's own advice for a cycle names an option that applications cannot set here.
             var reason = cause is JsonException { Path: { } path } && IsTooDeep(value, info)
-                ? $"it has a cycle or more than {MaxDepth} levels at {path}; keep a key instead of a reference, or add [NotStored]"
+                ? $"it has a cycle or more than 64 levels at {path}; keep a key instead of a reference, or add [NotStored]"
                 : cause.Message;
             var advice = PayloadConverters.AdviceFor(info.Type);
             throw new RoundTripException($"failed to serialize an object of type '{info.Type}': {reason}{advice}", cause);
