@@ -44,6 +44,7 @@ internal sealed class SocketTransport : Akka.Remote.Transport.Transport
     private readonly ILoggingAdapter _log;
     private readonly SocketFactory _sockets;
     private Socket? _server;
+    private Task _accepting = Task.CompletedTask;
     private volatile bool _isShutDown;
 
     /// <summary>Creates the transport. Called by Akka.Remote.</summary>
@@ -133,11 +134,11 @@ internal sealed class SocketTransport : Akka.Remote.Transport.Transport
             server.Listen(Settings.Backlog);
 
             // Start accepting connections only once there is a listener to notify.
-            _ = _listener.Task.ContinueWith(
-                listener => _ = AcceptAsync(server, listener.Result),
+            _accepting = _listener.Task.ContinueWith(
+                listener => AcceptAsync(server, listener.Result),
                 CancellationToken.None,
                 TaskContinuationOptions.OnlyOnRanToCompletion,
-                TaskScheduler.Default);
+                TaskScheduler.Default).Unwrap();
             return (AddressOf((IPEndPoint)server.LocalEndPoint!, Settings.PublicHostname, Settings.PublicPort), _listener);
         }
         catch (SocketException failure)
@@ -213,7 +214,9 @@ internal sealed class SocketTransport : Akka.Remote.Transport.Transport
             connection.Close();
         }
 
-        var allEnded = Task.WhenAll(connections.Select(static connection => connection.Ended));
+        // An accept that is in progress may keep the port open, although its socket is disposed.
+        var accepting = _listener.Task.IsCompletedSuccessfully ? _accepting : Task.CompletedTask;
+        var allEnded = Task.WhenAll(connections.Select(static connection => connection.Ended).Append(accepting));
         var isInTime = await Task.WhenAny(allEnded, Task.Delay(Settings.FlushWait)).ConfigureAwait(false) == allEnded;
         foreach (var connection in _connections.Keys)
         {
