@@ -23,6 +23,13 @@ internal sealed class StateTransfers(string directory, string executable, long b
         var archive = Path.Combine(hosts.Group.DirectoryOf(leader), "archive");
         var url = hosts.UrlOf(leader, "");
         await FillAsync(hosts, leader);
+
+        // A bulk load may leave a snapshot due, which would otherwise fall into one of the measurements.
+        for (var host = 0; host < hosts.Group.Count; host++)
+        {
+            await RunCommandAsync("replica", "snapshot", "--url", hosts.UrlOf(host, ""));
+        }
+
         return
         [
             .. await MeasureAsync("backup", () => RunCommandAsync("backup", "create", archive, "--url", url)),
