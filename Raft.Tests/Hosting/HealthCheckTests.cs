@@ -48,7 +48,7 @@ public sealed class HealthCheckTests
 
         Assert.Equal(
             [
-                ("backup", HealthStatus.Degraded), ("disk", HealthStatus.Degraded), ("handlers", HealthStatus.Healthy),
+                ("backup", HealthStatus.Healthy), ("disk", HealthStatus.Degraded), ("handlers", HealthStatus.Healthy),
                 ("integrity", HealthStatus.Healthy),
                 ("live", HealthStatus.Healthy), ("members", HealthStatus.Degraded), ("outbox", HealthStatus.Healthy),
                 ("quota", HealthStatus.Healthy), ("ready", HealthStatus.Unhealthy), ("replication", HealthStatus.Healthy),

@@ -46,7 +46,7 @@ internal sealed class ApplicationGroups
             var servers = ServersOf(services);
             ServerHealth[] others =
                 [.. servers.Skip(1).Select(static server =>
-                    new ServerHealth(server.System, server.Settings.Group, HealthLimits.Default))];
+                    new ServerHealth(server.System, server.Settings.Group))];
             var process = new HostProcessInfo(
                 [.. servers.Select(static server => server.Settings.Group)],
                 context => access.IsAuthorizedAsync(context, Role.Operate))

@@ -17,6 +17,9 @@ internal static class ExitCode
 
     /// <summary><c>status</c>: a group has no quorum.</summary>
     public const int Unavailable = 4;
+
+    /// <summary><c>status</c>: every member is healthy, but a health check of the server fails.</summary>
+    public const int Warning = 5;
 }
 
 /// <summary>Collapses a message into a single line.</summary>

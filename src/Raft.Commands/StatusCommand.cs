@@ -15,7 +15,8 @@ internal static class StatusCommand
     public static CliCommand Create(ServerOptions options)
     {
         var watch = new Option<bool>("--watch", "-w") { Description = "Refresh until Ctrl-C" };
-        var command = new CliCommand("status", "Show how many servers may fail. Exits with 3 if degraded, 4 without a quorum")
+        var command = new CliCommand(
+            "status", "Show how many servers may fail. Exits with 3 if degraded, 4 without a quorum, 5 after a warning")
         {
             watch,
         };
@@ -37,12 +38,13 @@ internal static class StatusCommand
             await parsed.Output().WriteLineAsync(asJson ? cluster.ToString() : $"{cluster["verdict"]}");
             if (!asJson)
             {
-                ConsoleOf(parsed).Write(TableOf(cluster));
+                ConsoleOf(parsed).Write(DetailsOf(cluster));
             }
 
             return (string?)cluster["state"] switch
             {
                 ClusterHealth.Healthy => ExitCode.Success,
+                ClusterHealth.Warning => ExitCode.Warning,
                 ClusterHealth.Degraded => ExitCode.Degraded,
                 _ => ExitCode.Unavailable,
             };
@@ -72,7 +74,7 @@ internal static class StatusCommand
             try
             {
                 var cluster = await servers.GetJsonAsync(path, cancellationToken);
-                live.UpdateTarget(new Rows(new Text($"{cluster["verdict"]}"), TableOf(cluster)));
+                live.UpdateTarget(new Rows(new Text($"{cluster["verdict"]}"), DetailsOf(cluster)));
             }
             catch (HttpRequestException exception)
             {
@@ -87,10 +89,12 @@ internal static class StatusCommand
         }
     }
 
-    private static Table TableOf(JsonObject cluster)
+    private static Rows DetailsOf(JsonObject cluster)
     {
         var groups = cluster["groups"]!.AsArray().OfType<JsonNode>().ToList();
-        return groups is [var only] ? MemberTable(only) : GroupTable(groups);
+        var table = groups is [var only] ? MemberTable(only) : GroupTable(groups);
+        var advice = cluster["advice"]?.AsArray() ?? [];
+        return new Rows([table, .. advice.Select(static text => new Text($"advice: {text}"))]);
     }
 
     private static Table GroupTable(List<JsonNode> groups)

@@ -23,15 +23,14 @@ internal sealed record RaftHealthCheck(
     {
         var tag = kind.ToString().ToLowerInvariant();
         var failure = kind is HealthCheckKind.Live or HealthCheckKind.Ready ? HealthStatus.Unhealthy : HealthStatus.Degraded;
-        var limits = new HealthLimits(options.MinFreeBytes, options.MaxSnapshotAge);
         return new($"raft-{group}-{tag}", failure, ["raft", tag], async (runtime, cancellationToken) =>
         {
             var problem = !runtime.IsClientOnly
-                ? await new ServerHealth(runtime.ActorSystem, group, limits)
-                    .FindProblemAsync(kind, options.Timeout, cancellationToken)
+                ? await new ServerHealth(runtime.ActorSystem, group).FindProblemAsync(kind, options.Timeout, cancellationToken)
                 : kind == HealthCheckKind.Ready ? await FindClientProblemAsync(runtime, group, options.Timeout, cancellationToken)
                 : null;
-            return problem is null ? HealthCheckResult.Healthy() : new HealthCheckResult(failure, problem);
+            var advice = AdditionalHealthChecks.Of(runtime.ActorSystem).Advice.GetValueOrDefault(kind);
+            return problem is null ? HealthCheckResult.Healthy(advice) : new HealthCheckResult(failure, problem);
         });
     }
 

@@ -3,13 +3,13 @@ using Raft.Actors.Servers.Health;
 namespace Raft.Hosting;
 
 /// <summary>
-/// The thresholds of a server's health checks. Each group adds eight checks, named <c>raft-{group}-{tag}</c>. Select them by
+/// The thresholds of a server's health checks. Each group adds checks, named <c>raft-{group}-{tag}</c>. Select them by
 /// tag:
 /// <list type="bullet">
 /// <item><c>live</c> is unhealthy if only a restart of the process can help. It does not depend on a quorum.</item>
 /// <item><c>ready</c> is unhealthy while the server cannot serve requests or has no known leader.</item>
-/// <item><c>disk</c>, <c>replication</c>, <c>snapshots</c>, <c>integrity</c>, <c>quota</c> and <c>backup</c> are degraded
-/// when a problem needs an operator's attention.</item>
+/// <item><c>disk</c>, <c>replication</c>, <c>snapshots</c>, <c>integrity</c>, <c>quota</c>, <c>outbox</c>,
+/// <c>handlers</c>, <c>backup</c> and <c>members</c> are degraded when a problem needs an operator's attention.</item>
 /// </list>
 /// </summary>
 /// <remarks>The servers themselves decide whether a replica lags or is blocked, by the settings in <c>raft.health</c>.</remarks>

@@ -50,15 +50,16 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
         Builder.Features.ForEach(feature => _services.Add(feature.Start(this)));
         Backups = new BackupClient(Builder.Groups.Select(BackupOf));
+        var health = AdditionalHealthChecks.Of(system);
+        health.Limits = new HealthLimits(Builder.HealthOptions.MinFreeBytes, Builder.HealthOptions.MaxSnapshotAge);
         if (settings.Backup is { } schedule)
         {
             new BackupSchedule(system, GetServer(schedule.Groups[0]), Backups, schedule).Start();
         }
         else if (settings is { IsClientOnly: false, Local: null } && settings.Config.GetString("raft.backup.directory") is "")
         {
-            const string Missing = "no backups are scheduled; set raft.backup.directory, to none if you back up in another way";
-            AdditionalHealthChecks.Of(system).All[(Builder.Groups[0].Name, HealthCheckKind.Backup)] =
-                static (_, _) => Task.FromResult<string?>(Missing);
+            health.Advice[HealthCheckKind.Backup] =
+                "no backups are scheduled; set raft.backup.directory, to none if you back up in another way";
         }
     }
 

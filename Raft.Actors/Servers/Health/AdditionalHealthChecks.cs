@@ -13,6 +13,11 @@ internal sealed class AdditionalHealthChecks : IExtension
 {
     public ConcurrentDictionary<(string Group, HealthCheckKind Kind), AdditionalHealthCheck> All { get; } = new();
 
+    /// <summary>Recommendations for the process's settings. They are shown with a check, but never fail it.</summary>
+    public ConcurrentDictionary<HealthCheckKind, string> Advice { get; } = new();
+
+    public HealthLimits Limits { get; set; } = HealthLimits.Default;
+
     /// <summary>The listers of the partitions, by partitioned group.</summary>
     public ConcurrentDictionary<string, PartitionLister> Partitions { get; } = new();
 

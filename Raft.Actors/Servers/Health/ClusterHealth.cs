@@ -8,14 +8,15 @@ namespace Raft.Actors.Servers.Health;
 internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
 {
     public const string Healthy = "healthy";
+    public const string Warning = "warning";
     public const string Degraded = "degraded";
     public const string Unavailable = "unavailable";
 
     /// <summary>
-    /// A sentence about a stuck outbox, timer, handler or backfill; null if there is none. It does not change the state, because
-    /// a rolling deploy waits for a healthy state, and may be what fixes the handler.
+    /// A sentence about a failed health check of the server that was asked; null if there is none. It has a state of its own,
+    /// <see cref="Warning"/>, because it costs no redundancy, and a rolling deploy may be what fixes it.
     /// </summary>
-    public string? ApplicationProblem { get; init; }
+    public string? FailedCheck { get; init; }
 
     /// <summary>The group that tolerates the fewest failures.</summary>
     public GroupHealth Weakest => Groups.MinBy(static group => (group.Tolerance, group.Problem is null))!;
@@ -29,7 +30,12 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
                 return Unavailable;
             }
 
-            return Troubled is null ? Healthy : Degraded;
+            if (Troubled is not null)
+            {
+                return Degraded;
+            }
+
+            return FailedCheck is null ? Healthy : Warning;
         }
     }
 
@@ -41,7 +47,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
             var verdict = Troubled is { } group
                 ? $"{State}: {DescribeTolerance()}. In {group.Name}, {(group with { Recovery = ChooseRecovery() }).Problem}."
                 : $"{State}: {DescribeTolerance()}.";
-            return ApplicationProblem is null ? verdict : $"{verdict} {ApplicationProblem}";
+            return FailedCheck is null ? verdict : $"{verdict} {FailedCheck}";
         }
     }
 

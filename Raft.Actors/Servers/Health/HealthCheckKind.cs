@@ -32,7 +32,7 @@ internal enum HealthCheckKind
     /// <summary>No command's handler hangs on this server, and no backfill of an index or a migration fails.</summary>
     Handlers,
 
-    /// <summary>Backups are scheduled, and succeed. Only the server that writes them knows of a failure.</summary>
+    /// <summary>Scheduled backups succeed. Only the server that writes them knows of a failure.</summary>
     Backup,
 
     /// <summary>Every member of the group and of its partitions is reachable and keeps up.</summary>

@@ -6,9 +6,8 @@ namespace Raft.Actors.Servers.Health;
 /// <summary>Runs health checks on this process's server of a group.</summary>
 /// <param name="system">The server's actor system.</param>
 /// <param name="group">The group's name.</param>
-/// <param name="limits">The thresholds at which checks fail.</param>
 /// <param name="settingsGroup">The group whose settings apply, if the group has no section of its own.</param>
-internal sealed class ServerHealth(ActorSystem system, string group, HealthLimits limits, string? settingsGroup = null)
+internal sealed class ServerHealth(ActorSystem system, string group, string? settingsGroup = null)
 {
     private readonly Lazy<RaftSettings> _settings =
         new(() => RaftSettings.Create(system.Settings.Config, settingsGroup ?? group));
@@ -18,59 +17,53 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
 
     public string Group => group;
 
+    /// <inheritdoc cref="AdditionalHealthChecks.Advice"/>
+    public IReadOnlyDictionary<HealthCheckKind, string> Advice => Registry.Advice;
+
     private RaftExtension? Extension => system.HasExtension<RaftExtension>() ? RaftExtension.Get(system) : null;
+
+    private AdditionalHealthChecks Registry => AdditionalHealthChecks.Of(system);
 
     private long ReserveBytes => Extension?.MetricsOf(group).Max(static server => server.Disk?.ReserveBytes) ?? 0;
 
     /// <summary>Runs a health check. Returns a description of the problem, or null if the server is healthy.</summary>
     public async Task<string?> FindProblemAsync(HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (kind == HealthCheckKind.Disk)
+        return kind switch
         {
-            return FindDiskProblem();
-        }
+            HealthCheckKind.Live => await CheckLivenessAsync(),
+            HealthCheckKind.Ready => await CheckStatusAsync(FindReadinessProblem),
+            HealthCheckKind.Disk => FindDiskProblem(),
+            HealthCheckKind.Replication => await CheckStatusAsync(HealthRules.FindReplicationProblem),
+            HealthCheckKind.Snapshots => await CheckStatusAsync(FindSnapshotProblem),
+            HealthCheckKind.Integrity => await CheckStatusAsync(static status => status.Integrity.Problem),
+            HealthCheckKind.Quota => await CheckAdditionalAsync() ?? FindFullTables(),
+            HealthCheckKind.Outbox => FindInReplicas(FindEffectProblem),
+            HealthCheckKind.Handlers => FindSchemaConflict() ?? FindInReplicas(static replica => replica.HandlerProblem),
+            HealthCheckKind.Backup => await CheckAdditionalAsync(),
+            HealthCheckKind.Members => await FindMemberProblemAsync(timeout, cancellationToken),
+            _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "There is no such health check."),
+        };
 
-        if (kind == HealthCheckKind.Members)
-        {
-            var cluster = await ClusterHealth.SurveyAsync(system, group, timeout, cancellationToken);
-            return cluster.State == ClusterHealth.Healthy ? null : cluster.Verdict;
-        }
+        Task<string?> CheckAdditionalAsync() => FindAdditionalProblemAsync(kind, timeout, cancellationToken);
 
-        if (kind == HealthCheckKind.Outbox)
-        {
-            return FindInReplicas(replica => HealthRules.FindEffectProblem(replica.Effects, replica.OutboxAge, _settings.Value)
-                ?? HealthRules.FindTimerProblem(replica.TimerFailure));
-        }
+        // A node that does not respond may just be busy, which a restart would not fix.
+        async Task<string?> CheckLivenessAsync() => await AskStatusAsync(timeout, cancellationToken) is { } response
+            ? HealthRules.FindLivenessProblem(response) ?? await CheckAdditionalAsync()
+            : null;
 
-        if (kind == HealthCheckKind.Handlers)
-        {
-            return FindSchemaConflict() ?? FindInReplicas(static replica => replica.HandlerProblem);
-        }
-
-        if (kind == HealthCheckKind.Quota)
-        {
-            // The replicas publish their usage, so a node that is too busy to respond cannot hide it.
-            return await FindAdditionalProblemAsync(kind, timeout, cancellationToken);
-        }
-
-        try
-        {
-            var server = (await system.ActorSelection($"/user/{ServerPath.NameOf(group)}")
-                .Ask<ActorIdentity>(new Identify(null), timeout, cancellationToken)).Subject;
-            var reason = server is null
-                ? "the node was shut down and will not restart in this process"
-                : FindProblem(kind, await server.Ask<object>(new GetStatus(), timeout, cancellationToken));
-            return reason ?? await FindAdditionalProblemAsync(kind, timeout, cancellationToken);
-        }
-        catch (AskTimeoutException)
-        {
-            // The node may just be busy, which a restart would not fix, so a timeout fails every check but liveness.
-            return kind != HealthCheckKind.Live ? $"the node did not respond within {timeout.TotalSeconds:0} s" : null;
-        }
+        async Task<string?> CheckStatusAsync(Func<RaftStatus, string?> rule) =>
+            await AskStatusAsync(timeout, cancellationToken) switch
+            {
+                RaftStatus status => rule(status) ?? await CheckAdditionalAsync(),
+                RaftFailure failure => failure.Message,
+                null => $"the node did not respond within {timeout.TotalSeconds:0} s",
+                var other => $"the node responded with {other.GetType().Name} instead of a status",
+            };
     }
 
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
-    public string? FindReadinessProblem(RaftStatus status) => AdditionalHealthChecks.Of(system).IsStopping
+    public string? FindReadinessProblem(RaftStatus status) => Registry.IsStopping
         ? "the server is stopping"
         : FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status) ?? FindSchemaConflict() ?? FindDueCheck();
 
@@ -87,7 +80,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     /// </summary>
     public async Task<string?> FindAdditionalProblemAsync(
         HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken) =>
-        AdditionalHealthChecks.Of(system).All.TryGetValue((group, kind), out var check)
+        Registry.All.TryGetValue((group, kind), out var check)
             ? await check(timeout, cancellationToken)
             : null;
 
@@ -96,8 +89,9 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     /// </summary>
     public (long Free, long Total)? GetDiskSpace()
     {
-        // With PostgreSQL, only a state on disk is local, and only such a state has a reserve.
-        if (_storage.Value.Provider == StorageProvider.Postgres && ReserveBytes == 0)
+        // With PostgreSQL or another journal plugin, only a state on disk is local, and only such a state has a reserve.
+        var isJournalLocal = _storage.Value.Provider != StorageProvider.Postgres && Directory.Exists(_storage.Value.Directory);
+        if (!isJournalLocal && ReserveBytes == 0)
         {
             return null;
         }
@@ -107,7 +101,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     }
 
     /// <summary>Describes the rows of a typed state machine if they have nearly reached their quota; otherwise null.</summary>
-    public string? FindFullTables() => Extension?.MetricsOf(group)
+    private string? FindFullTables() => Extension?.MetricsOf(group)
         .Select(static replica => replica.Quota)
         .Where(static level => level is { IsOfRows: true, Utilization: >= 0.9 })
         .Select(static level => $"the tables use {100 * level!.Utilization:0}% of raft.transactions.quota")
@@ -124,23 +118,38 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     private string? FindInReplicas(Func<ServerMetrics, string?> problemOf) =>
         Extension?.MetricsOf(group).Select(problemOf).OfType<string>().FirstOrDefault();
 
-    private string? FindProblem(HealthCheckKind kind, object response) => (kind, response) switch
+    /// <summary>Returns the node's response to a status request, or null after the timeout.</summary>
+    private async Task<object?> AskStatusAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        (HealthCheckKind.Live, _) => HealthRules.FindLivenessProblem(response),
-        (HealthCheckKind.Ready, RaftStatus status) => FindReadinessProblem(status),
-        (HealthCheckKind.Replication, RaftStatus status) => HealthRules.FindReplicationProblem(status),
-        (HealthCheckKind.Snapshots, RaftStatus status) => HealthRules.FindSnapshotProblem(
-            status,
-            MeasuredServers.AgeOfSnapshot(group, status.ServerId),
-            _settings.Value.Snapshots.ThresholdEntries,
-            limits.SnapshotAge),
-        (HealthCheckKind.Integrity, RaftStatus status) => status.Integrity.Problem,
-        (_, RaftFailure failure) => failure.Message,
-        (HealthCheckKind.Ready, _) => $"the node responded with {response.GetType().Name} instead of a status",
+        try
+        {
+            var identity = await system.ActorSelection($"/user/{ServerPath.NameOf(group)}")
+                .Ask<ActorIdentity>(new Identify(null), timeout, cancellationToken);
+            return identity.Subject is { } server
+                ? await server.Ask<object>(new GetStatus(), timeout, cancellationToken)
+                : new Unavailable("the node was shut down and will not restart in this process") { OnlyRestartHelps = true };
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
+        }
+    }
 
-        // If the server returns no status, only the readiness check fails.
-        _ => null,
-    };
+    private async Task<string?> FindMemberProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var cluster = await ClusterHealth.SurveyAsync(system, group, timeout, cancellationToken);
+        return cluster.State == ClusterHealth.Healthy ? null : cluster.Verdict;
+    }
+
+    private string? FindEffectProblem(ServerMetrics replica) =>
+        HealthRules.FindEffectProblem(replica.Effects, replica.OutboxAge, _settings.Value)
+        ?? HealthRules.FindTimerProblem(replica.TimerFailure);
+
+    private string? FindSnapshotProblem(RaftStatus status) => HealthRules.FindSnapshotProblem(
+        status,
+        MeasuredServers.AgeOfSnapshot(group, status.ServerId),
+        _settings.Value.Snapshots.ThresholdEntries,
+        Registry.Limits.SnapshotAge);
 
     private string? FindMissedRemoval(RaftStatus status) =>
         status.LeaderId.IsNone ? Extension?.Process.ReportOf(group)?.MissedRemoval : null;
@@ -149,7 +158,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     {
         // Twice the reserve, so that a large reserve or snapshot cannot cause refusals without a warning.
         var reserve = ReserveBytes;
-        return GetDiskSpace() is { } disk && disk.Free < Math.Max(limits.FreeBytes, 2 * reserve)
+        return GetDiskSpace() is { } disk && disk.Free < Math.Max(Registry.Limits.FreeBytes, 2 * reserve)
             ? $"the disk of {Path.GetFullPath(_storage.Value.Directory)} has only {disk.Free >> 20} MiB left"
                 + (reserve == 0 ? null
                     : disk.Free < reserve ? $", less than its reserve of {reserve >> 20} MiB; delete data or enlarge the disk"

@@ -182,7 +182,7 @@ public sealed class BackupScheduleTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     private static Task<string?> FindProblemAsync(RaftRuntime runtime) =>
-        new ServerHealth(runtime.ActorSystem, "diary", HealthLimits.Default)
+        new ServerHealth(runtime.ActorSystem, "diary")
             .FindProblemAsync(HealthCheckKind.Backup, Store.WaitTimeout, default);
 
     private static List<double> Ages()

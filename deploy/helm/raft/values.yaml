@@ -20,7 +20,7 @@ env: {}
 # Use block storage, not a shared file system. An empty class is the cluster's default.
 storage: { size: 10Gi, class: "" }
 
-# The name of a ReadWriteMany claim for scheduled backups. Empty: none, which /health reports.
+# The name of a ReadWriteMany claim for scheduled backups. Empty: none.
 backup: { claim: "", interval: 6h, keep: 28 }
 
 # No CPU limit, because a throttled leader misses heartbeats. Memory must hold the state twice.

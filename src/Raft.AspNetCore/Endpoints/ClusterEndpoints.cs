@@ -1,5 +1,6 @@
 using Raft.Actors.Servers;
 using Raft.Actors.Servers.Health;
+using Raft.Actors.Transport.Tls;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
 
@@ -9,6 +10,13 @@ namespace Raft.AspNetCore.Endpoints;
 internal static class ClusterEndpoints
 {
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(2);
+
+    // When a member has failed, the checks that ask the node would only repeat that, and could delay the verdict.
+    private static readonly HealthCheckKind[] ChecksWithoutNode =
+        [HealthCheckKind.Handlers, HealthCheckKind.Outbox, HealthCheckKind.Quota, HealthCheckKind.Disk, HealthCheckKind.Backup];
+
+    private static readonly HealthCheckKind[] AllLocalChecks =
+        [.. ChecksWithoutNode.Union(Enum.GetValues<HealthCheckKind>()).Except([HealthCheckKind.Members])];
 
     public static void Map(IEndpointRouteBuilder routes, Func<IReadOnlyList<StartedServer>> resolve)
     {
@@ -32,19 +40,25 @@ internal static class ClusterEndpoints
             ClusterHealth.SurveyAsync(server.System, server.Settings.Group, StatusTimeout, context.RequestAborted)));
         var groups = surveys.SelectMany(survey =>
             survey.Groups.Where(group => only is null || group.Name == only || survey.Groups[0].Name == only));
-        var cluster = new ClusterHealth([.. groups]) { ApplicationProblem = await FindApplicationProblemAsync(servers, only) };
+        var cluster = new ClusterHealth([.. groups]);
         if (cluster.Groups.IsEmpty)
         {
             throw new RequestRefusedException(
                 StatusCodes.Status404NotFound, $"this process has no server of group '{RequestTarget.Truncate(only ?? "*")}'");
         }
 
+        var local = servers.Where(server => only is null || server.Settings.Group == only)
+            .Select(static server => new ServerHealth(server.System, server.Settings.Group))
+            .ToList();
+        var checks = cluster.State == ClusterHealth.Healthy ? AllLocalChecks : ChecksWithoutNode;
+        cluster = cluster with { FailedCheck = await FindFailedCheckAsync(local, checks, context.RequestAborted) };
         var self = servers[0].Settings.ServerId;
         context.Response.Headers.CacheControl = "no-store";
         await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
         {
             cluster.Verdict,
             cluster.State,
+            Advice = local.SelectMany(static health => health.Advice.Values).Distinct(),
             cluster.Weakest.Tolerance,
             LimitedBy = cluster.Weakest.Name,
             Server = self.Value,
@@ -53,21 +67,18 @@ internal static class ClusterEndpoints
         });
     }
 
-    private static async Task<string?> FindApplicationProblemAsync(IReadOnlyList<StartedServer> servers, string? only)
+    /// <summary>Describes the first reason for which <c>/health</c> fails on this server; null if there is none.</summary>
+    private static async Task<string?> FindFailedCheckAsync(
+        List<ServerHealth> groups, HealthCheckKind[] checks, CancellationToken aborted)
     {
-        foreach (var server in servers.Where(server => only is null || server.Settings.Group == only))
-        {
-            var health = new ServerHealth(server.System, server.Settings.Group, HealthLimits.Default);
-            var problem = await health.FindProblemAsync(HealthCheckKind.Handlers, StatusTimeout, CancellationToken.None)
-                ?? await health.FindProblemAsync(HealthCheckKind.Outbox, StatusTimeout, CancellationToken.None)
-                ?? health.FindFullTables();
-            if (problem is not null)
-            {
-                return $"But in {health.Group}, {problem}.";
-            }
-        }
+        var problems = await Task.WhenAll(checks.SelectMany(_ => groups, DescribeAsync));
+        return problems.OfType<string>().FirstOrDefault()
+            ?? (CertificateMeter.DaysLeft <= 0 ? "But this server's certificate has expired; replace it." : null);
 
-        return null;
+        async Task<string?> DescribeAsync(HealthCheckKind check, ServerHealth health) =>
+            await health.FindProblemAsync(check, StatusTimeout, aborted) is { } problem
+                ? $"But in {health.Group}, {problem.TrimEnd('.')}."
+                : null;
     }
 
     private static object Show(GroupHealth group) => new

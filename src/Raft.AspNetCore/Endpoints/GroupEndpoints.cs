@@ -25,7 +25,7 @@ internal sealed class GroupEndpoints
         HostProcessInfo process,
         string? partitionOf = null)
     {
-        var health = new ServerHealth(system, gateway.Group, HealthLimits.Default, partitionOf);
+        var health = new ServerHealth(system, gateway.Group, partitionOf);
         _gateway = gateway;
         _members = new(gateway, system, settings) { PartitionOf = partitionOf };
         _snapshots = new(gateway, settings);

@@ -60,16 +60,18 @@ internal sealed class StatusEndpoints(
         return Array.Find(problems, static problem => problem is not null);
     }
 
-    /// <summary>Runs every health check, and reports "ok" or the problem for each.</summary>
+    /// <summary>Runs every health check, and reports "ok", advice or the problem for each.</summary>
     private async Task HealthAsync(HttpContext context)
     {
         var results = new Dictionary<string, object>();
+        var isHealthy = true;
         foreach (var check in Enum.GetValues<HealthCheckKind>())
         {
-            results[Name(check)] = await GetProblemAsync(check, context) ?? Healthy;
+            var problem = await GetProblemAsync(check, context);
+            isHealthy &= problem is null;
+            results[Name(check)] = problem ?? (health.Advice.TryGetValue(check, out var advice) ? $"advice: {advice}" : Healthy);
         }
 
-        var isHealthy = results.Values.All(static response => response is Healthy);
         if (CertificateMeter.DaysLeft is { } days)
         {
             results["certificateDaysLeft"] = (long)Math.Floor(days);

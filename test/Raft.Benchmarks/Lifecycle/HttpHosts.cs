@@ -61,7 +61,7 @@ internal sealed class HttpHosts(HostGroup group) : IDisposable
     public Task UntilHealthyAsync(int host) => UntilAsync(async () =>
     {
         await Task.Delay(WriteTimeout);
-        return (await GetAsync(host, "cluster")).GetProperty("state").GetString() == "healthy";
+        return (await GetAsync(host, "cluster")).GetProperty("state").GetString() is "healthy" or "warning";
     });
 
     public async Task<string> OpenSessionAsync(int host) => (await PostAsync(host, "sessions")).GetProperty("session").ToString();

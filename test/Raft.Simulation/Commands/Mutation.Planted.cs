@@ -53,6 +53,6 @@ internal sealed partial record Mutation
         ForTyped("planted: restore lifts an operator's pause", "StateMachine/Typed/EffectControl.cs",
             "Paused | backup.Paused", "backup.Paused", "restore"),
         ForProduct("planted: health verdict looks only at the weakest group", "Servers/Health/ClusterHealth.cs",
-            "return Troubled is null ? Healthy : Degraded;", "return Weakest.Problem is null ? Healthy : Degraded;"),
+            "if (Troubled is not null)", "if (Weakest.Problem is not null)"),
     ];
 }

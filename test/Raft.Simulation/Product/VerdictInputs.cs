@@ -123,8 +123,9 @@ internal static class VerdictInputs
         var mixed = new ClusterHealth([single, health with { Nonmembers = Reason }]);
         yield return ("a group that is not the weakest", mixed.State == ClusterHealth.Degraded);
 
-        var stuck = new ClusterHealth([health]) { ApplicationProblem = Reason };
+        var stuck = new ClusterHealth([health]) { FailedCheck = Reason };
         yield return ("the application", stuck.Verdict.Contains(Reason, StringComparison.Ordinal));
+        yield return ("a failed check", stuck.State != ClusterHealth.Healthy);
     }
 
     private static GroupHealth Change(GroupHealth health, ImmutableArray<ServerId> servers, Func<RaftStatus, RaftStatus?> change)

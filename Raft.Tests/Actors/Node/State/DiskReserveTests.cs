@@ -189,7 +189,7 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
     {
         using var system = ActorSystem.Create(
             "reserve", "raft.server-id = n1, raft.storage { provider = postgres, connection-string = none, directory = \".\" }");
-        var health = new ServerHealth(system, "raft", HealthLimits.Default);
+        var health = new ServerHealth(system, "raft");
         var metrics = new ServerMetrics("raft", Id(1));
         RaftExtension.Get(system).DynamicServers["raft.p1"] =
             new StartedServer(system, SettingsOf(1, 1) with { Group = "raft.p1" }, ActorRefs.Nobody, static () => null)

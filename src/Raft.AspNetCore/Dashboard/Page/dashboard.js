@@ -272,6 +272,8 @@ function stateOf(group, server) {
 function showCluster() {
   find('verdict').textContent = cluster.verdict;
   find('verdict').className = cluster.state;
+  find('advice').textContent = `Advice: ${cluster.advice.join('. ')}.`;
+  find('advice').hidden = cluster.advice.length === 0;
   const servers = [...new Set(cluster.groups.flatMap(group => group.members.map(member => member.id)))].sort();
   const rows = cluster.groups.map(group => ({
     group,
