@@ -111,6 +111,10 @@ internal sealed class ApplicationGroups
         {
             await endpoint();
         }
+        catch (RaftRequestException failed) when (!context.Response.HasStarted)
+        {
+            await FailureResponse.WriteAsync(context, failed.Failure, _settings);
+        }
         finally
         {
             if (group is { Gateway.Remote: not null })
@@ -124,7 +128,7 @@ internal sealed class ApplicationGroups
 
     public PartitionEndpoints PartitionsOf(HttpContext context) => PartitionedGroupOf(context) switch
     {
-        { Partitions: { } partitions } => new PartitionEndpoints(partitions, _settings),
+        { Partitions: { } partitions } => new PartitionEndpoints(partitions),
         var other => throw NotFound(
             $"group '{other.Gateway.Group}' is not partitioned; select another group with groups/NAME"),
     };
@@ -147,7 +151,7 @@ internal sealed class ApplicationGroups
         var started = from other in others
                       where other.IsTyped()
                       select new DataGroup(other.Server.Settings.Group, other.Client.Value, partitions: null);
-        return new(context, [.. built.Concat(started).Where(group => named is null || group.Name == named)], _settings);
+        return new(context, [.. built.Concat(started).Where(group => named is null || group.Name == named)]);
     }
 
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Hosting;
 using Raft.AspNetCore;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
@@ -89,6 +90,33 @@ public static class RaftEndpointExtensions
             return Results.Empty;
         });
         return all;
+    }
+
+    /// <summary>
+    /// Responds with problem details when an endpoint throws a <see cref="RaftRequestException"/>. After 503 the caller can
+    /// safely retry, and after 504 the command may have been applied (docs/reference/host.md, Problem details).
+    /// </summary>
+    /// <param name="app">The application. Call this method after <c>UseExceptionHandler</c>, if you use that.</param>
+    /// <param name="rejections">
+    /// The exception types that your handlers throw on purpose, each with the types in its assembly that derive from it. They
+    /// become 422 with their message. Any other message is logged, and reaches the caller only in Development.
+    /// </param>
+    /// <returns>The same application, for chaining.</returns>
+    /// <exception cref="ArgumentException">A type does not derive from <see cref="Exception"/>.</exception>
+    /// <example><code>app.UseRaftProblemDetails(typeof(OutOfStockException));</code></example>
+    public static IApplicationBuilder UseRaftProblemDetails(this IApplicationBuilder app, params Type[] rejections)
+    {
+        ArgumentNullException.ThrowIfNull(app);
+        ArgumentNullException.ThrowIfNull(rejections);
+        if (Array.Find(rejections, static type => !type.IsSubclassOf(typeof(Exception))) is { } invalid)
+        {
+            throw new ArgumentException(
+                $"{invalid} does not derive from Exception; pass the types that handlers throw on purpose.", nameof(rejections));
+        }
+
+        var isDevelopment = app.ApplicationServices.GetRequiredService<IHostEnvironment>().IsDevelopment();
+        var logger = app.ApplicationServices.GetRequiredService<ILogger<ProblemDetailsMiddleware>>();
+        return app.Use(new ProblemDetailsMiddleware(rejections, isDevelopment, logger).InvokeAsync);
     }
 
     /// <summary>

@@ -221,6 +221,9 @@ public sealed record StorageFailed(string Reason, Outcome Outcome) : RaftFailure
 /// <param name="Outcome">Unknown for a command; not done for a query.</param>
 public sealed record StateMachineFailed(long Index, string Reason, Outcome Outcome) : RaftFailure(Outcome)
 {
+    /// <summary>The full name of the type of the exception that a query threw; otherwise null.</summary>
+    public string? ExceptionType { get; init; }
+
     /// <summary>True for a query: the state machine rejected that query and keeps running.</summary>
     public override bool IsPermanent => Index == 0;
 

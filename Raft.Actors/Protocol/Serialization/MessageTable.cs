@@ -154,7 +154,10 @@ internal static class MessageTable
         Reply<LeaderGone>("f.lg", (ref f, m) => new(f.Server(m?.Leader), f.Index(m?.Term))),
         Reply<LeadershipTransferInProgress>("f.lt"),
         Reply<StorageFailed>("f.st", (ref f, m) => new(f.Text(m?.Reason), f.Outcome(m?.Outcome))),
-        Reply<StateMachineFailed>("f.sm", (ref f, m) => new(f.Index(m?.Index), f.Text(m?.Reason), f.Outcome(m?.Outcome))),
+        Reply<StateMachineFailed>("f.sm", (ref f, m) => new(f.Index(m?.Index), f.Text(m?.Reason), f.Outcome(m?.Outcome))
+        {
+            ExceptionType = f.OptionalText(m?.ExceptionType),
+        }),
         Reply<ShuttingDown>("f.sd", (ref f, m) => new(f.Outcome(m?.Outcome))),
         Reply<Unavailable>("f.un", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<CommandNotSupported>("f.cu", (ref f, m) => new(f.Text(m?.Reason))),

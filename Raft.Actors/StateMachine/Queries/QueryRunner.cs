@@ -60,7 +60,10 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             }
         }
 
-        return new StateMachineFailed(0, Exceptions.MakeReadable(exception).Message, Outcome.NotDone);
+        return new StateMachineFailed(0, Exceptions.MakeReadable(exception).Message, Outcome.NotDone)
+        {
+            ExceptionType = exception.GetType().ToString(),
+        };
     }
 
     /// <summary>Called after each message that is not for queries.</summary>

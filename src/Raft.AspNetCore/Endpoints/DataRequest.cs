@@ -11,8 +11,7 @@ namespace Raft.AspNetCore.Endpoints;
 /// <summary>A request for tables, timers or messages.</summary>
 /// <param name="context">The request.</param>
 /// <param name="groups">The groups with a typed state machine, or the one of them that the request's path names.</param>
-/// <param name="settings">The HTTP settings.</param>
-internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> groups, EndpointSettings settings)
+internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> groups)
 {
     public HttpContext Context => context;
 
@@ -42,10 +41,6 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
         try
         {
             await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, await run(this));
-        }
-        catch (RaftRequestException failed)
-        {
-            await FailureResponse.WriteAsync(context, failed.Failure, settings);
         }
         catch (IncompleteChangeException incomplete)
         {

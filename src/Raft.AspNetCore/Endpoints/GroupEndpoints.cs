@@ -30,7 +30,7 @@ internal sealed class GroupEndpoints
         _members = new(gateway, system, settings) { PartitionOf = partitionOf };
         _snapshots = new(gateway, settings);
         _entries = new(gateway, settings);
-        _verify = new(gateway, settings);
+        _verify = new(gateway);
         _status = new(gateway, health, settings, process);
         _dashboard = new(history, health, process) { IsPartition = partitionOf is not null, Remote = gateway.Remote?.Status };
     }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Partitions;
 
@@ -9,7 +8,7 @@ namespace Raft.AspNetCore.Endpoints;
 /// The endpoints under <c>/partitions</c>: the status of a partitioned group, and operator commands such as split and merge
 /// (docs/guide/partitions.md).
 /// </summary>
-internal sealed class PartitionEndpoints(PartitionClient client, EndpointSettings settings)
+internal sealed class PartitionEndpoints(PartitionClient client)
 {
     /// <summary>The values of the <c>use</c> parameter, in the order of <see cref="ServerUse"/>.</summary>
     public static readonly string[] Uses = ["full", "no-leaders", "none"];
@@ -163,15 +162,8 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
             : throw new RequestRefusedException(
                 StatusCodes.Status400BadRequest, $"the parameter 'use' must be one of {string.Join(", ", Uses)}");
 
-    private async Task RespondAsync<T>(HttpContext context, Task<T> request, Func<T, object> show)
+    private static async Task RespondAsync<T>(HttpContext context, Task<T> request, Func<T, object> show)
     {
-        try
-        {
-            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, show(await request));
-        }
-        catch (RaftRequestException failed)
-        {
-            await FailureResponse.WriteAsync(context, failed.Failure, settings);
-        }
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, show(await request));
     }
 }

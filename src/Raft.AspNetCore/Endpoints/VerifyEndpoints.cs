@@ -6,7 +6,7 @@ using Raft.Messages;
 namespace Raft.AspNetCore.Endpoints;
 
 /// <summary><c>POST /verify?source=SERVER</c> compares the group's replicas, and responds with the result.</summary>
-internal sealed class VerifyEndpoints(RaftGateway gateway, EndpointSettings settings)
+internal sealed class VerifyEndpoints(RaftGateway gateway)
 {
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, VerifyEndpoints> resolve) =>
         routes.MapPost("/verify", context => resolve(context).VerifyAsync(context));
@@ -55,14 +55,7 @@ internal sealed class VerifyEndpoints(RaftGateway gateway, EndpointSettings sett
 
     private async Task VerifyAsync(HttpContext context)
     {
-        try
-        {
-            var check = await gateway.VerifyAsync(SourceOf(context), context.RequestAborted);
-            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, Show(check));
-        }
-        catch (RaftRequestException failed)
-        {
-            await FailureResponse.WriteAsync(context, failed.Failure, settings);
-        }
+        var check = await gateway.VerifyAsync(SourceOf(context), context.RequestAborted);
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, Show(check));
     }
 }

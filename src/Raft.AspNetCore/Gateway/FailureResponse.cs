@@ -41,6 +41,16 @@ internal static class FailureResponse
         _ => null,
     };
 
+    /// <summary>Sets the header Retry-After, in whole seconds, if the client should retry.</summary>
+    public static void SetRetryAfter(HttpResponse response, RaftFailure failure)
+    {
+        if (RetryAfter(failure) is { } wait)
+        {
+            var seconds = Math.Max(1, (long)Math.Ceiling(wait.TotalSeconds));
+            response.Headers.RetryAfter = seconds.ToString(CultureInfo.InvariantCulture);
+        }
+    }
+
     /// <summary>Writes the error for a gateway response that the endpoint does not handle itself.</summary>
     /// <exception cref="NotSupportedException">
     /// The response is not a failure, and therefore does not match the request.
@@ -97,13 +107,7 @@ internal static class FailureResponse
 
     private static Task ErrorAsync(HttpContext context, RaftFailure failure, string message, string? leader)
     {
-        if (RetryAfter(failure) is { } wait)
-        {
-            // Retry-After is in whole seconds.
-            var seconds = Math.Max(1, (long)Math.Ceiling(wait.TotalSeconds));
-            context.Response.Headers.RetryAfter = seconds.ToString(CultureInfo.InvariantCulture);
-        }
-
+        SetRetryAfter(context.Response, failure);
         var body = new ErrorBody(message, JsonResponse.Text(failure.Outcome))
         {
             Leader = leader,

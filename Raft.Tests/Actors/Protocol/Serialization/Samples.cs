@@ -206,7 +206,7 @@ internal static class Samples
         ("LeadershipLost/read", new LeadershipLost(0, 5)),
         ("LeadershipTransferInProgress", new LeadershipTransferInProgress()),
         ("StorageFailed", new StorageFailed("disk full", Outcome.Unknown)),
-        ("StateMachineFailed", new StateMachineFailed(128, "no cover", Outcome.Unknown)),
+        ("StateMachineFailed", new StateMachineFailed(128, "no cover", Outcome.Unknown) { ExceptionType = "Bank.NoCover" }),
         ("ShuttingDown", new ShuttingDown(Outcome.NotDone)),
         ("Unavailable", new Unavailable("it reads its journal")),
         ("AppendEntriesResponse/needs-snapshot", new AppendEntriesResponse(Header, 17, true, 131, 0, 0, true)),
