@@ -10,6 +10,10 @@ builder.Services.AddRaft(raft => raft.AddGroup<Counters>("counters"));
 
 var app = builder.Build();
 
+// A failed command or query becomes problem details: 503 if a retry is safe, and 504 if it may have been applied. Pass the
+// exception types that your handlers throw on purpose, to return their messages with 422.
+app.UseRaftProblemDetails();
+
 // The dashboard is at /raft, and health at /raft/health. Outside Development, pass the policies that may use them.
 app.MapRaft();
 
