@@ -1,4 +1,7 @@
+using System.Reflection;
+using Akka.Actor.Setup;
 using Akka.Configuration;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Settings;
 
 namespace Raft;
@@ -25,35 +28,17 @@ public static class RaftSystem
     /// <remarks>For an actor system that needs further Akka setups, use <see cref="RaftStorage"/> directly.</remarks>
     public static ActorSystem Create(string name, Config config, params IEnumerable<Type> types)
     {
-        ArgumentNullException.ThrowIfNull(config);
-        ArgumentNullException.ThrowIfNull(types);
-        if (ConfigurationKeys.FindUnknown(config) is [var unknown, ..])
-        {
-            throw new RaftConfigurationException(unknown.ToString());
-        }
-
-        var listed = config.GetStringList("raft.types", []).Concat(types.Select(static type => type.AssemblyQualifiedName!));
-        var complete = ConfigurationFactory.ParseString($"raft.types = [{string.Join(", ", listed.Select(HoconText.Quote))}]")
-            .WithFallback(config)
-            .WithFallback("akka.actor.provider = remote")
-            .WithFallback(RaftRemoting.Defaults);
-        RaftRemoting.RequireCertificate(complete);
-
+        var complete = Complete(config, types);
         var storage = RaftStorage.Open(complete);
         try
         {
-            var system = ActorSystem.Create(name, storage.Apply(BootstrapSetup.Create().WithConfig(complete)));
+            var system = CreateSystem(name, storage.Apply(BootstrapSetup.Create().WithConfig(complete)));
             storage.ReleaseWith(system);
             return system;
         }
-        catch (Exception failure)
+        catch
         {
             storage.Dispose();
-            if (RaftConfigurationException.FindIn(failure) is { } cause && cause != failure)
-            {
-                throw new RaftConfigurationException(cause.Message, failure);
-            }
-
             throw;
         }
     }
@@ -63,6 +48,27 @@ public static class RaftSystem
     /// <inheritdoc cref="Create(string, Config, IEnumerable{Type})"/>
     public static ActorSystem Create<TStateMachine>(string name, Config config)
         where TStateMachine : TypedStateMachine, new() => Create(name, config, new TStateMachine().MessageTypes);
+
+    /// <summary>Creates an actor system without servers or storage, for <see cref="RaftClient.Start"/>.</summary>
+    /// <param name="name">The actor system's name.</param>
+    /// <param name="config">
+    /// The settings, as HOCON. Servers must reach this process at <c>akka.remote.dot-netty.tcp.hostname</c>. The default port is
+    /// any free one.
+    /// </param>
+    /// <param name="contracts">
+    /// The commands and queries. Each <see cref="ICommand{TResult}"/> and <see cref="IQuery{TResult}"/> includes its result.
+    /// </param>
+    /// <exception cref="RaftConfigurationException">A setting is unknown or invalid.</exception>
+    public static ActorSystem CreateClient(string name, Config config, params Type[] contracts)
+    {
+        var complete = Complete(config, Contracts.WithResults(contracts)).WithFallback("akka.remote.dot-netty.tcp.port = 0");
+        return CreateSystem(name, ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(complete)));
+    }
+
+    /// <summary>Creates an actor system for clients, with all public commands and queries of an assembly.</summary>
+    /// <inheritdoc cref="CreateClient(string, Config, Type[])"/>
+    public static ActorSystem CreateClient(string name, Config config, Assembly contracts) =>
+        CreateClient(name, config, Contracts.In(contracts));
 
     /// <summary>Starts this actor system's server of a group with a <see cref="StateMachine{TState}"/>.</summary>
     /// <param name="system">An actor system from <c>Create</c>.</param>
@@ -85,6 +91,36 @@ public static class RaftSystem
     /// <exception cref="InvalidActorNameException">The group has already been started in this actor system.</exception>
     public static IActorRef StartRaft(this ActorSystem system, Func<IStateMachine> stateMachine, string? group = null) =>
         RaftExtension.Get(system).Start(SettingsOf(system, group), stateMachine);
+
+    private static Config Complete(Config config, IEnumerable<Type> types)
+    {
+        ArgumentNullException.ThrowIfNull(config);
+        ArgumentNullException.ThrowIfNull(types);
+        if (ConfigurationKeys.FindUnknown(config) is [var unknown, ..])
+        {
+            throw new RaftConfigurationException(unknown.ToString());
+        }
+
+        var listed = config.GetStringList("raft.types", []).Concat(types.Select(static type => type.AssemblyQualifiedName!));
+        var complete = ConfigurationFactory.ParseString($"raft.types = [{string.Join(", ", listed.Select(HoconText.Quote))}]")
+            .WithFallback(config)
+            .WithFallback("akka.actor.provider = remote")
+            .WithFallback(RaftRemoting.Defaults);
+        RaftRemoting.RequireCertificate(complete);
+        return complete;
+    }
+
+    private static ActorSystem CreateSystem(string name, ActorSystemSetup setup)
+    {
+        try
+        {
+            return ActorSystem.Create(name, setup);
+        }
+        catch (Exception failure) when (RaftConfigurationException.FindIn(failure) is { } cause && cause != failure)
+        {
+            throw new RaftConfigurationException(cause.Message, failure);
+        }
+    }
 
     private static RaftSettings SettingsOf(ActorSystem system, string? group)
     {

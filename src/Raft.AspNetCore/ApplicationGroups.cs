@@ -144,7 +144,7 @@ internal sealed class ApplicationGroups
         }
 
         var built = from definition in runtime?.Builder.Groups ?? []
-                    where definition.NewTypedMachine is not null
+                    where definition.IsTyped
                     select definition.IsPartitioned
                         ? new DataGroup(definition.Name, client: null, runtime!.GetPartitionClient(definition.Name))
                         : new DataGroup(definition.Name, runtime!.GetClient(definition.Name), partitions: null);

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Configuration;
 using Akka.Hosting;
 using Raft.Collections.Hosting;
@@ -26,10 +27,15 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
     /// <summary>Creates an instance of the group's state machine; null unless it is a typed one.</summary>
     public Func<IServiceProvider, TypedStateMachine>? NewTypedMachine { get; private init; }
 
+    public bool IsTyped { get => field || NewTypedMachine is not null; private init; }
+
+    /// <summary>Whether the builder has only the group's contracts, and so cannot run a server of it.</summary>
+    public bool IsRemote => AddedBy is nameof(RaftBuilder.AddClient) or nameof(RaftBuilder.AddPartitionedClient);
+
     public bool IsPartitioned => Partitions is not null;
 
     /// <summary>Whether the state machine is the application's own.</summary>
-    public bool IsCustom => AddedBy is nameof(RaftBuilder.AddGroup) or nameof(RaftBuilder.AddPartitionedGroup);
+    public bool IsCustom => IsRemote || AddedBy is nameof(RaftBuilder.AddGroup) or nameof(RaftBuilder.AddPartitionedGroup);
 
     /// <summary>The group's own defaults for settings under <c>raft</c>, which override those of reference.conf.</summary>
     public Config Defaults { get; init; } = Config.Empty;
@@ -92,6 +98,17 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
             ? Single(name, (_, feed) => stateMachine(feed), isWatched)
             : Partitioned(name, partitions, (_, feed) => stateMachine(feed), isWatched);
         return group with { AddedBy = addedBy };
+    }
+
+    /// <summary>Defines a group that other processes serve. A client reads the number of partitions from their map.</summary>
+    public static GroupDefinition Remote(string name, bool isPartitioned, bool isTyped)
+    {
+        var addedBy = isPartitioned ? nameof(RaftBuilder.AddPartitionedClient) : nameof(RaftBuilder.AddClient);
+        return new(name, addedBy, static _ => throw new UnreachableException("A client-only process prepares no server."))
+        {
+            Partitions = isPartitioned ? 1 : null,
+            IsTyped = isTyped,
+        };
     }
 
     public GroupDefinition AsKeyValueStore() => this with { Defaults = KeyValueLogLimits.Current };

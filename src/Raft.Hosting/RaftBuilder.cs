@@ -1,10 +1,12 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Raft.Actors.Common;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Collections;
 using Raft.Collections.Client;
 using Raft.Collections.Hosting;
@@ -151,6 +153,37 @@ public sealed class RaftBuilder
         ArgumentNullException.ThrowIfNull(stateMachine);
         return AddCustom(name, partitions, (_, feed) => stateMachine(feed!), takesFeed: true, types);
     }
+
+    /// <summary>
+    /// Adds a client of a group that other processes serve. Inject <see cref="IRaftGroup"/> or <see cref="RaftClient"/>, as for
+    /// <c>AddGroup</c>.
+    /// </summary>
+    /// <param name="name">The group's name.</param>
+    /// <param name="contracts">
+    /// The commands and queries. Each <see cref="ICommand{TResult}"/> and <see cref="IQuery{TResult}"/> includes its result; all
+    /// other types are rejected.
+    /// </param>
+    /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
+    /// <remarks>
+    /// Set <c>Raft:Servers</c> and <c>Raft:Address</c>. If the builder also adds locks or the like, set <c>Raft:ClientOnly</c>.
+    /// </remarks>
+    public RaftBuilder AddClient(string name, params Type[] contracts) => AddRemote(name, isPartitioned: false, contracts);
+
+    /// <summary>Adds a client of a group, with all public commands and queries of an assembly.</summary>
+    /// <inheritdoc cref="AddClient(string, Type[])"/>
+    public RaftBuilder AddClient(string name, Assembly contracts) => AddClient(name, Contracts.In(contracts));
+
+    /// <summary>Adds a client of a partitioned group that other processes serve. Inject <see cref="PartitionClient"/>.</summary>
+    /// <inheritdoc cref="AddClient(string, Type[])"/>
+    [Experimental(Preview.Partitions)]
+    public RaftBuilder AddPartitionedClient(string name, params Type[] contracts) =>
+        AddRemote(name, isPartitioned: true, contracts);
+
+    /// <summary>Adds a client of a partitioned group, with all public commands and queries of an assembly.</summary>
+    /// <inheritdoc cref="AddClient(string, Type[])"/>
+    [Experimental(Preview.Partitions)]
+    public RaftBuilder AddPartitionedClient(string name, Assembly contracts) =>
+        AddPartitionedClient(name, Contracts.In(contracts));
 
     /// <summary>
     /// Adds the service that carries out the outbox messages of one type, from any group (<see cref="CommandContext.Send"/>).
@@ -440,6 +473,12 @@ public sealed class RaftBuilder
         var group = GroupDefinition.Custom(name, partitions, create, takesFeed);
         var isKeyValueStore = partitions is null && takesFeed && typeof(TStateMachine) == typeof(KeyValueStateMachine);
         return Add(isKeyValueStore ? group.AsKeyValueStore() : group, types);
+    }
+
+    private RaftBuilder AddRemote(string name, bool isPartitioned, Type[] contracts)
+    {
+        var types = Contracts.WithResults(contracts);
+        return Add(GroupDefinition.Remote(name, isPartitioned, isTyped: contracts.Any(Contracts.IsTypedRequest)), types);
     }
 
     private IServiceCollection RequireServices(string feature) => Services ?? throw new InvalidOperationException(

@@ -249,7 +249,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
             ? new PartitionedBackup(ActorSystem, group.Name, () => GetPartitionClient(group.Name)) { IsTyped = IsTyped }
             : new UnpartitionedBackup(ActorSystem, group.Name, () => GetClient(group.Name)) { IsTyped = IsTyped });
 
-        bool IsTyped() => group.NewTypedMachine is not null;
+        bool IsTyped() => group.IsTyped;
     }
 
     private object ClientOf(GroupDefinition group) => _clients.GetOrAdd(group.Name, name => new Lazy<object>(() =>

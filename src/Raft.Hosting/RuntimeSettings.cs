@@ -67,6 +67,11 @@ internal sealed class RuntimeSettings
         // The .NET configuration section has already been validated, so any unknown key here comes from HOCON and is reported
         // with its HOCON path.
         RequireKnownKeys(userConfig, reference);
+        if (builder.Groups.All(static group => group.IsRemote))
+        {
+            userConfig = userConfig.WithSafeFallback("raft.client-only = on");
+        }
+
         WithSettingPaths(() =>
         {
             Local = builder.UsesTemporaryServer ? LocalServer.Temporary()
@@ -217,6 +222,13 @@ internal sealed class RuntimeSettings
         }
 
         IsClientOnly = RaftSettingsReader.ReadBoolean(Config.GetConfig("raft"), "client-only");
+        if (!IsClientOnly && Builder.Groups.FirstOrDefault(static group => group.IsRemote) is { } remote)
+        {
+            throw new RaftConfigurationException(
+                $"{remote.AddedBy} has no state machine for group '{remote.Name}', but this process runs servers; set "
+                + "raft.client-only, or add the group with its state machine.");
+        }
+
         foreach (var group in Builder.Groups)
         {
             ReadAddresses(group.Name);

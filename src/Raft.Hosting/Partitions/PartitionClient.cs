@@ -37,10 +37,10 @@ public sealed partial class PartitionClient
     public RaftClient MapGroup { get; }
 
     /// <summary>Starts a client in an actor system, which need not run a server.</summary>
-    /// <param name="system">The actor system.</param>
+    /// <param name="system">The actor system, such as one from <c>RaftSystem.CreateClient</c>.</param>
     /// <param name="settings">The partitioned group's name, and some of its servers as contacts.</param>
     /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
-    internal static PartitionClient Start(ActorSystem system, RaftClientSettings settings) =>
+    public static PartitionClient Start(ActorSystem system, RaftClientSettings settings) =>
         Start(system, settings, $"partition-client-{settings.Group}");
 
     /// <summary>

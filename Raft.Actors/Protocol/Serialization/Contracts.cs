@@ -1,0 +1,44 @@
+using System.Reflection;
+using Raft.Actors.Api.Json;
+
+namespace Raft.Actors.Protocol.Serialization;
+
+/// <summary>Finds the types that a client must list, without the state machine's class.</summary>
+internal static class Contracts
+{
+    /// <summary>Returns the public commands and queries of an assembly.</summary>
+    /// <exception cref="ArgumentException">It has none.</exception>
+    public static Type[] In(Assembly contracts)
+    {
+        ArgumentNullException.ThrowIfNull(contracts);
+        var requests = Array.FindAll(
+            contracts.GetExportedTypes(),
+            static type => type is { IsAbstract: false, ContainsGenericParameters: false } && IsTypedRequest(type));
+        return requests.Length > 0 ? requests : throw new ArgumentException(
+            $"Assembly '{contracts.GetName().Name}' has no public ICommand or IQuery<T>; pass the assembly that has them, or "
+            + "list the types.",
+            nameof(contracts));
+    }
+
+    /// <summary>Returns the given types, and the results that they and their derived types declare.</summary>
+    public static Type[] WithResults(Type[] contracts)
+    {
+        ArgumentNullException.ThrowIfNull(contracts);
+        var results = contracts.SelectMany(WithDerived).SelectMany(ResultsOf);
+        return [.. contracts.Union(results.Where(TypedPayloads.IsObjectType))];
+    }
+
+    /// <summary>Returns whether a type, or one that it stands for, is a command or query of a typed state machine.</summary>
+    public static bool IsTypedRequest(Type type) =>
+        WithDerived(type).Any(static one => one.IsAssignableTo(typeof(ICommand)) || ResultsOf(one).Any());
+
+    private static IEnumerable<Type> WithDerived(Type type) =>
+        JsonContract.DerivedTypes(type).Where(derived => derived != type).SelectMany(WithDerived).Prepend(type);
+
+    private static IEnumerable<Type> ResultsOf(Type request) =>
+        from marker in request.GetInterfaces()
+        where marker.IsGenericType
+        let definition = marker.GetGenericTypeDefinition()
+        where definition == typeof(ICommand<>) || definition == typeof(IQuery<>)
+        select marker.GenericTypeArguments[0];
+}

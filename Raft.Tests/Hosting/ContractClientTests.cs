@@ -1,0 +1,85 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Hosting;
+using Raft.Partitions;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Hosting;
+
+/// <summary>Tests clients that have the commands and queries, but not the state machine.</summary>
+public sealed class ContractClientTests
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Client_with_contracts_gets_results_and_cannot_use_unlisted_types()
+    {
+        await using var server = RaftRuntime.Start(
+            static raft => raft.AddGroup<Till>("till").AddPartitionedGroup<Till>("tills", 2).UseTemporaryServer(),
+            loggers: NullLoggerFactory.Instance);
+        var address = ((ExtendedActorSystem)server.ActorSystem).Provider.DefaultAddress;
+        await using var built = RaftRuntime.Start(
+            static raft => raft.AddClient("till", typeof(Pay)).AddPartitionedClient("tills", typeof(Pay)),
+            RaftConfigurationTests.Of($"Servers=local@127.0.0.1:{address.Port}", "Address=127.0.0.1:0"),
+            NullLoggerFactory.Instance);
+        using var system = RaftSystem.CreateClient(
+            "plain", "akka { loglevel = OFF, remote.dot-netty.tcp.hostname = 127.0.0.1 }", typeof(Pay));
+        var plain = RaftClient.Start(system, new() { Group = "till", Contacts = [$"{address}"] });
+        var partitions = PartitionClient.Start(system, new() { Group = "tills", Contacts = [$"{address}"] });
+
+        IRaftGroup[] groups = [built.GetClient("till"), built.GetPartitionClient("tills").For("a"), plain, partitions.For("b")];
+        foreach (var group in groups)
+        {
+            Assert.Equal(new Paid(2), await group.ApplyAsync(new Pay(2), Timeout));
+            var refused = await Assert.ThrowsAsync<RaftRequestException>(() => group.ReadAsync(new GetTotal()));
+            Assert.IsType<InvalidRequest>(refused.Failure);
+        }
+
+        var unlisted = TypedPayloads.Encode(new Total(1));
+        Assert.Throws<PayloadException>(() => RaftSerialization.CodecOf(system).DecodeResult(unlisted));
+        Assert.Throws<PayloadException>(() => RaftSerialization.CodecOf(built.ActorSystem).DecodeResult(unlisted));
+    }
+
+    [Fact]
+    public void Assembly_stands_only_for_its_commands_queries_and_their_results()
+    {
+        var types = Contracts.WithResults(Contracts.In(typeof(Pay).Assembly));
+
+        var own = types.Where(static type => type.DeclaringType == typeof(ContractClientTests));
+        Assert.Equal(["GetTotal", "Pay", "Payment", "Total"], own.Select(static type => type.Name).Order());
+        Assert.Throws<ArgumentException>(static () => Contracts.In(typeof(Uri).Assembly));
+    }
+
+    [Fact]
+    public void Process_with_servers_refuses_a_group_without_a_state_machine()
+    {
+        var error = Assert.Throws<RaftConfigurationException>(static () =>
+            RaftRuntime.Start(static raft => raft.AddClient("till", typeof(Pay)).AddLocks().UseTemporaryServer()));
+
+        Assert.StartsWith("AddClient has no state machine for group 'till'", error.Message, StringComparison.Ordinal);
+    }
+
+    public sealed record Pay(long Amount) : ICommand<Payment>;
+
+    public abstract record Payment;
+
+    public sealed record Paid(long Amount) : Payment;
+
+    public sealed record GetTotal : IQuery<Total>;
+
+    public sealed record Total(long Amount);
+
+    public sealed class Till : StateMachine<long>
+    {
+        public Till()
+        {
+            Command<Pay, Payment>(pay =>
+            {
+                State += pay.Amount;
+                return new Paid(pay.Amount);
+            });
+            Query<GetTotal, Total>(_ => new Total(State));
+        }
+    }
+}
