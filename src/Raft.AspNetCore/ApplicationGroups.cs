@@ -64,7 +64,10 @@ internal sealed class ApplicationGroups
 
         // Initialize at startup, so that the dashboard's history includes events from before the first request.
         _started = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted;
-        _started.Register(() => _ = _groups.Value);
+        if (DesignTimeTool.Current is null)
+        {
+            _started.Register(() => _ = _groups.Value);
+        }
     }
 
     private ImmutableArray<Group> All => _started.IsCancellationRequested ? _groups.Value : throw Starting();

@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.AspNetCore.DataProtection.XmlEncryption;
 using Raft.AspNetCore.DataProtection;
 using Raft.Collections;
 
@@ -40,6 +41,16 @@ public static class RaftDataProtectionExtensions
         ArgumentNullException.ThrowIfNull(builder);
         var services = builder.Services;
         services.AddRaft(raft => raft.AddKeyedDictionary<Guid, string>(name, group));
+        if (services.GetOrAddBuilder().Tool is not null)
+        {
+            // ASP.NET Core reads the key ring at startup, and would wait for the group.
+            return builder.AddKeyManagementOptions(static options =>
+            {
+                options.XmlRepository = new MemoryXmlRepository();
+                options.XmlEncryptor = new NullXmlEncryptor();
+            });
+        }
+
         services.AddOptions<KeyManagementOptions>().Configure<IServiceProvider>((options, provider) => options.XmlRepository =
             new DictionaryXmlRepository(provider.GetRequiredKeyedService<IReplicatedDictionary<Guid, string>>(name)));
         services.AddSingleton<XmlKeyManager>().AddSingleton<RefreshingKeyManager>();

@@ -194,7 +194,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
 
         // A separate Raft actor system would ignore server settings in the application's HOCON, and could then start an empty
         // group in the default directory, or one without TLS.
-        if (!_builder.UsesApplicationActorSystem
+        if (_builder is { UsesApplicationActorSystem: false, Tool: null }
             && akka.Configuration.GetOrElse(Akka.Configuration.Config.Empty).GetConfig("raft") is { } raft
             && raft.Leaves().FirstOrDefault(IsServerSetting).Path is { } path)
         {

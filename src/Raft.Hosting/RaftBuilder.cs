@@ -58,9 +58,12 @@ public sealed class RaftBuilder
     /// </summary>
     internal string SystemName { get; set; } = "raft";
 
-    internal bool UsesApplicationActorSystem { get; private set; }
+    /// <summary>The tool that only inspects the application; null if the application really runs.</summary>
+    internal DesignTimeTool? Tool { get; set; } = DesignTimeTool.Current;
 
-    internal bool UsesTemporaryServer { get; private set; }
+    internal bool UsesApplicationActorSystem { get => field && Tool is null; private set; }
+
+    internal bool UsesTemporaryServer { get => field && Tool is null; private set; }
 
     internal RaftHealthOptions HealthOptions { get; private set; } = new();
 

@@ -25,12 +25,14 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     private readonly Lazy<CoordinationClient> _locks;
     private readonly List<object?> _services = [];
     private readonly Lock _stopGate = new();
+    private readonly Dictionary<string, IActorRef>? _standIns;
     private Task? _stop;
 
     internal RaftRuntime(RuntimeSettings settings, ActorSystem system)
     {
         Settings = settings;
         ActorSystem = system;
+        _standIns = Builder.Tool?.StartStandIns(system, Builder.Groups.Select(static group => group.Name));
         _locks = new(() =>
         {
             var client = CreateLockClient(Builder.Locks?.Settings);
@@ -66,7 +68,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     /// <summary>The actor system of the servers and clients.</summary>
     public ActorSystem ActorSystem { get; }
 
-    /// <summary>Whether this process runs no servers (<c>Raft:ClientOnly</c>).</summary>
+    /// <summary>Whether this process runs no servers (<c>Raft:ClientOnly</c>), as under a design-time tool.</summary>
     public bool IsClientOnly => Settings.IsClientOnly;
 
     /// <summary>
@@ -150,6 +152,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     /// The builder has no such group, or the process is only a client.
     /// </exception>
     public IActorRef GetServer(string group) => Servers.Find(server => server.Settings.Group == Require(group).Name)?.Actor
+        ?? _standIns?.GetValueOrDefault(group)
         ?? throw new InvalidOperationException($"This process runs no server of group '{group}': it is only a client.");
 
     /// <summary>

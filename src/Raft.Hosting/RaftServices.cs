@@ -78,7 +78,13 @@ internal static class RaftServices
         string name,
         string group,
         bool delaysStart,
-        Func<IServiceProvider, KeyValueCopy, CancellationToken, Task> changed) =>
+        Func<IServiceProvider, KeyValueCopy, CancellationToken, Task> changed)
+    {
+        if (services.GetOrAddBuilder().Tool is not null)
+        {
+            return;
+        }
+
         services.AddSingleton<IHostedService>(provider => new DictionaryWatchService(
             provider.GetRequiredService<RaftBuilder>().FindGroup(group)!.IsPartitioned
                 ? provider.GetRequiredService<RaftRuntime>().ClientOfDictionary(name)
@@ -87,6 +93,7 @@ internal static class RaftServices
             delaysStart,
             (copy, stopping) => changed(provider, copy, stopping),
             provider.GetRequiredService<ILogger<DictionaryWatchService>>()));
+    }
 
     private static HostedRuntime GetConfiguredRuntime(IServiceProvider provider) =>
         provider.GetRequiredService<HostedRuntime>().ConfigureHostedActorSystem();
@@ -145,9 +152,11 @@ internal static class RaftServices
             return main;
         }
 
-        if ((matching.Count > 0 ? matching : candidates) is [var only])
+        // Under a design-time tool, the setting is not read, and no group receives commands.
+        var choices = matching.Count > 0 ? matching : candidates;
+        if (choices.Count == 1 || runtime.Builder.Tool is not null)
         {
-            return only.Name;
+            return choices[0].Name;
         }
 
         throw new InvalidOperationException(

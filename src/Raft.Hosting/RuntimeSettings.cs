@@ -56,6 +56,11 @@ internal sealed class RuntimeSettings
         var reference = builder.Features.Aggregate(HostingDefaults.Config, static (all, feature) =>
             all.WithFallback(feature.Defaults));
         var hocon = builder.Hocon.WithSafeFallback(application ?? Config.Empty);
+        if (builder.Tool is not null)
+        {
+            section = null;
+            hocon = DesignTimeTool.Replace(hocon);
+        }
 
         // An application that configures everything in HOCON gets its errors with HOCON's paths.
         _reader = section is not null && (section.Exists() || !hocon.HasPath("raft"))
@@ -124,12 +129,22 @@ internal sealed class RuntimeSettings
     /// Returns the addresses that a group's client contacts. If this process runs a server, its address is first, because it
     /// needs no network connection.
     /// </summary>
-    public ImmutableArray<string> ContactsOf(string group, ActorSystem system) => IsClientOnly
-        ? _addresses[group]
-        : [.. _addresses[group].Prepend(((ExtendedActorSystem)system).Provider.DefaultAddress.ToString())];
+    public ImmutableArray<string> ContactsOf(string group, ActorSystem system)
+    {
+        var own = ((ExtendedActorSystem)system).Provider.DefaultAddress.ToString();
+        if (Builder.Tool is not null)
+        {
+            return [own];
+        }
 
-    public RaftClientSettings ClientOf(string group, ImmutableArray<string> contacts) =>
-        Builder.ClientSettings(new RaftClientSettings { Group = group, Contacts = contacts });
+        return IsClientOnly ? _addresses[group] : [own, .. _addresses[group]];
+    }
+
+    public RaftClientSettings ClientOf(string group, ImmutableArray<string> contacts)
+    {
+        var defaults = new RaftClientSettings { Group = group, Contacts = contacts };
+        return Builder.Tool is null ? Builder.ClientSettings(defaults) : defaults;
+    }
 
     /// <summary>
     /// Runs a startup step, and rewrites the HOCON paths in its errors to the configuration keys that the user wrote.
