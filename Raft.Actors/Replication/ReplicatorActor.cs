@@ -208,9 +208,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         if (_journal is { } previousJournal && previousJournal != journal)
         {
             _logger.Warning(
-                "{Follower} responded with journal {Journal} instead of {PreviousJournal}: restarted its replication from "
-                    + "scratch",
-                _link.Follower, journal, previousJournal);
+                "{Group}: {Follower} responded with journal {Journal} instead of {PreviousJournal}: restarted its replication "
+                    + "from scratch",
+                _link.Group, _link.Follower, journal, previousJournal);
             _progress.Reset(_log.LastIndex + 1);
             _probeIsDue = true;
         }
@@ -262,10 +262,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case Rejection.EntriesLost:
                 // Back off, or a follower that rejects everything would be probed in a tight loop.
                 _logger.Error(
-                    "{Follower} lost entries that it had acknowledged as durable: its disk lost them or was rolled back. They "
-                    + "will be resent, and it does not count toward any majority until it has the whole log; check its disk "
-                    + "(docs/operations/troubleshooting.md)",
-                    _link.Follower);
+                    "{Group}: {Follower} lost entries that it had acknowledged as durable: its disk lost them or was rolled "
+                    + "back. They will be resent, and it does not count toward any majority until it has the whole log; check "
+                    + "its disk (docs/operations/troubleshooting.md)",
+                    _link.Group, _link.Follower);
                 BackOff();
                 break;
         }

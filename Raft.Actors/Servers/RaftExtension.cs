@@ -268,7 +268,7 @@ public sealed class RaftExtension : IExtension
             var type = config.GetString($"{transport}.transport-class", string.Empty);
             if (Type.GetType(type) != typeof(RaftTransport))
             {
-                _system.Log.Warning(
+                Logging.GetLogger(_system, typeof(RaftExtension)).Warning(
                     "{Transport}.transport-class = '{TransportClass}': Akka.Remote has no inbound filter, so anyone who can "
                     + "reach the port can make this process instantiate any type. Use RaftRemoting.Defaults as a fallback of "
                     + "the actor system's configuration (docs/operations/security.md, Inbound filter)",
@@ -288,7 +288,7 @@ public sealed class RaftExtension : IExtension
             && !_system.Settings.Config.GetBoolean("raft.tls.insecure", false)
             && RaftRemoting.ExposureOf(_system.Settings.Config) is { } exposure)
         {
-            _system.Log.Warning(
+            Logging.GetLogger(_system, typeof(RaftExtension)).Warning(
                 "INSECURE: {Exposure}: anyone who can reach it can read and change all data "
                     + "(docs/operations/security.md, Certificates; "
                 + "raft.tls.insecure = on silences this warning)",

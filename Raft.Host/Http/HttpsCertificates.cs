@@ -23,7 +23,7 @@ internal sealed class HttpsCertificates : IDisposable
     /// <exception cref="Akka.Configuration.ConfigurationException">A file is unusable; the message names it.</exception>
     public HttpsCertificates(ActorSystem system, bool acceptsClientCertificates)
     {
-        var log = Logging.GetLogger(system, "https");
+        var log = Logging.GetLogger(system, typeof(HttpsCertificates));
         _certificate = TlsSettings.LoadCertificate(system, system.Settings.Config.GetConfig(TlsSettings.Tcp), log);
         _authorities = acceptsClientCertificates
             ? new TrustedAuthorities(

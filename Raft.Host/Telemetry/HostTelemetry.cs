@@ -21,6 +21,7 @@ internal static class HostTelemetry
         // start.
         builder.Logging
             .AddFilter("Akka", LogLevel.Debug)
+            .AddFilter("Raft", LogLevel.Debug)
             .AddFilter("Microsoft", LogLevel.Warning)
             .AddFilter("Microsoft.Extensions.Hosting", LogLevel.Critical)
             .AddConfiguration(builder.Configuration.GetSection("Logging"))

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
 using Raft.Actors.Common.Logging;
@@ -11,18 +10,20 @@ namespace Raft.Host.Telemetry;
 /// The default console format: one line per event, with the server's id. Unlike .NET's simple format, it limits the length and
 /// replaces control characters, because a message may contain untrusted input.
 /// </summary>
-internal sealed partial class LineFormatter(string server) : ConsoleFormatter(FormatName)
+internal sealed class LineFormatter(string server) : ConsoleFormatter(FormatName)
 {
     public const string FormatName = "line";
     public const int MaxLength = 8192;
 
     public override void Write<TState>(
         in LogEntry<TState> logEntry, IExternalScopeProvider? scopeProvider, TextWriter textWriter) =>
-        textWriter.WriteLine(Format(logEntry.LogLevel, logEntry.Formatter(logEntry.State, null), logEntry.Exception));
+        textWriter.WriteLine(Format(logEntry));
+
+    public string Format<TState>(in LogEntry<TState> entry) =>
+        Format(entry.LogLevel, $"{entry.Category}[{entry.EventId.Id}] {entry.Formatter(entry.State, null)}", entry.Exception);
 
     public string Format(LogLevel level, string message, Exception? cause)
     {
-        message = AkkaPrefix().Replace(message, "${source}: ");
         var line = new StringBuilder().Append(
             CultureInfo.InvariantCulture, $"{DateTime.UtcNow:yyyy-MM-ddTHH:mm:ss.fffZ} {NameOf(level)} {server} {message}");
         if (cause is not null)
@@ -42,10 +43,6 @@ internal sealed partial class LineFormatter(string server) : ConsoleFormatter(Fo
         LogLevel.Warning => "WARN ",
         _ => "ERROR",
     };
-
-    /// <summary>Akka.Hosting repeats level, time and thread in each message. Only the source adds anything.</summary>
-    [GeneratedRegex(@"^\[[A-Z]+\]\[[^\]]+\]\[Thread \d+\]\[(?:akka[\w.]*://[^/]+)?(?<source>[^\] ]+)[^\]]*\] ")]
-    private static partial Regex AkkaPrefix();
 }
 
 /// <summary>

@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Raft.Host.Telemetry;
 
 /// <summary>Buffers the most recent log lines, for operators who have no access to the process's output.</summary>
-internal sealed class LogTail(LineFormatter format) : ILoggerProvider, ILogger
+internal sealed class LogTail(LineFormatter format) : ILoggerProvider
 {
     private const int MaxLines = 1000;
 
@@ -12,22 +13,28 @@ internal sealed class LogTail(LineFormatter format) : ILoggerProvider, ILogger
     /// <summary>The buffered lines, oldest first.</summary>
     public IEnumerable<string> Lines => _lines;
 
-    public ILogger CreateLogger(string categoryName) => this;
+    public ILogger CreateLogger(string categoryName) => new Logger(this, categoryName);
 
-    public bool IsEnabled(LogLevel logLevel) => true;
+    public void Dispose() => _lines.Clear();
 
-    public IDisposable? BeginScope<TState>(TState state)
-        where TState : notnull => null;
-
-    public void Log<TState>(
-        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    private void Add<TState>(in LogEntry<TState> entry)
     {
-        _lines.Enqueue(format.Format(logLevel, formatter(state, null), exception));
+        _lines.Enqueue(format.Format(entry));
         if (_lines.Count > MaxLines)
         {
             _lines.TryDequeue(out _);
         }
     }
 
-    public void Dispose() => _lines.Clear();
+    private sealed class Logger(LogTail tail, string category) : ILogger
+    {
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            tail.Add(new LogEntry<TState>(logLevel, category, eventId, state, exception, formatter));
+    }
 }

@@ -42,7 +42,7 @@ public sealed class RemotePortAttackTests(ITestOutputHelper output)
             Assert.DoesNotContain(
                 host.Output.Split('\n'),
                 static line => line.Contains(" WARN ", StringComparison.Ordinal)
-                    && !line.Contains(" remoting: ", StringComparison.Ordinal)
+                    && !line.Contains(" Akka.Remote[", StringComparison.Ordinal)
                     && !line.Contains("cannot bootstrap the group yet", StringComparison.Ordinal));
             Assert.DoesNotContain(" ERROR ", host.Output, StringComparison.Ordinal);
         }

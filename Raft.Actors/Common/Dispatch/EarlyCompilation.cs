@@ -47,7 +47,7 @@ internal static class EarlyCompilation
             return;
         }
 
-        var log = system.Log;
+        var log = Akka.Event.Logging.GetLogger(system, typeof(EarlyCompilation));
         foreach (var (delay, findTypes) in Stages)
         {
             var thread = new Thread(() => Compile(log, findTypes())) { IsBackground = true, Name = "raft-compilation" };

@@ -26,7 +26,7 @@ internal sealed class MalformedMessageLog(ActorSystem? system)
         var kind = MessageTable.ByManifest.ContainsKey(manifest) ? manifest : string.Empty;
         if (system is not null && _limit.ShouldLog(kind, LogRateLimiter.SystemTime, out var suppressed))
         {
-            Akka.Event.Logging.GetLogger(system, "raft").Warning(
+            Akka.Event.Logging.GetLogger(system, typeof(MalformedMessage)).Warning(
                 "dropped a malformed message '{Manifest}': {Reason}{Suppressed}",
                 LogText.Sanitize(manifest), LogText.Sanitize(reason), LogRateLimiter.FormatSuppressed(suppressed));
         }

@@ -13,7 +13,7 @@ internal sealed class SystemDefaults : IExtension
         var isValidated = system.Settings.Setup.Get<ValidatedKeys>().HasValue;
         foreach (var unknown in isValidated ? [] : ConfigurationKeys.FindUnknown(system.Settings.Config))
         {
-            system.Log.Warning("{0}", unknown);
+            Logging.GetLogger(system, typeof(SystemDefaults)).Warning("{UnknownSetting}", unknown);
         }
 
         system.Settings.InjectTopLevelFallback(RaftSettings.DefaultConfig());

@@ -37,7 +37,7 @@ internal sealed class InboundFilter
         HasAdapters = settings.HasAdapters;
         FastPath = FastPathConnections.Of(system);
         _rules = new FrameRules(settings, identityRules);
-        _log = Akka.Event.Logging.GetLogger(system, "inbound-filter");
+        _log = Akka.Event.Logging.GetLogger(system, typeof(InboundFilter));
     }
 
     /// <summary>The transport's maximum frame size in bytes.</summary>
@@ -95,8 +95,8 @@ internal sealed class InboundFilter
         {
             _log.Warning(
                 isOnlyLogged
-                    ? "accepted a message from {0} that raft.tls.identities = on would reject: {1}{2}"
-                    : "rejected a message from {0}: {1}{2}",
+                    ? "accepted a message from {Sender} that raft.tls.identities = on would reject: {Reason}{Suppressed}"
+                    : "rejected a message from {Sender}: {Reason}{Suppressed}",
                 from, refusal.Reason, LogRateLimiter.FormatSuppressed(suppressed));
         }
 

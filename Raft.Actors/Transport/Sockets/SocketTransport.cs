@@ -68,7 +68,7 @@ internal sealed class SocketTransport : Akka.Remote.Transport.Transport
         System = system;
         Config = config;
         var isSecure = config.GetBoolean("enable-ssl", false);
-        _log = Akka.Event.Logging.GetLogger(system, isSecure ? "tls" : "tcp");
+        _log = Akka.Event.Logging.GetLogger(system, typeof(SocketTransport));
         Settings = SocketSettings.Create(system, config);
         Readers = new ReaderThreads(Settings.ReaderThreads);
         _sockets = new SocketFactory(Settings);
@@ -356,7 +356,7 @@ internal sealed class SocketTransport : Akka.Remote.Transport.Transport
     {
         if (!_isShutDown && _warnings.ShouldLog((peer, kind ?? text), LogRateLimiter.SystemTime, out _))
         {
-            _log.Warning(text);
+            _log.Warning("{ConnectionProblem}", text);
         }
     }
 

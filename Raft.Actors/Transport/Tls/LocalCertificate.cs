@@ -185,9 +185,10 @@ internal sealed class LocalCertificate : IDisposable
         _nextWarning = now + WarningInterval;
         _log.Warning(
             expiresAt < now
-                ? "this server's certificate ({0}) expired at {1}, so peers reject it. Replace the file, and it is reloaded "
-                    + "automatically"
-                : "this server's certificate ({0}) expires at {1}. Replace the file, and it is reloaded automatically",
+                ? "this server's certificate ({Subject}) expired at {ExpiresAt}, so peers reject it. Replace the file, "
+                    + "and it is reloaded automatically"
+                : "this server's certificate ({Subject}) expires at {ExpiresAt}. Replace the file, and it is reloaded "
+                    + "automatically",
             _current.TargetCertificate.Subject, CertificateProblem.FormatTime(expiresAt));
     }
 }

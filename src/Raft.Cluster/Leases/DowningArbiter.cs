@@ -64,7 +64,7 @@ internal sealed class DowningArbiter(Func<ClusterSide> currentSide, Func<Coordin
         }
         catch (Exception failure)
         {
-            logger.Warning("{0} failed to record a downed member in the lock group: {1}", side.Self, failure.Message);
+            logger.Warning("{Member} failed to record a downed member in the lock group: {Reason}", side.Self, failure.Message);
             return true;
         }
     }

@@ -1,3 +1,4 @@
+using Akka.Dispatch;
 using Akka.Event;
 using Akka.Hosting.Logging;
 using Raft.Actors.Common.Logging;
@@ -7,17 +8,19 @@ namespace Raft.Hosting;
 /// <summary>
 /// Logs to the host's loggers, and rate-limits Akka.Remote, which otherwise warns twice a second about each unreachable peer.
 /// </summary>
-internal sealed class RateLimitingLogger : LoggerFactoryLogger
+internal sealed class RateLimitingLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
 {
-    private readonly RemoteWarnings _warnings = new();
-
-    protected override bool Receive(object message)
+    public RateLimitingLogger()
     {
-        if (message is not LogEvent log)
+        var loggers = Context.System.Settings.Setup.Get<LoggerFactorySetup>().Value.LoggerFactory;
+        var warnings = new RemoteWarnings();
+        Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
+        Receive<LogEvent>(log =>
         {
-            return base.Receive(message);
-        }
-
-        return !_warnings.ShouldLog(log, out var suppressed) || base.Receive(RemoteWarnings.Shorten(log, suppressed));
+            if (warnings.ShouldLog(log, out var suppressed))
+            {
+                StructuredLog.Write(loggers, RemoteWarnings.Shorten(log, suppressed));
+            }
+        });
     }
 }

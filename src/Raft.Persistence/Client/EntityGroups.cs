@@ -37,6 +37,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
 
     public static EntityGroups Start(ActorSystem system, EntitySettings settings, ImmutableArray<string> addresses)
     {
+        var logger = Akka.Event.Logging.GetLogger(system, typeof(EntityGroups));
         var client = new RaftClientSettings
         {
             Group = settings.Group,
@@ -52,7 +53,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
             var group = RaftClient.Start(system, client, "entity-client");
             var servers = Enumerable.Range(0, ReplicasToPoll).Select(group.ServerAt);
             return new(
-                [new(settings, group, [.. servers], system.Scheduler, ownServer: localServer) { Logger = system.Log }],
+                [new(settings, group, [.. servers], system.Scheduler, ownServer: localServer) { Logger = logger }],
                 null);
         }
 
@@ -66,7 +67,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
             var replicas = Enumerable.Range(0, ReplicasToPoll).Select(replica => router.ReplicaOf(slots.First, replica));
             return new EntityClient(settings, router.ForSlot(slots.First), [.. replicas], system.Scheduler, index)
             {
-                Logger = system.Log,
+                Logger = logger,
             };
         }
     }
