@@ -1,6 +1,7 @@
 using System.Reflection;
 using Akka.Actor.Setup;
 using Akka.Configuration;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Settings;
 
@@ -16,6 +17,9 @@ namespace Raft;
 /// </example>
 public static class RaftSystem
 {
+    // Lost connections are normal in a Raft group, and Akka.Remote would log each one twice.
+    private const string QuietDefaults = "akka.remote.log-remote-lifecycle-events = off";
+
     /// <summary>Opens the storage of the configured groups, and creates an actor system that owns it.</summary>
     /// <param name="name">The actor system's name, as in the addresses of <c>raft.servers</c>.</param>
     /// <param name="config">
@@ -105,6 +109,7 @@ public static class RaftSystem
         var complete = ConfigurationFactory.ParseString($"raft.types = [{string.Join(", ", listed.Select(HoconText.Quote))}]")
             .WithFallback(config)
             .WithFallback("akka.actor.provider = remote")
+            .WithFallback(QuietDefaults)
             .WithFallback(RaftRemoting.Defaults);
         RaftRemoting.RequireCertificate(complete);
         return complete;
@@ -114,7 +119,7 @@ public static class RaftSystem
     {
         try
         {
-            return ActorSystem.Create(name, setup);
+            return ActorSystem.Create(name, setup.And(BriefAbsenceFilter.CreateSetup()));
         }
         catch (Exception failure) when (RaftConfigurationException.FindIn(failure) is { } cause && cause != failure)
         {

@@ -1,7 +1,10 @@
 using Akka.Actor.Setup;
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Hosting;
 using Akka.Remote;
+using Microsoft.Extensions.Hosting;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Servers.Health;
 using Raft.Collections.Hosting;
 using Raft.Settings;
@@ -61,7 +64,7 @@ internal sealed class PreparedServers : IDisposable
         var logger = logging is ApplicationLog ? typeof(ApplicationLog.Forwarder) : typeof(RateLimitingLogger);
         var bootstrap = BootstrapSetup.Create();
         return logging is null
-            ? ActorSystemSetup.Create(bootstrap.WithConfig(config))
+            ? ActorSystemSetup.Create(bootstrap.WithConfig(config), BriefAbsenceFilter.CreateSetup())
             : ActorSystemSetup.Create(
                 bootstrap.WithConfig(config.WithFallback($"akka.loggers = [\"{logger.AssemblyQualifiedName}\"]")), logging);
     }
@@ -96,11 +99,10 @@ internal sealed class PreparedServers : IDisposable
 
         if (_settings.Local is { TemporaryDirectory: null })
         {
-            system.Log.Log(
-                Akka.Event.LogLevel.WarningLevel,
-                null,
-                "Started a single local Raft server, because the environment is Development and Raft:Servers is not set. "
-                + "Its data is not replicated");
+            Logging.GetLogger(system, typeof(PreparedServers)).Info(
+                "Started a single local Raft server, because the environment is {Environment} and Raft:Servers is not set. "
+                + "Its data is not replicated",
+                Environments.Development);
         }
 
         return new RaftRuntime(_settings, system);

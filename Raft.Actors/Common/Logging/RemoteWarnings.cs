@@ -69,12 +69,6 @@ internal sealed class RemoteWarnings
             return log.LogLevel() == LogLevel.DebugLevel;
         }
 
-        // A disassociation is routine, and the accompanying warning already names the peer.
-        if (log.Cause?.GetType().Name == "EndpointDisassociatedException")
-        {
-            return false;
-        }
-
         // A message that arrives already formatted has no template, so it shares the limit of the class that logged it.
         var template = (log.Message as LogMessage)?.Format ?? $"{log.LogClass}";
         return ShouldLog(template, GetText(log), log.Timestamp, out suppressed);

@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.State;
@@ -17,7 +18,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     private const long BootstrapTerm = TermLimits.BootstrapTerm;
     private const long FirstEntry = 1;
 
-    private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WarnAfter = BriefAbsenceFilter.GracePeriod;
 
     private readonly Dictionary<ServerId, JournalIdentity> _votes = [];
     private readonly ResponseEndpoint _responseEndpoint = new(state, effects);

@@ -62,10 +62,16 @@ internal sealed class ApplicationLog : Setup
         public Forwarder()
         {
             var log = Context.System.Settings.Setup.Get<ApplicationLog>().Value;
+            var absences = new BriefAbsenceFilter();
             var warnings = new RemoteWarnings();
             Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
             Receive<LogEvent>(logged =>
             {
+                if (absences.Drops(logged))
+                {
+                    return;
+                }
+
                 // The application may never start, for example because it waits for a group without a leader.
                 if (warnings.ShouldLog(logged, out _) && !log.TryPublish(logged) && logged.LogLevel() >= LogLevel.WarningLevel)
                 {

@@ -13,11 +13,12 @@ internal sealed class RateLimitingLogger : ReceiveActor, IRequiresMessageQueue<I
     public RateLimitingLogger()
     {
         var loggers = Context.System.Settings.Setup.Get<LoggerFactorySetup>().Value.LoggerFactory;
+        var absences = new BriefAbsenceFilter();
         var warnings = new RemoteWarnings();
         Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
         Receive<LogEvent>(log =>
         {
-            if (warnings.ShouldLog(log, out var suppressed))
+            if (!absences.Drops(log) && warnings.ShouldLog(log, out var suppressed))
             {
                 StructuredLog.Write(loggers, RemoteWarnings.Shorten(log, suppressed));
             }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Raft.Actors.Common.Logging;
 using Raft.Collections.Client;
 
 namespace Raft.Collections.Hosting;
@@ -27,7 +28,7 @@ internal sealed partial class DictionaryWatchService(
         {
             try
             {
-                await _firstNotification.Task.WaitAsync(RetryInterval, cancellationToken).ConfigureAwait(false);
+                await _firstNotification.Task.WaitAsync(BriefAbsenceFilter.GracePeriod, cancellationToken).ConfigureAwait(false);
             }
             catch (TimeoutException)
             {

@@ -1,0 +1,108 @@
+using System.Collections.Concurrent;
+using Akka.Event;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Raft.Actors.Common.Logging;
+using Raft.Hosting;
+using Raft.Tests.AspNetCore;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
+using LogLevel = Microsoft.Extensions.Logging.LogLevel;
+
+namespace Raft.Tests.Hosting.Logging;
+
+/// <summary>Tests what an ordinary start and stop write to Microsoft.Extensions.Logging.</summary>
+public sealed class QuietStartTests : IDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+    private readonly ConcurrentQueue<Entry> _entries = [];
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Development_server_logs_structured_events_and_no_warning()
+    {
+        var builder = TestApplication.CreateBuilder("Development", $"Storage:Directory={_directory.Path}");
+        builder.Services.AddSingleton<ILoggerFactory>(new Recorder(_entries)).AddRaft(static raft => raft.AddLocks());
+        await using var app = builder.Build();
+
+        await app.StartAsync();
+        await Poll.UntilAsync(() => _entries.Any(static entry => entry.Text.Contains("became the leader")));
+        await app.StopAsync();
+
+        var elected = _entries.First(static entry => entry.Text.Contains("became the leader"));
+        Assert.Equal(("Raft.Node", 422244965), (elected.Category, elected.Id));
+        Assert.StartsWith("raft/locks/local became the leader", elected.Text, StringComparison.Ordinal);
+        Assert.Contains(new("Server", "raft/locks/local"), elected.Fields!);
+        Assert.DoesNotContain(_entries, static entry => entry.Level >= LogLevel.Warning && entry.IsFromServers);
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Server_does_not_warn_at_once_about_a_peer_that_has_not_started()
+    {
+        var servers = $"Servers=n1@127.0.0.1:{HostGroup.FreePorts(1)[0]},n2@127.0.0.1:1";
+        await using var runtime = RaftRuntime.Start(
+            static raft => raft.AddLocks(),
+            RaftConfigurationTests.Of("ServerId=n1", servers, $"Storage:Directory={_directory.Path}"),
+            new Recorder(_entries));
+        using var inbox = Inbox.Create(runtime.ActorSystem);
+        runtime.ActorSystem.EventStream.Subscribe(inbox.Receiver, typeof(Warning));
+
+        // Once the second warning is published, the first is in the logger's mailbox.
+        await inbox.ReceiveAsync(TimeSpan.FromMinutes(1));
+        await inbox.ReceiveAsync(TimeSpan.FromMinutes(1));
+        runtime.ActorSystem.Log.Info("the end");
+        await Poll.UntilAsync(() => _entries.Any(static entry => entry.Text.EndsWith("the end", StringComparison.Ordinal)));
+
+        Assert.DoesNotContain(_entries, static entry => entry.Level >= LogLevel.Warning);
+    }
+
+    [Fact]
+    public void Absence_is_reported_once_it_lasts_and_the_next_one_starts_anew()
+    {
+        var filter = new BriefAbsenceFilter();
+        (string Address, int Second)[] failures = [("a", 0), ("a", 15), ("a", 29), ("a", 30), ("b", 31), ("a", 45), ("a", 100)];
+
+        var reported = failures.Where(one => !filter.IsBrief(one.Address, DateTime.UnixEpoch.AddSeconds(one.Second))).ToList();
+
+        Assert.Equal([("a", 30), ("a", 45)], reported);
+    }
+
+    [Fact]
+    public void Filter_leaves_the_format_of_other_messages_unchanged()
+    {
+        var error = new Error(new IOException("the cause"), "source", typeof(QuietStartTests), "failed");
+
+        Assert.True(BriefAbsenceFilter.CreateSetup().CreateEvaluator().ShouldTryKeepMessage(error, out var line));
+        Assert.Equal(error.ToString(), line);
+    }
+
+    private sealed record Entry(
+        string Category, LogLevel Level, int Id, string Text, IEnumerable<KeyValuePair<string, object>>? Fields)
+    {
+        public bool IsFromServers => !Category.StartsWith("Microsoft", StringComparison.Ordinal);
+    }
+
+    private sealed class Recorder(ConcurrentQueue<Entry> entries, string category = "") : ILoggerFactory, ILogger
+    {
+        public ILogger CreateLogger(string categoryName) => new Recorder(entries, categoryName);
+
+        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            entries.Enqueue(new(
+                category, logLevel, eventId.Id, formatter(state, exception), state as IEnumerable<KeyValuePair<string, object>>));
+
+        public void Dispose()
+        {
+        }
+    }
+}
