@@ -167,7 +167,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
             return null;
         }
 
-        _hasUnknownOutcome |= failure.Outcome == Outcome.Unknown;
+        _hasUnknownOutcome |= failure.Outcome == RaftOutcome.Unknown;
         _failures++;
         IsBackingOff = true;
         return failure switch
@@ -199,9 +199,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// session, which retains that outcome for all attempts.
     /// </summary>
     public RaftFailure ToFinalFailure(RaftFailure failure) =>
-        failure.Outcome == Outcome.NotDone && MayHaveBeenApplied
+        failure.Outcome == RaftOutcome.NotDone && MayHaveBeenApplied
             && !(failure is CommandSkipped or CommandFailed && Request is Apply { Session: not null })
-            ? failure with { Outcome = Outcome.Unknown }
+            ? failure with { Outcome = RaftOutcome.Unknown }
             : failure;
 
     /// <summary>Creates the failure to report when the deadline has passed.</summary>
@@ -209,7 +209,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     public DeadlineExceeded CreateDeadlineFailure(RaftFailure? registrationFailure)
     {
         var reason = _lastFailure?.Message ?? DescribeSilence(registrationFailure);
-        return new DeadlineExceeded(MayHaveBeenApplied ? Outcome.Unknown : Outcome.NotDone, Attempts, reason);
+        return new DeadlineExceeded(MayHaveBeenApplied ? RaftOutcome.Unknown : RaftOutcome.NotDone, Attempts, reason);
     }
 
     private string DescribeSilence(RaftFailure? registrationFailure)

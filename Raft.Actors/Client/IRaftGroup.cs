@@ -12,15 +12,15 @@ public interface IRaftGroup
     /// <param name="timeout">The time limit, including retries. The default is the client's timeout.</param>
     /// <param name="cancellationToken">Stops waiting. The command may still be applied.</param>
     /// <exception cref="RaftRequestException">
-    /// The command failed. <see cref="RaftRequestException.Outcome"/> is <see cref="Outcome.NotDone"/> if it was not applied,
-    /// <see cref="Outcome.Unknown"/> if it may have been, and <see cref="Outcome.Done"/> if its result is unavailable.
+    /// The command failed. <see cref="RaftRequestException.Outcome"/> is <see cref="RaftOutcome.NotDone"/> if it was not applied,
+    /// <see cref="RaftOutcome.Unknown"/> if it may have been, and <see cref="RaftOutcome.Done"/> if its result is unavailable.
     /// </exception>
     Task<TResult> ApplyAsync<TResult>(
-        ICommand<TResult> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
+        IRaftCommand<TResult> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
 
     /// <summary>Replicates a command that has no result, and completes once it is applied.</summary>
     /// <inheritdoc cref="ApplyAsync{TResult}" path="/param|/exception"/>
-    Task ApplyAsync(ICommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
+    Task ApplyAsync(IRaftCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
 
     /// <summary>Runs a query, without appending to the log (dissertation 6.4), and returns its handler's result.</summary>
     /// <typeparam name="TResult">The result's type, as the query declares it.</typeparam>
@@ -32,7 +32,7 @@ public interface IRaftGroup
     /// No server could serve the query at the required consistency in time, or its handler threw. It is safe to retry.
     /// </exception>
     Task<TResult> ReadAsync<TResult>(
-        IQuery<TResult> query,
+        IRaftQuery<TResult> query,
         ReadConsistency consistency = ReadConsistency.Linearizable,
         TimeSpan? timeout = null,
         CancellationToken cancellationToken = default);
@@ -40,7 +40,7 @@ public interface IRaftGroup
     /// <summary>Runs a linearizable query, and also returns the revision after which a watch continues its result.</summary>
     /// <inheritdoc cref="ReadAsync" path="/typeparam|/param[@name!='consistency']|/exception"/>
     Task<(TResult Result, long Revision)> ReadWithRevisionAsync<TResult>(
-        IQuery<TResult> query, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
+        IRaftQuery<TResult> query, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
 
     /// <summary>Streams the committed changes of a table's rows, in order and without gaps, even if servers fail.</summary>
     /// <typeparam name="TKey">The type of the table's keys.</typeparam>

@@ -5,37 +5,37 @@ using Raft.Actors.StateMachine.Typed;
 
 namespace Raft;
 
-/// <summary>The requests to a <see cref="StateMachine{TState}"/>.</summary>
+/// <summary>The requests to a <see cref="TypedStateMachine{TState}"/>.</summary>
 public sealed partial class RaftClient : IRaftGroup
 {
     /// <inheritdoc />
     public async Task<TResult> ApplyAsync<TResult>(
-        ICommand<TResult> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+        IRaftCommand<TResult> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
         var applied = await ApplyAsync((object)command, timeout, cancellationToken).ConfigureAwait(false);
-        return TypedResults.Cast<TResult>(applied.Result, Outcome.Done);
+        return TypedResults.Cast<TResult>(applied.Result, RaftOutcome.Done);
     }
 
-    Task IRaftGroup.ApplyAsync(ICommand command, TimeSpan? timeout, CancellationToken cancellationToken) =>
+    Task IRaftGroup.ApplyAsync(IRaftCommand command, TimeSpan? timeout, CancellationToken cancellationToken) =>
         ApplyAsync(command, timeout, cancellationToken);
 
     /// <inheritdoc />
     public async Task<TResult> ReadAsync<TResult>(
-        IQuery<TResult> query,
+        IRaftQuery<TResult> query,
         ReadConsistency consistency = ReadConsistency.Linearizable,
         TimeSpan? timeout = null,
         CancellationToken cancellationToken = default)
     {
         var read = await ReadAsync((object)query, consistency, timeout, cancellationToken).ConfigureAwait(false);
-        return TypedResults.Cast<TResult>(read.Result, Outcome.NotDone);
+        return TypedResults.Cast<TResult>(read.Result, RaftOutcome.NotDone);
     }
 
     /// <inheritdoc />
     public async Task<(TResult Result, long Revision)> ReadWithRevisionAsync<TResult>(
-        IQuery<TResult> query, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+        IRaftQuery<TResult> query, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
         var read = await RequestAsync<ReadResult>(new Read(query), timeout, cancellationToken).ConfigureAwait(false);
-        return (TypedResults.Cast<TResult>(read.Result, Outcome.NotDone), read.Revision);
+        return (TypedResults.Cast<TResult>(read.Result, RaftOutcome.NotDone), read.Revision);
     }
 
     /// <inheritdoc />
@@ -71,7 +71,7 @@ public sealed partial class RaftClient : IRaftGroup
         // A low-level state machine would take the removal for one of its application's commands.
         var tables = await ReadAsync(EffectFormat.TablesQuery, cancellationToken: cancellationToken).ConfigureAwait(false);
         _ = EffectFormat.ReadTables(tables.Result) ?? throw new RaftRequestException(
-            new InvalidRequest($"group '{Settings.Group}' has no outbox, because it has no StateMachine<TState>"));
+            new InvalidRequest($"group '{Settings.Group}' has no outbox, because it has no TypedStateMachine<TState>"));
         var removal = EffectChangeFormat.WriteChanges([new(EffectRows.MessageKey(message), EffectAction.Remove)]);
         var applied = await ApplyAsync(removal, timeout: null, cancellationToken).ConfigureAwait(false);
         return applied.Result is > 0;

@@ -42,7 +42,7 @@ public sealed partial class RaftClient
         catch (OperationCanceledException exception) when (!cancellationToken.IsCancellationRequested)
         {
             var reason = $"the check at index {started.Index} has no result yet; it will appear in the servers' status";
-            throw new RaftRequestException(new DeadlineExceeded(Outcome.Unknown, 1, reason), exception);
+            throw new RaftRequestException(new DeadlineExceeded(RaftOutcome.Unknown, 1, reason), exception);
         }
     }
 }

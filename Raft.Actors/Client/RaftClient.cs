@@ -143,9 +143,9 @@ public sealed partial class RaftClient
     /// <param name="cancellationToken">Stops waiting. The command may still be applied.</param>
     /// <returns>The state machine's result, with the index and term of the command's log entry.</returns>
     /// <exception cref="RaftRequestException">
-    /// The command failed. <see cref="RaftRequestException.Outcome"/> is <see cref="Outcome.NotDone"/> if it was not applied,
-    /// <see cref="Outcome.Unknown"/> if it may have been, and <see cref="Outcome.Done"/> if it was applied but its result is
-    /// unavailable.
+    /// The command failed. <see cref="RaftRequestException.Outcome"/> is <see cref="RaftOutcome.NotDone"/> if it was not applied,
+    /// <see cref="RaftOutcome.Unknown"/> if it may have been, and <see cref="RaftOutcome.Done"/> if it was applied but its result
+    /// is unavailable.
     /// </exception>
     public Task<Applied> ApplyAsync(object command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         RequestAsync<Applied>(_arena.CreateRequest(command), timeout, cancellationToken);
@@ -269,13 +269,13 @@ public sealed partial class RaftClient
         var stopped = _stopped.Value;
         if (stopped.IsCancellationRequested)
         {
-            throw new RaftRequestException(new ClientStopped(Outcome.NotDone));
+            throw new RaftRequestException(new ClientStopped(RaftOutcome.NotDone));
         }
 
         var original = request.Request;
         request = CaptureObjects(request);
         using var span = request.Request is Apply ? Traces.Source.StartActivity("raft.request", ActivityKind.Client) : null;
-        span?.SetTag(Traces.CommandTypeTag, (((Apply)original).Command as ICommand)?.GetType().Name);
+        span?.SetTag(Traces.CommandTypeTag, (((Apply)original).Command as IRaftCommand)?.GetType().Name);
         if (request.Request is Apply { TraceParent: null } apply && Traces.Current is { } cause)
         {
             request = request with { Request = apply with { TraceParent = cause } };
@@ -305,14 +305,14 @@ public sealed partial class RaftClient
         {
             throw new RaftRequestException(
                 new ClientStopped(
-                    RequestRules.Of(request.Request).Effect == RequestEffect.None ? Outcome.NotDone : Outcome.Unknown));
+                    RequestRules.Of(request.Request).Effect == RequestEffect.None ? RaftOutcome.NotDone : RaftOutcome.Unknown));
         }
         catch (TimeoutException timeout)
         {
             var reason =
                 $"the client's actor has still not responded {GracePeriod.TotalSeconds} s after the timeout; check the log "
                 + "for a restart of the actor, and look for code that blocks the thread pool";
-            throw new RaftRequestException(new DeadlineExceeded(Outcome.Unknown, 0, reason), timeout);
+            throw new RaftRequestException(new DeadlineExceeded(RaftOutcome.Unknown, 0, reason), timeout);
         }
         finally
         {
@@ -395,7 +395,7 @@ public sealed class RaftRequestException(RaftFailure failure, Exception? cause =
     public RaftFailure Failure { get; } = failure;
 
     /// <summary>Whether the request took effect, did not take effect, or may have.</summary>
-    public Outcome Outcome => Failure.Outcome;
+    public RaftOutcome Outcome => Failure.Outcome;
 
     /// <summary>Whether the same request can never succeed, so that retrying is pointless.</summary>
     public bool IsPermanent => Failure.IsPermanent;

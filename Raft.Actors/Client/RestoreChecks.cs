@@ -44,7 +44,7 @@ internal sealed class RestoreChecks(TimeSpan timeout, CancellationToken cancella
     public Task PrepareAsync(RaftClient client, long restoreId) =>
         AskAllAsync<RestorePrepared>(client, new PrepareRestore(restoreId));
 
-    private static RaftRequestException Refused(string reason) => new(new RestoreRefused(reason, Outcome.NotDone));
+    private static RaftRequestException Refused(string reason) => new(new RestoreRefused(reason, RaftOutcome.NotDone));
 
     private async Task<List<(Server Server, T Response)>> AskAllAsync<T>(RaftClient client, IRaftRequest request)
     {

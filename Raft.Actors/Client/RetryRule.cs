@@ -10,8 +10,8 @@ internal static class RetryRule
 
         // These refusals last until another restore ends or an operator acts, and a client should not wait for that.
         RestoreRefused or SkipRefused => false,
-        { Outcome: Outcome.NotDone } => true,
-        { Outcome: Outcome.Unknown } => isSafeToResend,
+        { Outcome: RaftOutcome.NotDone } => true,
+        { Outcome: RaftOutcome.Unknown } => isSafeToResend,
         _ => false,
     };
 }

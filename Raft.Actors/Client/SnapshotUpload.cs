@@ -61,7 +61,7 @@ internal sealed class SnapshotUpload(
         if (!isAccepted || (IsComplete && !await _window.DrainAsync().ConfigureAwait(false)))
         {
             throw new RaftRequestException(
-                new RestoreRefused($"the group did not store a chunk before byte {end}; try again", Outcome.NotDone));
+                new RestoreRefused($"the group did not store a chunk before byte {end}; try again", RaftOutcome.NotDone));
         }
     }
 }

@@ -6,7 +6,7 @@ namespace Raft.Actors.Client;
 internal static class TypedResults
 {
     /// <exception cref="RaftRequestException">The result has another type.</exception>
-    public static T Cast<T>(object? result, Outcome outcome) => TypedPayloads.AsDeclared(result, typeof(T)) switch
+    public static T Cast<T>(object? result, RaftOutcome outcome) => TypedPayloads.AsDeclared(result, typeof(T)) switch
     {
         T expected => expected,
         null when default(T) is null => default!,

@@ -48,7 +48,7 @@ internal sealed class WatchCursor(
     };
 
     private DeadlineExceeded TimedOut(int attempts, string cause) => new(
-        Outcome.NotDone,
+        RaftOutcome.NotDone,
         attempts,
         $"the watch failed to read changes from index {Next} for {settings.WatchTimeout.TotalSeconds:0.#} s "
             + $"({nameof(settings.WatchTimeout)}): {cause}; watch again from that index, or read the state anew if the "

@@ -29,7 +29,7 @@ internal sealed class WatchedTable<TKey, TRow>
 
         if (layout != _keys.Layout)
         {
-            throw new RaftRequestException(new WrongResultType(typeof(TKey).ToString(), $"{layout}key", Outcome.NotDone));
+            throw new RaftRequestException(new WrongResultType(typeof(TKey).ToString(), $"{layout}key", RaftOutcome.NotDone));
         }
 
         _name = name;
@@ -69,7 +69,7 @@ internal sealed class WatchedTable<TKey, TRow>
         catch (Exception cause)
         {
             var actual = $"row of {_name} that cannot be read ({cause.Message})";
-            throw new RaftRequestException(new WrongResultType(typeof(TRow).ToString(), actual, Outcome.NotDone), cause);
+            throw new RaftRequestException(new WrongResultType(typeof(TRow).ToString(), actual, RaftOutcome.NotDone), cause);
         }
     }
 }

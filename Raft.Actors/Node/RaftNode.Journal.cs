@@ -100,8 +100,9 @@ internal sealed partial class RaftNode
 
     private void ReportJournalFailure(string reason, bool isDamaged = false)
     {
-        var failure = new NodeFailed(reason, _ => new StorageFailed(reason, Outcome.Unknown)) { IsJournalDamaged = isDamaged };
-        _termination.ReportFailure(failure, new StorageFailed(reason, Outcome.NotDone));
+        var failure =
+            new NodeFailed(reason, _ => new StorageFailed(reason, RaftOutcome.Unknown)) { IsJournalDamaged = isDamaged };
+        _termination.ReportFailure(failure, new StorageFailed(reason, RaftOutcome.NotDone));
     }
 
     /// <inheritdoc />
@@ -128,7 +129,7 @@ internal sealed partial class RaftNode
         }
 
         _bootstrapper.RespondToClient(_termination.UnknownOutcome(1));
-        _leadershipTransfer.Complete(new LeadershipTransferFailed("the node is stopping", Outcome.Unknown));
+        _leadershipTransfer.Complete(new LeadershipTransferFailed("the node is stopping", RaftOutcome.Unknown));
         _leader?.Changes.Fail(_termination.UnknownOutcome);
         RefuseWaiting(_termination.NotDone);
     }

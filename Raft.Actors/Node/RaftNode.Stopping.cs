@@ -146,7 +146,7 @@ internal sealed partial class RaftNode
                 Context.Stop(Self);
                 break;
             case ForwardedRequest or (IRaftRequest and not Shutdown):
-                _effects.Reply(new ShuttingDown(Outcome.NotDone));
+                _effects.Reply(new ShuttingDown(RaftOutcome.NotDone));
                 break;
         }
     }

@@ -338,7 +338,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         _isStopping && (_node is null || _environment.Metrics is not { IsLeader: true, Effects: not null });
 
     private RaftFailure NotDoneFailure() => _isStopping
-        ? new ShuttingDown(Outcome.NotDone)
+        ? new ShuttingDown(RaftOutcome.NotDone)
         : _health.NotDone;
 
     private void RefuseShutdown()
@@ -384,7 +384,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         Timers.Cancel(Tick.Restart);
         if (_node is not null)
         {
-            _health.OnFailed(new NodeFailed(reason, _ => new StorageFailed(reason, Outcome.Unknown)));
+            _health.OnFailed(new NodeFailed(reason, _ => new StorageFailed(reason, RaftOutcome.Unknown)));
             Context.Stop(_node);
         }
     }

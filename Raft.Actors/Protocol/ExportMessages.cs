@@ -2,7 +2,7 @@ namespace Raft.Actors.Protocol;
 
 /// <summary>This server cannot serve its state to a backup.</summary>
 /// <param name="Reason">A description of the cause.</param>
-internal sealed record SnapshotNotFound(string Reason) : RaftFailure(Outcome.NotDone)
+internal sealed record SnapshotNotFound(string Reason) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message => Reason;

@@ -89,7 +89,7 @@ public sealed class RaftExtension : IExtension
     public IActorRef Start(RaftSettings settings, Func<IStateMachine> stateMachine, ChangeFeed? changes = null) =>
         Start(settings, stateMachine, changes, OutboxHandlers.NoneFor(settings.Group));
 
-    /// <summary>Starts this actor system's server of a group with a <see cref="StateMachine{TState}"/>.</summary>
+    /// <summary>Starts this actor system's server of a group with a <see cref="TypedStateMachine{TState}"/>.</summary>
     /// <param name="settings">The server's settings, usually from <c>RaftSettings.Create</c>.</param>
     /// <param name="stateMachine">Creates an empty state machine. It is called now, and for each start of the node.</param>
     /// <param name="outbox">The handlers of the messages that its commands send; none by default.</param>

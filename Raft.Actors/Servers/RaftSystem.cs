@@ -60,7 +60,8 @@ public static class RaftSystem
     /// any free one.
     /// </param>
     /// <param name="contracts">
-    /// The commands and queries. Each <see cref="ICommand{TResult}"/> and <see cref="IQuery{TResult}"/> includes its result.
+    /// The commands and queries. Each <see cref="IRaftCommand{TResult}"/> and <see cref="IRaftQuery{TResult}"/> includes its
+    /// result.
     /// </param>
     /// <exception cref="RaftConfigurationException">A setting is unknown or invalid.</exception>
     public static ActorSystem CreateClient(string name, Config config, params Type[] contracts)
@@ -74,7 +75,7 @@ public static class RaftSystem
     public static ActorSystem CreateClient(string name, Config config, Assembly contracts) =>
         CreateClient(name, config, Contracts.In(contracts));
 
-    /// <summary>Starts this actor system's server of a group with a <see cref="StateMachine{TState}"/>.</summary>
+    /// <summary>Starts this actor system's server of a group with a <see cref="TypedStateMachine{TState}"/>.</summary>
     /// <param name="system">An actor system from <c>Create</c>.</param>
     /// <param name="stateMachine">Creates an empty state machine. It is called now, and for each start of the node.</param>
     /// <param name="group">One of <c>raft.groups</c>. The default is <c>raft.group</c>.</param>

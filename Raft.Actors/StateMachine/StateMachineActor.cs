@@ -550,7 +550,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             // These entries were not applied: the state machine failed earlier, or a skip of an earlier entry is still
             // undecided.
             var reason = _condition.Fault?.Cause.Message ?? _condition.Isolation?.Reason ?? "an earlier entry may be skipped";
-            pending.Client.Tell(new StateMachineFailed(pending.Index, reason, Outcome.Unknown));
+            pending.Client.Tell(new StateMachineFailed(pending.Index, reason, RaftOutcome.Unknown));
         }
     }
 

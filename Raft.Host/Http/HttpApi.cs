@@ -198,5 +198,5 @@ internal static class HttpApi
             ? $"{context.Request.Method} is not allowed here; allowed: {context.Response.Headers.Allow}"
             : "there is nothing here; open / in a browser, or try /metrics, /kv/{key}, /kv, /watch, /sessions, /locks/{name}, "
                 + "/members, /status, /health/live or /health/ready, or these below /groups/{group}",
-        Outcome.NotDone);
+        RaftOutcome.NotDone);
 }

@@ -129,14 +129,14 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
 
         if (KeyValueQueryResult.Decode(completed.Result) is not KeyValueQueryResult.Value value)
         {
-            await WriteDecodeErrorAsync(context, Outcome.NotDone);
+            await WriteDecodeErrorAsync(context, RaftOutcome.NotDone);
             return;
         }
 
         WriteStateHeaders(context, completed);
         if (!value.Exists)
         {
-            await JsonResponse.ErrorAsync(context, StatusCodes.Status404NotFound, "there is no such key", Outcome.Done);
+            await JsonResponse.ErrorAsync(context, StatusCodes.Status404NotFound, "there is no such key", RaftOutcome.Done);
             return;
         }
 
@@ -192,7 +192,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
         }
         else
         {
-            await WriteDecodeErrorAsync(context, Outcome.NotDone);
+            await WriteDecodeErrorAsync(context, RaftOutcome.NotDone);
         }
     }
 
@@ -245,14 +245,20 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
                 await JsonResponse.WriteAsync(
                     context,
                     StatusCodes.Status200OK,
-                    new { Outcome = JsonResponse.Text(Outcome.Done), result.Version, completed.Term, Replaced = result.Existed });
+                    new
+                    {
+                        Outcome = JsonResponse.Text(RaftOutcome.Done),
+                        result.Version,
+                        completed.Term,
+                        Replaced = result.Existed,
+                    });
                 break;
             case KeyValueResultKind.Deleted:
                 context.Response.Headers[IndexHeader] = Text(result.Version);
                 await JsonResponse.WriteAsync(
                     context,
                     StatusCodes.Status200OK,
-                    new { Outcome = JsonResponse.Text(Outcome.Done), Deleted = result.Existed, completed.Term });
+                    new { Outcome = JsonResponse.Text(RaftOutcome.Done), Deleted = result.Existed, completed.Term });
                 break;
             case KeyValueResultKind.ConditionFailed:
                 if (result.Existed)
@@ -267,7 +273,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
                         result.Existed
                             ? $"the condition failed: the key exists with version {result.Version}"
                             : "the condition failed: the key does not exist",
-                        JsonResponse.Text(Outcome.NotDone))
+                        JsonResponse.Text(RaftOutcome.NotDone))
                     { Version = result.Version });
                 break;
             case KeyValueResultKind.QuotaExceeded:
@@ -278,15 +284,15 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
                     context,
                     StatusCodes.Status500InternalServerError,
                     $"the state machine failed to decode the command: {result.Reason}; do the servers run different versions?",
-                    Outcome.NotDone);
+                    RaftOutcome.NotDone);
                 break;
             default:
-                await WriteDecodeErrorAsync(context, Outcome.Unknown);
+                await WriteDecodeErrorAsync(context, RaftOutcome.Unknown);
                 break;
         }
     }
 
-    private static Task WriteDecodeErrorAsync(HttpContext context, Outcome outcome) => JsonResponse.ErrorAsync(
+    private static Task WriteDecodeErrorAsync(HttpContext context, RaftOutcome outcome) => JsonResponse.ErrorAsync(
         context,
         StatusCodes.Status500InternalServerError,
         "failed to decode the state machine's result; do the servers run different versions?",

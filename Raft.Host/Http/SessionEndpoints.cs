@@ -81,7 +81,7 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpApiSettings sett
             case GatewayResponse.Replied { Reply: SessionRegistered registered }:
                 quota.OnRegistered(reservation, registered.SessionId);
                 break;
-            case GatewayResponse.Failed { Failure.Outcome: Outcome.NotDone }:
+            case GatewayResponse.Failed { Failure.Outcome: RaftOutcome.NotDone }:
                 quota.Cancel(reservation);
                 break;
         }
@@ -108,7 +108,7 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpApiSettings sett
 
     private async Task RespondAsync(HttpContext context, GatewayResponse response)
     {
-        var done = JsonResponse.Text(Outcome.Done);
+        var done = JsonResponse.Text(RaftOutcome.Done);
         await (response switch
         {
             GatewayResponse.Replied { Reply: SessionRegistered registered } => JsonResponse.WriteAsync(

@@ -37,6 +37,6 @@ internal sealed class SupportEndpoints(ActorSystem system)
                 $"level '{RequestTarget.Truncate(other ?? string.Empty)}' is unknown; use debug, info, warning or error"),
         };
         system.EventStream.SetLogLevel(level);
-        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Outcome = JsonResponse.Text(Outcome.Done) });
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Outcome = JsonResponse.Text(RaftOutcome.Done) });
     }
 }

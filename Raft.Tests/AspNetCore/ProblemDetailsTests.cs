@@ -14,17 +14,17 @@ public sealed class ProblemDetailsTests
     [InlineData("Development")]
     public async Task Failure_has_its_status_and_shows_its_message_only_in_Development(string environment)
     {
-        (RaftFailure Failure, int Status, string Outcome)[] cases =
+        (RaftFailure Failure, int Status, string RaftOutcome)[] cases =
         [
-            (new DeadlineExceeded(Outcome.NotDone, 1, Secret), 503, "notDone"),
-            (new DeadlineExceeded(Outcome.Unknown, 1, Secret), 504, "unknown"),
+            (new DeadlineExceeded(RaftOutcome.NotDone, 1, Secret), 503, "notDone"),
+            (new DeadlineExceeded(RaftOutcome.Unknown, 1, Secret), 504, "unknown"),
             (new Overloaded(1, TimeSpan.FromSeconds(1)), 503, "notDone"),
             (new InvalidRequest(Secret), 400, "notDone"),
             (new TooLarge(2, 1), 413, "notDone"),
             (new QuotaExceeded(1, 1, 1), 507, "notDone"),
             (new CommandFailed(typeof(ConstraintException).FullName!, Secret), 409, "notDone"),
             (new CommandFailed("System.NullReferenceException", Secret), 500, "notDone"),
-            (new WrongResultType("A", "B", Outcome.Done), 500, "done"),
+            (new WrongResultType("A", "B", RaftOutcome.Done), 500, "done"),
         ];
         await using var app = TestApplication.CreateBuilder(environment).Build();
         app.UseRaftProblemDetails();
@@ -64,11 +64,11 @@ public sealed class ProblemDetailsTests
         }
     }
 
-    public sealed record Write(bool IsBug) : ICommand<long>;
+    public sealed record Write(bool IsBug) : IRaftCommand<long>;
 
-    public sealed record Look(bool IsBug) : IQuery<long>;
+    public sealed record Look(bool IsBug) : IRaftQuery<long>;
 
-    public sealed class Thrower : StateMachine<long>
+    public sealed class Thrower : TypedStateMachine<long>
     {
         public Thrower()
         {

@@ -241,7 +241,7 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         return Task.CompletedTask;
     }
 
-    private async Task ApplyAsync(int slot, params ICommand[] commands)
+    private async Task ApplyAsync(int slot, params IRaftCommand[] commands)
     {
         foreach (var command in commands)
         {
@@ -286,13 +286,13 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         return values;
     }
 
-    internal sealed record Put(int Number, string? Text, int Width = 0) : ICommand;
+    internal sealed record Put(int Number, string? Text, int Width = 0) : IRaftCommand;
 
-    internal sealed record Mail(string Key, int Count) : ICommand;
+    internal sealed record Mail(string Key, int Count) : IRaftCommand;
 
-    internal sealed record Plan(string Name, int Days) : ICommand;
+    internal sealed record Plan(string Name, int Days) : IRaftCommand;
 
-    internal sealed record Check : ICommand;
+    internal sealed record Check : IRaftCommand;
 
     internal sealed record Receipt(string Text);
 
@@ -303,7 +303,7 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         public Table<(string, int), string> Notes { get; } = new();
     }
 
-    internal sealed class Shop : StateMachine<Stock>
+    internal sealed class Shop : TypedStateMachine<Stock>
     {
         public Shop()
         {

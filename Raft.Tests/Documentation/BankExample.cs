@@ -6,11 +6,11 @@ using Raft.TestKit;
 namespace Raft.Tests.Documentation;
 
 // docs/guide/state-machines.md: state machine
-public sealed record Deposit(string Account, long Amount) : ICommand<Receipt>;
+public sealed record Deposit(string Account, long Amount) : IRaftCommand<Receipt>;
 
-public sealed record Withdraw(string Account, long Amount) : ICommand<Receipt>;
+public sealed record Withdraw(string Account, long Amount) : IRaftCommand<Receipt>;
 
-public sealed record GetBalance(string Account) : IQuery<long>;
+public sealed record GetBalance(string Account) : IRaftQuery<long>;
 
 public sealed record Receipt(long Balance, string? Refusal = null);
 
@@ -19,7 +19,7 @@ public sealed class Accounts
     public Table<string, long> Balances { get; } = new();
 }
 
-public sealed class Bank : StateMachine<Accounts>
+public sealed class Bank : TypedStateMachine<Accounts>
 {
     public Bank()
     {
@@ -100,7 +100,7 @@ public sealed class BankExample
     public void The_bank_survives_a_seed(int seed) =>
         new RaftSimulation(() => new Bank()) { Queries = [new GetBalance("ann")] }.Run(seed, AnyCommand);
 
-    private static ICommand AnyCommand(Random random)
+    private static IRaftCommand AnyCommand(Random random)
     {
         var account = random.Next(2) == 0 ? "ann" : "bob";
         return random.Next(3) == 0 ? new Withdraw(account, random.Next(100)) : new Deposit(account, random.Next(100));

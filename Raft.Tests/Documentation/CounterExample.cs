@@ -4,10 +4,10 @@ namespace Raft.Tests.Documentation;
 public static class CounterExample
 {
     // README.md: state machine
-    public sealed record Add(int Amount) : ICommand<long>;
-    public sealed record GetTotal : IQuery<long>;
+    public sealed record Add(int Amount) : IRaftCommand<long>;
+    public sealed record GetTotal : IRaftQuery<long>;
 
-    public sealed class Counter : StateMachine<long>
+    public sealed class Counter : TypedStateMachine<long>
     {
         public Counter()
         {

@@ -10,19 +10,19 @@ namespace Raft.Tests.Documentation;
 public sealed class LibraryExample
 {
     // docs/guide/state-machines.md: library
-    public sealed record Borrow(string Book, string Reader) : ICommand<bool>;
+    public sealed record Borrow(string Book, string Reader) : IRaftCommand<bool>;
 
-    public sealed record Return(string Book) : ICommand;
+    public sealed record Return(string Book) : IRaftCommand;
 
-    public sealed record LoanEnded(string Book) : ICommand;
+    public sealed record LoanEnded(string Book) : IRaftCommand;
 
-    public sealed record GetLoans : IQuery<Dictionary<string, Loan>>;
+    public sealed record GetLoans : IRaftQuery<Dictionary<string, Loan>>;
 
     public sealed record Loan(string Reader, DateTimeOffset Since);
 
     public sealed record Reminder(string Reader, string Book);
 
-    public sealed class Library : StateMachine<Table<string, Loan>>
+    public sealed class Library : TypedStateMachine<Table<string, Loan>>
     {
         public Library()
         {

@@ -5,9 +5,9 @@ namespace Raft.Tests.Documentation;
 /// <summary>The migration that docs/guide/releases.md shows.</summary>
 public sealed class MigrationExample
 {
-    public sealed record SetPrice(string Item, decimal Amount, string Currency) : ICommand;
+    public sealed record SetPrice(string Item, decimal Amount, string Currency) : IRaftCommand;
 
-    public sealed record GetPrice(string Item) : IQuery<Money>;
+    public sealed record GetPrice(string Item) : IRaftQuery<Money>;
 
     [Fact]
     public void Prices_from_before_during_and_after_the_deploy_are_kept()
@@ -44,7 +44,7 @@ public sealed class MigrationExample
 
     public sealed record Money(decimal Amount, string Currency);
 
-    public sealed class PriceList : StateMachine<Table<string, Product>>
+    public sealed class PriceList : TypedStateMachine<Table<string, Product>>
     {
         public PriceList()
         {
@@ -61,7 +61,7 @@ public sealed class MigrationExample
     // docs/guide/releases.md: end
     private static class Earlier
     {
-        public sealed class PriceList : StateMachine<Table<string, ProductV0>>
+        public sealed class PriceList : TypedStateMachine<Table<string, ProductV0>>
         {
             public PriceList()
             {

@@ -17,7 +17,7 @@ public sealed class Payments(IRaftGroup bank)
         }
         catch (RaftRequestException failure)
         {
-            return failure.Outcome == Outcome.NotDone ? "not paid" : "perhaps paid";
+            return failure.Outcome == RaftOutcome.NotDone ? "not paid" : "perhaps paid";
         }
     }
 }

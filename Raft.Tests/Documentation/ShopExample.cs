@@ -23,15 +23,15 @@ public sealed class ShopExample
     }
 
     // docs/guide/tables.md: end
-    public sealed record Register(string Email) : ICommand<Guid>;
+    public sealed record Register(string Email) : IRaftCommand<Guid>;
 
-    public sealed record Place(Guid Customer, decimal Total) : ICommand<long>;
+    public sealed record Place(Guid Customer, decimal Total) : IRaftCommand<long>;
 
-    public sealed record Pay(long Order) : ICommand;
+    public sealed record Pay(long Order) : IRaftCommand;
 
-    public sealed record GetOrders(Guid Customer, string? Cursor = null) : IQuery<RowPage<long, Order>>;
+    public sealed record GetOrders(Guid Customer, string? Cursor = null) : IRaftQuery<RowPage<long, Order>>;
 
-    public sealed class Shop : StateMachine<Books>
+    public sealed class Shop : TypedStateMachine<Books>
     {
         public Shop()
         {

@@ -60,17 +60,17 @@ public sealed class ContractClientTests
         Assert.StartsWith("AddClient has no state machine for group 'till'", error.Message, StringComparison.Ordinal);
     }
 
-    public sealed record Pay(long Amount) : ICommand<Payment>;
+    public sealed record Pay(long Amount) : IRaftCommand<Payment>;
 
     public abstract record Payment;
 
     public sealed record Paid(long Amount) : Payment;
 
-    public sealed record GetTotal : IQuery<Total>;
+    public sealed record GetTotal : IRaftQuery<Total>;
 
     public sealed record Total(long Amount);
 
-    public sealed class Till : StateMachine<long>
+    public sealed class Till : TypedStateMachine<long>
     {
         public Till()
         {

@@ -28,14 +28,14 @@ public sealed class RequestSizeTests
             Assert.Equal(fitting, ((Page)(await client.ApplyAsync(fitting)).Result!).Text.Length);
             foreach (var size in new[] { tooLarge, -tooLarge, 17 * MiB })
             {
-                await AssertTooLargeAsync(client.ReadAsync(size), Math.Abs(size), Outcome.NotDone);
-                await AssertTooLargeAsync(client.ApplyAsync(size), Math.Abs(size), Outcome.Done);
+                await AssertTooLargeAsync(client.ReadAsync(size), Math.Abs(size), RaftOutcome.NotDone);
+                await AssertTooLargeAsync(client.ApplyAsync(size), Math.Abs(size), RaftOutcome.Done);
             }
 
             foreach (var size in new[] { 100_000, 10 * MiB })
             {
-                await AssertTooLargeAsync(client.ReadAsync(new Page(new string('x', size))), size, Outcome.NotDone);
-                await AssertTooLargeAsync(client.ReadAsync(new byte[size]), size, Outcome.NotDone);
+                await AssertTooLargeAsync(client.ReadAsync(new Page(new string('x', size))), size, RaftOutcome.NotDone);
+                await AssertTooLargeAsync(client.ReadAsync(new byte[size]), size, RaftOutcome.NotDone);
             }
 
             var response = await client.Actor.Ask<RaftFailure>(new Apply(new Page(new string('x', 10 * MiB))));
@@ -64,7 +64,7 @@ public sealed class RequestSizeTests
         }
     }
 
-    private static async Task AssertTooLargeAsync(Task request, int size, Outcome outcome)
+    private static async Task AssertTooLargeAsync(Task request, int size, RaftOutcome outcome)
     {
         var failure = Assert.IsType<TooLarge>((await Assert.ThrowsAsync<RaftRequestException>(() => request)).Failure);
         Assert.InRange(failure.Size, size, size + 100);

@@ -318,9 +318,10 @@ public abstract class GroupTest : IDisposable
     {
         var applied = (await AwaitConvergence()).ToHashSet();
         Assert.DoesNotContain(trackedRequests, static tracked => tracked.Responses.Length > 1);
-        Assert.DoesNotContain(trackedRequests, tracked => tracked.Outcome == Outcome.Done && !applied.Contains(tracked.Command));
         Assert.DoesNotContain(
-            trackedRequests, tracked => tracked.Outcome == Outcome.NotDone && applied.Contains(tracked.Command));
+            trackedRequests, tracked => tracked.Outcome == RaftOutcome.Done && !applied.Contains(tracked.Command));
+        Assert.DoesNotContain(
+            trackedRequests, tracked => tracked.Outcome == RaftOutcome.NotDone && applied.Contains(tracked.Command));
     }
 
     /// <summary>Waits until a quorum confirms one of the given servers as leader, and returns that server.</summary>

@@ -22,7 +22,7 @@ public sealed class TestLoad
     }
 
     /// <summary>The number of commands acknowledged so far.</summary>
-    public int Acknowledged => _sent.Count(static request => request.Outcome == Outcome.Done);
+    public int Acknowledged => _sent.Count(static request => request.Outcome == RaftOutcome.Done);
 
     /// <summary>Stops the writers and returns all requests that they sent.</summary>
     public async Task<ImmutableArray<TrackedRequest>> StopAsync()

@@ -20,11 +20,11 @@ public sealed class TrackedRequest(ActorSystem system, TestServer server, string
     public Task<object> Response => _first.Task;
 
     /// <summary>The outcome that a client can infer from the first response, or null if none has arrived.</summary>
-    public Outcome? Outcome =>
+    public RaftOutcome? Outcome =>
         !_first.Task.IsCompleted
             ? null
             : _first.Task.Result is RaftFailure failure ? failure.Outcome
-            : Raft.Outcome.Done;
+            : Raft.RaftOutcome.Done;
 
     public override ActorPath Path { get; } =
         new RootActorPath(new Address("akka", "raft-test")) / "inquiries" / $"{Interlocked.Increment(ref _count)}";

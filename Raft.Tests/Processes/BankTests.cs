@@ -244,7 +244,7 @@ public sealed class BankTests : IDisposable
                 {
                     check = await client.VerifyReplicasAsync(cancellationToken: _cancellation.Token);
                 }
-                catch (RaftRequestException failure) when (mayBeDamaged && failure.Outcome == Outcome.Unknown)
+                catch (RaftRequestException failure) when (mayBeDamaged && failure.Outcome == RaftOutcome.Unknown)
                 {
                     // A leader that finds its damage gives up its leadership, also while it commits the start of the check.
                     _output.WriteLine(failure.Message);

@@ -46,7 +46,7 @@ public sealed class RaftTestPartitionedGroupTests
         group.Advance(TimeSpan.FromSeconds(5));
 
         var failure = await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync(increment));
-        Assert.Equal(Outcome.NotDone, failure.Outcome);
+        Assert.Equal(RaftOutcome.NotDone, failure.Outcome);
 
         group.Reconnect("n1");
         group.Reconnect("n2");

@@ -131,22 +131,22 @@ public sealed class TestGroupEffectTests
 
     public sealed record Letter(string To);
 
-    public sealed record Post(string To) : ICommand;
+    public sealed record Post(string To) : IRaftCommand;
 
-    public sealed record Note : ICommand;
+    public sealed record Note : IRaftCommand;
 
-    public sealed record Remind(bool IsWallClock) : ICommand<DateTimeOffset>;
+    public sealed record Remind(bool IsWallClock) : IRaftCommand<DateTimeOffset>;
 
-    public sealed record RemindDaily : ICommand;
+    public sealed record RemindDaily : IRaftCommand;
 
-    public sealed record GetNotes : IQuery<DateTimeOffset[]>;
+    public sealed record GetNotes : IRaftQuery<DateTimeOffset[]>;
 
     public sealed class Pages
     {
         public Table<long, DateTimeOffset> Notes { get; } = new();
     }
 
-    private sealed class Diary : StateMachine<Pages>
+    private sealed class Diary : TypedStateMachine<Pages>
     {
         public Diary()
         {

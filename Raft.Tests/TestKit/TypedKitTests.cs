@@ -112,11 +112,11 @@ public sealed class TypedKitTests : IDisposable
     private void ReadState(TypedStateMachine machine) =>
         new ReleaseCheck(_file) { AddsSamples = true }.ReadState(() => machine, [new Draw(0), new Draw(1)], typeof(Ticket));
 
-    public sealed record Draw(int Number) : ICommand<Ticket>;
+    public sealed record Draw(int Number) : IRaftCommand<Ticket>;
 
-    public sealed record Expire(int Number) : ICommand;
+    public sealed record Expire(int Number) : IRaftCommand;
 
-    public sealed record CountTickets : IQuery<int>;
+    public sealed record CountTickets : IRaftQuery<int>;
 
     public sealed record Ticket(Guid Code);
 
@@ -154,7 +154,7 @@ public sealed class TypedKitTests : IDisposable
         public RenumberedMedal Medal { get; set; }
     }
 
-    private sealed class PrizeTable<TPrize> : StateMachine<Table<int, TPrize>>
+    private sealed class PrizeTable<TPrize> : TypedStateMachine<Table<int, TPrize>>
         where TPrize : class, new()
     {
         public PrizeTable() => Command<Draw, Ticket>(draw =>
@@ -169,7 +169,7 @@ public sealed class TypedKitTests : IDisposable
         public TPrize? Prize { get; set; }
     }
 
-    private sealed class SinglePrize<TPrize> : StateMachine<Shelf<TPrize>>
+    private sealed class SinglePrize<TPrize> : TypedStateMachine<Shelf<TPrize>>
         where TPrize : class, new()
     {
         public SinglePrize() => Command<Draw, Ticket>(_ =>
@@ -179,7 +179,7 @@ public sealed class TypedKitTests : IDisposable
         });
     }
 
-    private class Release<TKey, TRow> : StateMachine<Table<TKey, TRow>>
+    private class Release<TKey, TRow> : TypedStateMachine<Table<TKey, TRow>>
         where TKey : notnull
         where TRow : notnull
     {
@@ -209,7 +209,7 @@ public sealed class TypedKitTests : IDisposable
             Migrate(tickets => tickets, 1, (Ticket old) => new RenamedTicket(old.Code), ticket => new Ticket(ticket.Secret));
     }
 
-    private sealed class EmptyRelease : StateMachine<int>
+    private sealed class EmptyRelease : TypedStateMachine<int>
     {
         public EmptyRelease() => Query<CountTickets, int>(_ => State);
     }

@@ -50,12 +50,12 @@ finally
     Directory.Delete(data, recursive: true);
 }
 
-internal sealed record Add(long Amount) : ICommand<long>;
+internal sealed record Add(long Amount) : IRaftCommand<long>;
 
-internal sealed record GetSum : IQuery<long>;
+internal sealed record GetSum : IRaftQuery<long>;
 
 /// <summary>Keeps a running sum. The leader runs each command, and all servers store what it wrote.</summary>
-internal sealed class Sum : StateMachine<long>
+internal sealed class Sum : TypedStateMachine<long>
 {
     public Sum()
     {

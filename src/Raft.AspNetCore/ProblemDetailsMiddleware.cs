@@ -37,16 +37,16 @@ internal sealed partial class ProblemDetailsMiddleware(Type[] rejections, bool i
             StatusCodes.Status409Conflict,
 
         // The application's caller knows nothing of sessions, and would take a client error for "not applied".
-        ({ Outcome: Outcome.Unknown }, < StatusCodes.Status500InternalServerError) => StatusCodes.Status504GatewayTimeout,
-        ({ Outcome: Outcome.Done }, _) => StatusCodes.Status500InternalServerError,
+        ({ Outcome: RaftOutcome.Unknown }, < StatusCodes.Status500InternalServerError) => StatusCodes.Status504GatewayTimeout,
+        ({ Outcome: RaftOutcome.Done }, _) => StatusCodes.Status500InternalServerError,
         (SessionExpired, _) => StatusCodes.Status503ServiceUnavailable,
         (_, var status) => status,
     };
 
-    private static string Describe(Outcome outcome) => outcome switch
+    private static string Describe(RaftOutcome outcome) => outcome switch
     {
-        Outcome.NotDone => "The request was not applied.",
-        Outcome.Done => "The request was applied, but its result is unavailable.",
+        RaftOutcome.NotDone => "The request was not applied.",
+        RaftOutcome.Done => "The request was applied, but its result is unavailable.",
         _ => "The request may have been applied.",
     };
 

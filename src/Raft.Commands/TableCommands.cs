@@ -65,7 +65,7 @@ internal sealed class TableCommands(ServerOptions options)
         ]);
         await parsed.Output().WriteLineAsync(parsed.GetValue(options.AsJson)
             ? listed.ToString()
-            : string.Join(Environment.NewLine, lines.DefaultIfEmpty("no group with a StateMachine<TState> was found")));
+            : string.Join(Environment.NewLine, lines.DefaultIfEmpty("no group with a TypedStateMachine<TState> was found")));
         return ExitCode.Success;
     }
 

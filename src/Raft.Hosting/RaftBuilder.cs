@@ -77,7 +77,7 @@ public sealed class RaftBuilder
     /// Akka.Hosting, <c>IRequiredActor&lt;TStateMachine&gt;</c> is the actor to send <see cref="Apply"/> to.
     /// </summary>
     /// <typeparam name="TStateMachine">
-    /// A <see cref="StateMachine{TState}"/>, or a low-level <see cref="IStateMachine"/>. Its constructor gets the host's
+    /// A <see cref="TypedStateMachine{TState}"/>, or a low-level <see cref="IStateMachine"/>. Its constructor gets the host's
     /// singleton services, also in a process that is only a client. A low-level one may also take a <see cref="ChangeFeed"/>, to
     /// publish its changes. The type is the key of the group's actor in Akka.Hosting's registry, unless another group uses it
     /// too.
@@ -163,8 +163,8 @@ public sealed class RaftBuilder
     /// </summary>
     /// <param name="name">The group's name.</param>
     /// <param name="contracts">
-    /// The commands and queries. Each <see cref="ICommand{TResult}"/> and <see cref="IQuery{TResult}"/> includes its result; all
-    /// other types are rejected.
+    /// The commands and queries. Each <see cref="IRaftCommand{TResult}"/> and <see cref="IRaftQuery{TResult}"/> includes its
+    /// result; all other types are rejected.
     /// </param>
     /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
     /// <remarks>

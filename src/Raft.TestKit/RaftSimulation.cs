@@ -13,8 +13,8 @@ namespace Raft.TestKit;
 /// Three clients send your commands and queries while servers are killed, isolated and paused, take snapshots, and wait for
 /// stalled disks. All servers must return the same results and converge to the same state, and every result must match that
 /// of a single instance that applies the same log. One seed takes about a second.
-/// <para>The commands of a <see cref="StateMachine{TState}"/> may be random, and may throw. Each applied transaction must have
-/// read what the rows then held, and each index must match its rows.</para>
+/// <para>The commands of a <see cref="TypedStateMachine{TState}"/> may be random, and may throw. Each applied transaction must
+/// have read what the rows then held, and each index must match its rows.</para>
 /// </remarks>
 /// <example>
 /// Running one seed:

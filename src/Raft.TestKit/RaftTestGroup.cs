@@ -18,8 +18,8 @@ namespace Raft.TestKit;
 /// All methods are synchronous. Each call runs the group until the call completes, and the group is paused between calls, so
 /// a test never sleeps and is deterministic.
 /// <para>Servers are named <c>n1</c>, <c>n2</c> and so on. Calls may come from any thread, and run one at a time.</para>
-/// <para>With a <see cref="StateMachine{TState}"/>, any call throws a <see cref="StateMachineCheckException"/> once an index does
-/// not match its rows, or a transaction is applied to other rows than it has read.</para>
+/// <para>With a <see cref="TypedStateMachine{TState}"/>, any call throws a <see cref="StateMachineCheckException"/> once an index
+/// does not match its rows, or a transaction is applied to other rows than it has read.</para>
 /// </remarks>
 /// <example>
 /// Checking that a command survives the loss of the leader:
@@ -43,7 +43,7 @@ public sealed class RaftTestGroup
     private readonly List<string> _warnings = [];
     private string? _violation;
 
-    /// <summary>Creates a group with a <see cref="StateMachine{TState}"/>, and starts its servers.</summary>
+    /// <summary>Creates a group with a <see cref="TypedStateMachine{TState}"/>, and starts its servers.</summary>
     /// <param name="servers">The number of servers, 1 to 9.</param>
     /// <param name="factory">Creates the empty state machine of a server.</param>
     /// <exception cref="RaftConfigurationException">A type cannot be serialized. The message gives the reason.</exception>
@@ -144,14 +144,16 @@ public sealed class RaftTestGroup
     public object? Apply(object command) => ((Applied)AskLeader(new Apply(command))).Result;
 
     /// <inheritdoc cref="Apply(object)" path="/summary|/exception"/>
-    public TResult Apply<TResult>(ICommand<TResult> command) => TypedResults.Cast<TResult>(Apply((object)command), Outcome.Done);
+    public TResult Apply<TResult>(IRaftCommand<TResult> command) =>
+        TypedResults.Cast<TResult>(Apply((object)command), RaftOutcome.Done);
 
     /// <inheritdoc cref="Read(object)" path="/summary|/exception"/>
-    public TResult Read<TResult>(IQuery<TResult> query) => TypedResults.Cast<TResult>(Read((object)query), Outcome.NotDone);
+    public TResult Read<TResult>(IRaftQuery<TResult> query) =>
+        TypedResults.Cast<TResult>(Read((object)query), RaftOutcome.NotDone);
 
     /// <inheritdoc cref="ReadFrom(string, object)" path="/summary|/exception"/>
-    public TResult ReadFrom<TResult>(string server, IQuery<TResult> query) =>
-        TypedResults.Cast<TResult>(ReadFrom(server, (object)query), Outcome.NotDone);
+    public TResult ReadFrom<TResult>(string server, IRaftQuery<TResult> query) =>
+        TypedResults.Cast<TResult>(ReadFrom(server, (object)query), RaftOutcome.NotDone);
 
     /// <summary>
     /// Runs the group until each message is delivered, is parked, or waits behind a parked one. Returns the messages of one type
@@ -221,7 +223,9 @@ public sealed class RaftTestGroup
 
     /// <summary>Runs the group until every running, connected server has applied every command.</summary>
     /// <exception cref="TimeoutException">The servers did not catch up within 60 seconds of virtual time.</exception>
-    /// <exception cref="InvalidOperationException">The states of a <see cref="StateMachine{TState}"/> then differ.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The states of a <see cref="TypedStateMachine{TState}"/> then differ.
+    /// </exception>
     public void WaitForAgreement()
     {
         RunUntil(() => _group.HasConverged, "the servers did not converge to the same state");
@@ -278,7 +282,7 @@ public sealed class RaftTestGroup
             {
                 // Once the leader has had time to raise the group's version, only the test can end this refusal.
                 var isFinal = response is SnapshotNotTaken || (response is CommandNotSupported && Time > upgradedBy);
-                if (response is RaftFailure { Outcome: Outcome.NotDone, IsPermanent: false } && !isFinal)
+                if (response is RaftFailure { Outcome: RaftOutcome.NotDone, IsPermanent: false } && !isFinal)
                 {
                     response = null;
                     target = null;
@@ -293,7 +297,8 @@ public sealed class RaftTestGroup
 
                 return response is not null;
             }));
-        return response ?? new DeadlineExceeded(target is null ? Outcome.NotDone : Outcome.Unknown, attempts, _group.Describe());
+        return response ?? new DeadlineExceeded(
+            target is null ? RaftOutcome.NotDone : RaftOutcome.Unknown, attempts, _group.Describe());
     }
 
     private SimulatedServer Find(string server) => _group.Servers.Find(candidate => candidate.Id.Value == server)

@@ -25,8 +25,8 @@ namespace Raft.TestKit;
 /// </summary>
 /// <remarks>
 /// Servers are named <c>n1</c>, <c>n2</c> and so on. Calls may come from any thread, and run one at a time.
-/// <para>With a <see cref="StateMachine{TState}"/>, any call throws a <see cref="StateMachineCheckException"/> once an index does
-/// not match its rows, or a transaction is applied to other rows than it has read.</para>
+/// <para>With a <see cref="TypedStateMachine{TState}"/>, any call throws a <see cref="StateMachineCheckException"/> once an index
+/// does not match its rows, or a transaction is applied to other rows than it has read.</para>
 /// </remarks>
 /// <example>
 /// Checking that state survives a split:
@@ -133,12 +133,12 @@ public sealed class RaftTestPartitionedGroup
     public object? Read(string key, object query) => Require<ReadResult>(Send(key, new Read(query), RequestTimeout)).Result;
 
     /// <inheritdoc cref="Apply(string, object)" path="/summary|/exception"/>
-    public TResult Apply<TResult>(string key, ICommand<TResult> command) =>
-        TypedResults.Cast<TResult>(Apply(key, (object)command), Outcome.Done);
+    public TResult Apply<TResult>(string key, IRaftCommand<TResult> command) =>
+        TypedResults.Cast<TResult>(Apply(key, (object)command), RaftOutcome.Done);
 
     /// <inheritdoc cref="Read(string, object)" path="/summary|/exception"/>
-    public TResult Read<TResult>(string key, IQuery<TResult> query) =>
-        TypedResults.Cast<TResult>(Read(key, (object)query), Outcome.NotDone);
+    public TResult Read<TResult>(string key, IRaftQuery<TResult> query) =>
+        TypedResults.Cast<TResult>(Read(key, (object)query), RaftOutcome.NotDone);
 
     /// <inheritdoc cref="RaftTestGroup.GetDelivered"/>
     public IReadOnlyList<OutboxMessage<TMessage>> GetDelivered<TMessage>()
@@ -205,7 +205,7 @@ public sealed class RaftTestPartitionedGroup
             _send(request, received => response = received);
             _runner.RunFor(timeout + RequestTimeout, () => response is not null);
         });
-        return response ?? new DeadlineExceeded(Outcome.Unknown, 1, $"the last warning was: {_lastWarning}");
+        return response ?? new DeadlineExceeded(RaftOutcome.Unknown, 1, $"the last warning was: {_lastWarning}");
     }
 
     private void Reshape(MapCommand command)

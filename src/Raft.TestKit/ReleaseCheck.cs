@@ -102,7 +102,7 @@ public sealed class ReleaseCheck(string file)
     }
 
     /// <summary>
-    /// Checks that this release of a <see cref="StateMachine{TState}"/> reads, migrates and indexes all rows, and reads all
+    /// Checks that this release of a <see cref="TypedStateMachine{TState}"/> reads, migrates and indexes all rows, and reads all
     /// timers and outbox messages, that another release has recorded.
     /// </summary>
     /// <param name="factory">Creates an empty state machine.</param>

@@ -14,7 +14,7 @@ namespace Raft.TestKit;
 /// The same commands are applied to several instances: one at a time; in batches, slightly later and on another thread with
 /// another culture, as on a different server; and with snapshots taken and restored in between. Command results, query
 /// results, fields and snapshots must be identical, as must the bytes of an <see cref="ICanonicalSnapshot"/>.
-/// <para>Each command advances the time by a second. A <see cref="StateMachine{TState}"/> has none of these rules, and is
+/// <para>Each command advances the time by a second. A <see cref="TypedStateMachine{TState}"/> has none of these rules, and is
 /// refused with a <see cref="NotSupportedException"/>.</para>
 /// </remarks>
 /// <example>

@@ -5,7 +5,7 @@ namespace Raft.Messages;
 /// <param name="LeaderAddress">
 /// The address that the leader's messages come from, which may be newer than the one in the configuration; null if unknown.
 /// </param>
-public sealed record NotLeader(ServerId LeaderId, string? LeaderAddress) : RaftFailure(Outcome.NotDone)
+public sealed record NotLeader(ServerId LeaderId, string? LeaderAddress) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message
@@ -32,7 +32,7 @@ public sealed record NotLeader(ServerId LeaderId, string? LeaderAddress) : RaftF
 /// The command's enqueue timeout expired while the leader was at its in-flight limit. The command was not applied.
 /// </summary>
 /// <param name="Waited">How long the command waited.</param>
-public sealed record EnqueueTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotDone)
+public sealed record EnqueueTimedOut(TimeSpan Waited) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message =>
@@ -43,7 +43,7 @@ public sealed record EnqueueTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotD
 /// <summary>Admission control rejected the request because too many are in flight. The request was not applied.</summary>
 /// <param name="InFlight">The number of commands in flight or, for a read, the number of waiting reads.</param>
 /// <param name="RetryAfter">The suggested delay before a retry.</param>
-public sealed record Overloaded(int InFlight, TimeSpan RetryAfter) : RaftFailure(Outcome.NotDone)
+public sealed record Overloaded(int InFlight, TimeSpan RetryAfter) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message =>
@@ -52,21 +52,21 @@ public sealed record Overloaded(int InFlight, TimeSpan RetryAfter) : RaftFailure
 
 /// <summary>
 /// A command, a query or a result is too large. If it is a command's result, the command was applied, and the outcome is
-/// <see cref="Outcome.Done"/>.
+/// <see cref="RaftOutcome.Done"/>.
 /// </summary>
 /// <param name="Size">The encoded size in bytes, including a command's extensions.</param>
 /// <param name="Limit">
 /// The limit in bytes: <c>raft.admission.max-command-bytes</c> or <c>max-response-bytes</c>, or what fits into a frame.
 /// </param>
-public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDone)
+public sealed record TooLarge(long Size, long Limit) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override bool IsPermanent => true;
 
     /// <inheritdoc />
     public override string Message => IsResult
-        ? $"{(Outcome == Outcome.Done ? "the command was applied, but its" : "the")} result has {Size} bytes, and the limit is "
-            + $"{Limit} (raft.admission.max-response-bytes, or the frame size); read it in pages, or raise the limit and "
+        ? $"{(Outcome == RaftOutcome.Done ? "the command was applied, but its" : "the")} result has {Size} bytes, and the limit "
+            + $"is {Limit} (raft.admission.max-response-bytes, or the frame size); read it in pages, or raise the limit and "
             + "Akka.Remote's maximum-frame-size in every process"
         : $"the request has {Size} bytes, but the limit is {Limit} (raft.admission.max-command-bytes, or the frame size); "
             + "split it, or raise the limit and Akka.Remote's maximum-frame-size on every node";
@@ -76,12 +76,12 @@ public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDo
 }
 
 /// <summary>
-/// A command of a <see cref="StateMachine{TState}"/> was rolled back: its handler threw or timed out, a value could not be
+/// A command of a <see cref="TypedStateMachine{TState}"/> was rolled back: its handler threw or timed out, a value could not be
 /// stored, or its transaction was too large. Nothing was changed, and the group goes on. The leader's log has the stack trace.
 /// </summary>
 /// <param name="ExceptionType">The full name of the exception's type, such as <c>System.ArgumentException</c>.</param>
 /// <param name="Reason">The exception's message, cut at 1,000 characters.</param>
-public sealed record CommandFailed(string ExceptionType, string Reason) : RaftFailure(Outcome.NotDone)
+public sealed record CommandFailed(string ExceptionType, string Reason) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <summary>Always true: a retry in the same session gets the same failure.</summary>
     public override bool IsPermanent => true;
@@ -97,7 +97,7 @@ public sealed record CommandFailed(string ExceptionType, string Reason) : RaftFa
 /// <param name="UsedBytes">The usage before the write, in bytes.</param>
 /// <param name="AddedBytes">The bytes by which the write would have increased the usage.</param>
 /// <param name="QuotaBytes">The quota, in bytes.</param>
-public sealed record QuotaExceeded(long UsedBytes, long AddedBytes, long QuotaBytes) : RaftFailure(Outcome.NotDone)
+public sealed record QuotaExceeded(long UsedBytes, long AddedBytes, long QuotaBytes) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <summary>Always true: the write fails until data is removed or the quota is raised.</summary>
     public override bool IsPermanent => true;
@@ -118,7 +118,7 @@ public sealed record QuotaExceeded(long UsedBytes, long AddedBytes, long QuotaBy
 /// <param name="ReserveBytes">
 /// The space that it keeps free, in bytes: <c>raft.admission.disk-reserve</c> plus the room for its next snapshot.
 /// </param>
-public sealed record DiskFull(ServerId Server, long FreeBytes, long ReserveBytes) : RaftFailure(Outcome.NotDone)
+public sealed record DiskFull(ServerId Server, long FreeBytes, long ReserveBytes) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <summary>Always true: the command fails until data is deleted or the disks are enlarged.</summary>
     public override bool IsPermanent => true;
@@ -135,7 +135,7 @@ public sealed record DiskFull(ServerId Server, long FreeBytes, long ReserveBytes
 /// </summary>
 /// <param name="Messages">The number of undelivered messages of that type.</param>
 /// <param name="Bytes">Their size in memory, in bytes.</param>
-public sealed record OutboxFull(long Messages, long Bytes) : RaftFailure(Outcome.NotDone)
+public sealed record OutboxFull(long Messages, long Bytes) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <summary>Always true: the command fails until messages are delivered or dropped.</summary>
     public override bool IsPermanent => true;
@@ -150,7 +150,7 @@ public sealed record OutboxFull(long Messages, long Bytes) : RaftFailure(Outcome
 /// The request is invalid, for example because its payload is null, malformed or of an unlisted type. It was not applied.
 /// </summary>
 /// <param name="Reason">A description of the problem.</param>
-public sealed record InvalidRequest(string Reason) : RaftFailure(Outcome.NotDone)
+public sealed record InvalidRequest(string Reason) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override bool IsPermanent => true;
@@ -165,7 +165,7 @@ public sealed record InvalidRequest(string Reason) : RaftFailure(Outcome.NotDone
 /// </summary>
 /// <param name="Index">The command's log index; 0 for a read, which is safe to retry.</param>
 /// <param name="Term">The term in which leadership was lost.</param>
-public sealed record LeadershipLost(long Index, long Term) : RaftFailure(Index == 0 ? Outcome.NotDone : Outcome.Unknown)
+public sealed record LeadershipLost(long Index, long Term) : RaftFailure(Index == 0 ? RaftOutcome.NotDone : RaftOutcome.Unknown)
 {
     /// <inheritdoc />
     public override string Message => Index == 0
@@ -178,7 +178,7 @@ public sealed record LeadershipLost(long Index, long Term) : RaftFailure(Index =
 /// </summary>
 /// <param name="Leader">The leader to which the request was forwarded.</param>
 /// <param name="Term">That leader's term.</param>
-public sealed record LeaderGone(ServerId Leader, long Term) : RaftFailure(Outcome.Unknown)
+public sealed record LeaderGone(ServerId Leader, long Term) : RaftFailure(RaftOutcome.Unknown)
 {
     /// <inheritdoc />
     public override string Message =>
@@ -189,7 +189,7 @@ public sealed record LeaderGone(ServerId Leader, long Term) : RaftFailure(Outcom
 /// <summary>
 /// The leader accepts no new work while it transfers leadership (dissertation 3.10). The request was not applied.
 /// </summary>
-public sealed record LeadershipTransferInProgress() : RaftFailure(Outcome.NotDone)
+public sealed record LeadershipTransferInProgress() : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message => "leadership is being transferred; try again in a moment";
@@ -200,7 +200,7 @@ public sealed record LeadershipTransferInProgress() : RaftFailure(Outcome.NotDon
 /// will.
 /// </summary>
 /// <param name="Reason">The violated rule or unmet condition.</param>
-public sealed record ConfigurationRefused(string Reason) : RaftFailure(Outcome.NotDone)
+public sealed record ConfigurationRefused(string Reason) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message => $"the configuration was not changed: {Reason}";
@@ -209,7 +209,7 @@ public sealed record ConfigurationRefused(string Reason) : RaftFailure(Outcome.N
 /// <summary>The node's journal failed, rejected a write or stalled.</summary>
 /// <param name="Reason">The journal's error.</param>
 /// <param name="Outcome">Unknown for a command that was already in the log; otherwise not done.</param>
-public sealed record StorageFailed(string Reason, Outcome Outcome) : RaftFailure(Outcome)
+public sealed record StorageFailed(string Reason, RaftOutcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
     public override string Message => $"the node's journal failed: {Reason}";
@@ -219,7 +219,7 @@ public sealed record StorageFailed(string Reason, Outcome Outcome) : RaftFailure
 /// <param name="Index">The command's log index; 0 for a query.</param>
 /// <param name="Reason">The error message.</param>
 /// <param name="Outcome">Unknown for a command; not done for a query.</param>
-public sealed record StateMachineFailed(long Index, string Reason, Outcome Outcome) : RaftFailure(Outcome)
+public sealed record StateMachineFailed(long Index, string Reason, RaftOutcome Outcome) : RaftFailure(Outcome)
 {
     /// <summary>The full name of the type of the exception that a query threw; otherwise null.</summary>
     public string? ExceptionType { get; init; }
@@ -235,7 +235,7 @@ public sealed record StateMachineFailed(long Index, string Reason, Outcome Outco
 
 /// <summary>The node is shutting down or has stopped.</summary>
 /// <param name="Outcome">Unknown for a command that was already in the log; otherwise not done.</param>
-public sealed record ShuttingDown(Outcome Outcome) : RaftFailure(Outcome)
+public sealed record ShuttingDown(RaftOutcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
     public override string Message => "the node is shutting down; send the request to another node";
@@ -246,7 +246,7 @@ public sealed record ShuttingDown(Outcome Outcome) : RaftFailure(Outcome)
 /// journal. The request was not applied.
 /// </summary>
 /// <param name="Reason">A description of the cause.</param>
-public sealed record Unavailable(string Reason) : RaftFailure(Outcome.NotDone)
+public sealed record Unavailable(string Reason) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <summary>
     /// Whether the node will stay down until its process is restarted. This property is not sent over the network.
@@ -262,7 +262,7 @@ public sealed record Unavailable(string Reason) : RaftFailure(Outcome.NotDone)
 /// It was not applied. <see cref="RaftClient"/> retries it only while no later command waits for it.
 /// </summary>
 /// <param name="Reason">The member, what it lacks, and the remedy.</param>
-public sealed record CommandNotSupported(string Reason) : RaftFailure(Outcome.NotDone)
+public sealed record CommandNotSupported(string Reason) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message => Reason;
@@ -273,7 +273,7 @@ public sealed record CommandNotSupported(string Reason) : RaftFailure(Outcome.No
 /// new command, it follows those that were sent in the meantime.
 /// </summary>
 /// <param name="Reason">The command that it would have overtaken, or that has overtaken it.</param>
-public sealed record CommandOutOfOrder(string Reason) : RaftFailure(Outcome.NotDone)
+public sealed record CommandOutOfOrder(string Reason) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message => $"the command was refused to keep its sender's commands in order: {Reason}";
@@ -286,7 +286,7 @@ public sealed record CommandOutOfOrder(string Reason) : RaftFailure(Outcome.NotD
 /// <param name="Outcome">Not done if every attempt was rejected or none was sent; otherwise unknown.</param>
 /// <param name="Attempts">The number of times the request was sent.</param>
 /// <param name="Reason">A description of the last response received.</param>
-public sealed record DeadlineExceeded(Outcome Outcome, int Attempts, string Reason) : RaftFailure(Outcome)
+public sealed record DeadlineExceeded(RaftOutcome Outcome, int Attempts, string Reason) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
     public override string Message => $"the deadline was exceeded after {Attempts} attempts: {Reason}";
@@ -297,7 +297,7 @@ public sealed record DeadlineExceeded(Outcome Outcome, int Attempts, string Reas
 /// client, never by a node.
 /// </summary>
 /// <param name="Outcome">Unknown for a command that the client had already accepted.</param>
-public sealed record ClientStopped(Outcome Outcome) : RaftFailure(Outcome)
+public sealed record ClientStopped(RaftOutcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
     public override bool IsPermanent => true;
@@ -313,7 +313,7 @@ public sealed record ClientStopped(Outcome Outcome) : RaftFailure(Outcome)
 /// <param name="Expected">The name of the expected type.</param>
 /// <param name="Actual">The name of the result's type; null if the result was null.</param>
 /// <param name="Outcome">Done for a command, which was applied; not done for a query.</param>
-public sealed record WrongResultType(string Expected, string? Actual, Outcome Outcome) : RaftFailure(Outcome)
+public sealed record WrongResultType(string Expected, string? Actual, RaftOutcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
     public override bool IsPermanent => true;
@@ -321,7 +321,7 @@ public sealed record WrongResultType(string Expected, string? Actual, Outcome Ou
     /// <inheritdoc />
     public override string Message =>
         $"the result is {(Actual is null ? "null" : $"a {Actual}")}, but the caller expects a {Expected}"
-        + (Outcome == Outcome.Done ? "; the command was applied" : string.Empty);
+        + (Outcome == RaftOutcome.Done ? "; the command was applied" : string.Empty);
 }
 
 /// <summary>
@@ -329,7 +329,7 @@ public sealed record WrongResultType(string Expected, string? Actual, Outcome Ou
 /// confirmation of a quorum (dissertation 6.4). It is safe to retry.
 /// </summary>
 /// <param name="Waited">How long the read waited.</param>
-public sealed record ReadTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotDone)
+public sealed record ReadTimedOut(TimeSpan Waited) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message =>
@@ -342,7 +342,7 @@ public sealed record ReadTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotDone
 /// The maximum age of the node's state; <see langword="null"/> if the node has never been able to determine it.
 /// </param>
 /// <param name="MaxStaleness">The requested bound.</param>
-public sealed record TooStale(TimeSpan? Staleness, TimeSpan MaxStaleness) : RaftFailure(Outcome.NotDone)
+public sealed record TooStale(TimeSpan? Staleness, TimeSpan MaxStaleness) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message => Staleness is { } staleness
@@ -360,7 +360,7 @@ public sealed record TooStale(TimeSpan? Staleness, TimeSpan MaxStaleness) : Raft
 /// The highest index whose changes this server no longer has. Read the current state, then resume watching after the revision
 /// that the read returns.
 /// </param>
-public sealed record ChangesCompacted(long CompactedIndex) : RaftFailure(Outcome.NotDone)
+public sealed record ChangesCompacted(long CompactedIndex) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override bool IsPermanent => true;

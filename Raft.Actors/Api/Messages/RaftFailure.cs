@@ -1,7 +1,7 @@
 namespace Raft;
 
 /// <summary>Indicates whether a command was applied, and so whether it is safe to retry.</summary>
-public enum Outcome : byte
+public enum RaftOutcome : byte
 {
     /// <summary>The command is committed and applied.</summary>
     Done = 0,
@@ -19,7 +19,7 @@ public enum Outcome : byte
 /// The base type of all failure responses. <see cref="Outcome"/> says whether the request may have taken effect.
 /// </summary>
 /// <param name="Outcome">Whether the request was applied.</param>
-public abstract record RaftFailure(Outcome Outcome) : IRaftReply
+public abstract record RaftFailure(RaftOutcome Outcome) : IRaftReply
 {
     /// <summary>A one-sentence description of the problem and its remedy.</summary>
     public abstract string Message { get; }

@@ -52,7 +52,7 @@ public sealed record SessionClosed(long SessionId) : IRaftReply;
 /// session was still active.
 /// </summary>
 /// <param name="SessionId">The ID of the session.</param>
-public sealed record SessionExpired(long SessionId) : RaftFailure(Outcome.Unknown)
+public sealed record SessionExpired(long SessionId) : RaftFailure(RaftOutcome.Unknown)
 {
     /// <inheritdoc />
     public override bool IsPermanent => true;
@@ -68,7 +68,7 @@ public sealed record SessionExpired(long SessionId) : RaftFailure(Outcome.Unknow
 /// session was not registered.
 /// </summary>
 /// <param name="Reason">A description of the limit that was reached.</param>
-public sealed record SessionLimitReached(string Reason) : RaftFailure(Outcome.NotDone)
+public sealed record SessionLimitReached(string Reason) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message => Reason;
@@ -84,9 +84,9 @@ public sealed record SessionLimitReached(string Reason) : RaftFailure(Outcome.No
 /// Done if the command was applied but its result exceeded <c>raft.sessions.max-result-bytes</c> or was erased. Unknown if
 /// the client had already released this sequence number; the command was then applied earlier or never will be.
 /// </param>
-public sealed record ResultNotRetained(long SessionId, long Sequence, Outcome Outcome) : RaftFailure(Outcome)
+public sealed record ResultNotRetained(long SessionId, long Sequence, RaftOutcome Outcome) : RaftFailure(Outcome)
 {
-    internal static readonly ResultNotRetained Dropped = new(0, 0, Outcome.Done);
+    internal static readonly ResultNotRetained Dropped = new(0, 0, RaftOutcome.Done);
 
     /// <inheritdoc />
     public override bool IsPermanent => true;
@@ -94,9 +94,9 @@ public sealed record ResultNotRetained(long SessionId, long Sequence, Outcome Ou
     /// <inheritdoc />
     public override string Message => (Outcome, SessionId) switch
     {
-        (Outcome.Done, 0) => "the command was applied, but its result was dropped, because too many results were waiting to "
+        (RaftOutcome.Done, 0) => "the command was applied, but its result was dropped, because too many results were waiting to "
             + "be sent; send fewer such commands at once, or read large results with a query",
-        (Outcome.Done, _) => $"command {Sequence} of session {SessionId} was applied, but its result was too large to retain "
+        (RaftOutcome.Done, _) => $"command {Sequence} of session {SessionId} was applied, but its result was too large to retain "
             + "(raft.sessions.max-result-bytes), or was erased",
         _ => $"command {Sequence} of session {SessionId} is below the client's lowest pending sequence number; it was not "
             + "applied again",

@@ -24,7 +24,7 @@ public sealed record EntrySkipped(long Index, long Term, long At) : IRaftReply;
 
 /// <summary>The failure returned when the leader rejects a <see cref="SkipEntry"/> request.</summary>
 /// <param name="Reason">The reason for the rejection.</param>
-public sealed record SkipRefused(string Reason) : RaftFailure(Outcome.NotDone)
+public sealed record SkipRefused(string Reason) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message => $"the entry was not skipped: {Reason}";
@@ -35,7 +35,7 @@ public sealed record SkipRefused(string Reason) : RaftFailure(Outcome.NotDone)
 /// effect and never will.
 /// </summary>
 /// <param name="Index">The log index of the command.</param>
-public sealed record CommandSkipped(long Index) : RaftFailure(Outcome.NotDone)
+public sealed record CommandSkipped(long Index) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override bool IsPermanent => true;

@@ -17,7 +17,7 @@ public sealed record SnapshotTaken(long Index, long Term, long Size) : IRaftRepl
 /// attempt failed.
 /// </summary>
 /// <param name="Reason">The reason why no snapshot was taken.</param>
-public sealed record SnapshotNotTaken(string Reason) : RaftFailure(Outcome.NotDone)
+public sealed record SnapshotNotTaken(string Reason) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message => $"no snapshot was taken: {Reason}";
@@ -71,7 +71,7 @@ public sealed record SnapshotRestored(long Index, long Term, long Size) : IRaftR
 /// <param name="Outcome">
 /// Unknown only if the restore is so old that it may have completed before a later one. Otherwise this step changed nothing.
 /// </param>
-public sealed record RestoreRefused(string Reason, Outcome Outcome) : RaftFailure(Outcome)
+public sealed record RestoreRefused(string Reason, RaftOutcome Outcome) : RaftFailure(Outcome)
 {
     /// <summary>Whether another upload is in progress, so that a later attempt may succeed.</summary>
     internal bool IsBusy { get; init; }

@@ -20,7 +20,7 @@ public sealed record LeadershipTransferred(ServerId LeaderId, long Term) : IRaft
 /// <summary>The failure returned when a leadership transfer did not complete.</summary>
 /// <param name="Reason">The reason for the failure.</param>
 /// <param name="Outcome">Unknown if the target was already instructed to start an election, because it may still win.</param>
-public sealed record LeadershipTransferFailed(string Reason, Outcome Outcome) : RaftFailure(Outcome)
+public sealed record LeadershipTransferFailed(string Reason, RaftOutcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
     public override string Message => $"the leadership transfer failed: {Reason}";

@@ -3,7 +3,7 @@ using static Raft.Settings.RaftSettingsReader;
 
 namespace Raft.Settings;
 
-/// <summary>Settings for the timers of a <c>StateMachine&lt;TState&gt;</c> (<c>raft.timers</c>).</summary>
+/// <summary>Settings for the timers of a <c>TypedStateMachine&lt;TState&gt;</c> (<c>raft.timers</c>).</summary>
 /// <remarks>Instances are immutable.</remarks>
 public sealed record TimerSettings
 {

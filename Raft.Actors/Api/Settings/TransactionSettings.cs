@@ -3,7 +3,7 @@ using static Raft.Settings.RaftSettingsReader;
 
 namespace Raft.Settings;
 
-/// <summary>The limits for the commands of a <see cref="StateMachine{TState}"/> (<c>raft.transactions</c>).</summary>
+/// <summary>The limits for the commands of a <see cref="TypedStateMachine{TState}"/> (<c>raft.transactions</c>).</summary>
 /// <remarks>The leader's values apply. Instances are immutable.</remarks>
 public sealed record TransactionSettings
 {

@@ -50,7 +50,7 @@ internal sealed class StateMachineFaultHandler(
         effects.Logger.Error(
             fault.Cause, "{Server} is restarting with a new state machine: {Fault}", state.Name, fault.Description);
         termination.Fail(
-            new NodeFailed(fault.Description, index => new StateMachineFailed(index, fault.Cause.Message, Outcome.Unknown))
+            new NodeFailed(fault.Description, index => new StateMachineFailed(index, fault.Cause.Message, RaftOutcome.Unknown))
             {
                 Entries = failed,
             },
@@ -96,7 +96,7 @@ internal sealed class StateMachineFaultHandler(
         var failed = machine.StoppedAt?.Entries;
         effects.Logger.Info("{Server} is restarting: {Reason}", state.Name, reason);
         termination.Fail(
-            new NodeFailed(reason, index => new StateMachineFailed(index, reason, Outcome.Unknown))
+            new NodeFailed(reason, index => new StateMachineFailed(index, reason, RaftOutcome.Unknown))
             {
                 Entries = failed is null ? null : failed with { Occurrences = NextOccurrence },
                 IsIntentional = true,
@@ -151,7 +151,7 @@ internal sealed class StateMachineFaultHandler(
         {
             foreach (var pending in replies)
             {
-                var response = new StateMachineFailed(pending.Index, "an earlier entry was skipped", Outcome.Unknown);
+                var response = new StateMachineFailed(pending.Index, "an earlier entry was skipped", RaftOutcome.Unknown);
                 effects.Tell(pending.Client, response);
             }
 

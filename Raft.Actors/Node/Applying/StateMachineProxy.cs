@@ -355,7 +355,7 @@ internal sealed class StateMachineProxy(
         {
             foreach (var pending in replies)
             {
-                effects.Tell(pending.Client, new StateMachineFailed(pending.Index, isolation.Reason, Outcome.Unknown));
+                effects.Tell(pending.Client, new StateMachineFailed(pending.Index, isolation.Reason, RaftOutcome.Unknown));
             }
         }
     }

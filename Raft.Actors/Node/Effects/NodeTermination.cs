@@ -5,13 +5,13 @@ namespace Raft.Actors.Node.Effects;
 /// </summary>
 internal sealed class NodeTermination(NodeEffects effects)
 {
-    private Func<long, RaftFailure> _unknownOutcome = static _ => new ShuttingDown(Outcome.Unknown);
+    private Func<long, RaftFailure> _unknownOutcome = static _ => new ShuttingDown(RaftOutcome.Unknown);
 
     /// <summary>Whether a graceful shutdown is in progress.</summary>
     public bool IsStopping { get; set; }
 
     /// <summary>The failure for requests that were definitely not applied.</summary>
-    public RaftFailure NotDone { get; private set; } = new ShuttingDown(Outcome.NotDone);
+    public RaftFailure NotDone { get; private set; } = new ShuttingDown(RaftOutcome.NotDone);
 
     /// <summary>Whether this incarnation has failed. A failed node does no further work.</summary>
     public bool HasFailed { get; private set; }

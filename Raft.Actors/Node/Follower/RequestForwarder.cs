@@ -107,7 +107,7 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
     {
         // After a resend, a rejection covers only the latest attempt; an earlier one may still be in the log. A client that
         // sent the request only once would take the rejection, even SessionExpired, to mean "not applied".
-        var isOutcomeUnknown = response is RaftFailure { Outcome: Outcome.NotDone } or SessionExpired && pending.Attempts > 1
+        var isOutcomeUnknown = response is RaftFailure { Outcome: RaftOutcome.NotDone } or SessionExpired && pending.Attempts > 1
             && pending.Rules.Effect != RequestEffect.None;
         if (isOutcomeUnknown)
         {

@@ -154,7 +154,8 @@ internal sealed class ConfigurationChanges(
                 ? $"server {server} did not become eligible to vote within {timeout}: {reason}"
                 : $"server {server} did not catch up within {timeout}; is it running, and can it reach the leader?";
             Complete(new DeadlineExceeded(
-                Outcome.Unknown, Attempts: 1, $"{problem} (it is promoted when it is ready, unless you demote or remove it)"));
+                RaftOutcome.Unknown, Attempts: 1,
+                $"{problem} (it is promoted when it is ready, unless you demote or remove it)"));
         }
 
         bool IsCaughtUp() =>

@@ -52,7 +52,7 @@ internal sealed class LeadershipTransferInitiator(
         var reason = FindUnfitness(to, configuration);
         if (reason is not null)
         {
-            effects.Reply(new LeadershipTransferFailed(reason, Outcome.NotDone) { IsRedundant = to == state.Self });
+            effects.Reply(new LeadershipTransferFailed(reason, RaftOutcome.NotDone) { IsRedundant = to == state.Self });
             return;
         }
 

@@ -65,7 +65,7 @@ internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects eff
 
     /// <summary>Returns the failure for requests that arrive during the transfer.</summary>
     public RaftFailure RejectionForNewRequests() =>
-        IsShutdownRequested ? new ShuttingDown(Outcome.NotDone) : new LeadershipTransferInProgress();
+        IsShutdownRequested ? new ShuttingDown(RaftOutcome.NotDone) : new LeadershipTransferInProgress();
 
     /// <summary>Records that the node is shutting down. Returns false if a shutdown was already requested.</summary>
     public bool TryBeginShutdown() => !IsShutdownRequested && (IsShutdownRequested = true);
@@ -135,7 +135,7 @@ internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects eff
             var reason = current.IsTimeoutNowSent
                 ? $"{current.To} was not elected in time"
                 : $"{current.To} did not catch up in time";
-            Complete(new LeadershipTransferFailed(reason, current.IsTimeoutNowSent ? Outcome.Unknown : Outcome.NotDone));
+            Complete(new LeadershipTransferFailed(reason, current.IsTimeoutNowSent ? RaftOutcome.Unknown : RaftOutcome.NotDone));
         }
     }
 

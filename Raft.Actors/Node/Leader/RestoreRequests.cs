@@ -49,7 +49,7 @@ internal sealed class RestoreRequests(
         switch (request)
         {
             case BeginRestore when machine.IsDurable:
-                effects.Tell(sender, new RestoreRefused(StateReplacement.DurableStateUnsupported, Outcome.NotDone));
+                effects.Tell(sender, new RestoreRefused(StateReplacement.DurableStateUnsupported, RaftOutcome.NotDone));
                 break;
             case BeginRestore { Bytes: <= 0 } or RestoreBlock { Bytes.IsEmpty: true }:
                 effects.Tell(sender, new InvalidRequest("there is nothing to restore"));

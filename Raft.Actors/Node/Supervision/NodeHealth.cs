@@ -89,5 +89,5 @@ internal sealed class NodeHealth
 
     /// <summary>Returns the response for a client whose entry was committed, but may or may not have been applied.</summary>
     /// <param name="index">The index of the entry.</param>
-    public RaftFailure UnknownOutcome(long index) => _failure?.UnknownOutcome(index) ?? new ShuttingDown(Outcome.Unknown);
+    public RaftFailure UnknownOutcome(long index) => _failure?.UnknownOutcome(index) ?? new ShuttingDown(RaftOutcome.Unknown);
 }

@@ -15,8 +15,8 @@ internal static class Contracts
             contracts.GetExportedTypes(),
             static type => type is { IsAbstract: false, ContainsGenericParameters: false } && IsTypedRequest(type));
         return requests.Length > 0 ? requests : throw new ArgumentException(
-            $"Assembly '{contracts.GetName().Name}' has no public ICommand or IQuery<T>; pass the assembly that has them, or "
-            + "list the types.",
+            $"Assembly '{contracts.GetName().Name}' has no public IRaftCommand or IRaftQuery<T>; pass the assembly that has "
+            + "them, or list the types.",
             nameof(contracts));
     }
 
@@ -30,7 +30,7 @@ internal static class Contracts
 
     /// <summary>Returns whether a type, or one that it stands for, is a command or query of a typed state machine.</summary>
     public static bool IsTypedRequest(Type type) =>
-        WithDerived(type).Any(static one => one.IsAssignableTo(typeof(ICommand)) || ResultsOf(one).Any());
+        WithDerived(type).Any(static one => one.IsAssignableTo(typeof(IRaftCommand)) || ResultsOf(one).Any());
 
     private static IEnumerable<Type> WithDerived(Type type) =>
         JsonContract.DerivedTypes(type).Where(derived => derived != type).SelectMany(WithDerived).Prepend(type);
@@ -39,6 +39,6 @@ internal static class Contracts
         from marker in request.GetInterfaces()
         where marker.IsGenericType
         let definition = marker.GetGenericTypeDefinition()
-        where definition == typeof(ICommand<>) || definition == typeof(IQuery<>)
+        where definition == typeof(IRaftCommand<>) || definition == typeof(IRaftQuery<>)
         select marker.GenericTypeArguments[0];
 }

@@ -85,8 +85,8 @@ internal ref struct Fields
 
     public uint Checksum(uint? value) => Field(value ?? 0, (ref w, v) => w.Index(v), SnapshotFormat.ReadChecksum);
 
-    public Outcome Outcome(Outcome? value) => (Outcome)Field(
-        (byte)value.GetValueOrDefault(), (ref w, v) => w.Byte(v), (ref r) => r.Choice((byte)Raft.Outcome.Unknown, "outcome"));
+    public RaftOutcome Outcome(RaftOutcome? value) => (RaftOutcome)Field(
+        (byte)value.GetValueOrDefault(), (ref w, v) => w.Byte(v), (ref r) => r.Choice((byte)Raft.RaftOutcome.Unknown, "outcome"));
 
     public Configuration Configuration(Configuration? value) => Field(value!, ConfigurationCodec.Write, ConfigurationCodec.Read);
 

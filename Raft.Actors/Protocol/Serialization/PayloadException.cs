@@ -44,8 +44,9 @@ internal sealed class PayloadException : SerializationException
     public static PayloadException NotListed(Type type)
     {
         var listing = $"add '{type.FullName}, {type.Assembly.GetName().Name}' to raft.types on every server and client";
-        var isRequest = type.IsAssignableTo(typeof(ICommand))
-            || type.GetInterfaces().Any(static one => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(IQuery<>));
+        var isRequest = type.IsAssignableTo(typeof(IRaftCommand))
+            || type.GetInterfaces().Any(
+                static one => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(IRaftQuery<>));
         return new(isRequest
             ? $"the type '{type}' is not listed; add a handler for it to the state machine, or, if this process does not know "
                 + $"the state machine's class, {listing}"

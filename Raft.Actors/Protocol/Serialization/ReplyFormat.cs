@@ -31,7 +31,7 @@ internal static class ReplyFormat
         var index = reader.Index();
         var term = reader.Index();
         return ReadResult(ref reader, codec, out var result, out var encoded) is { } reason
-            ? new StateMachineFailed(index, reason, Outcome.Unknown)
+            ? new StateMachineFailed(index, reason, RaftOutcome.Unknown)
             : new Applied(index, term, result) { Encoded = encoded };
     }
 
@@ -48,7 +48,7 @@ internal static class ReplyFormat
     {
         var index = reader.Index();
         return ReadResult(ref reader, codec, out var result, out var encoded) is { } reason
-            ? new StateMachineFailed(0, reason, Outcome.NotDone)
+            ? new StateMachineFailed(0, reason, RaftOutcome.NotDone)
             : new ReadResult(index, result)
             {
                 Encoded = encoded,

@@ -292,7 +292,7 @@ internal sealed class EntryApplier(
         try
         {
             transaction = state.Router is null
-                ? throw new MalformedMessageException("it is a transaction, but this server has no StateMachine<TState>")
+                ? throw new MalformedMessageException("it is a transaction, but this server has no TypedStateMachine<TState>")
                 : TransactionFormat.Decode(entry.Data);
             return true;
         }

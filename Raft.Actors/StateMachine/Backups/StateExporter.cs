@@ -89,7 +89,7 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
             // the disk may cure some, but no retry cures the code.
             _next = exception is StateDamagedException or IOException
                 ? new SnapshotNotFound($"the state cannot be read: {exception.Message}")
-                : new StateMachineFailed(0, $"the state cannot be stored: {exception.Message}", Outcome.NotDone);
+                : new StateMachineFailed(0, $"the state cannot be stored: {exception.Message}", RaftOutcome.NotDone);
             if (exception is StateDamagedException)
             {
                 Context.Parent.Tell(exception);

@@ -76,7 +76,7 @@ internal sealed class RowHistoryActor(RaftSettings settings, IActorRef node) : U
         }
         catch (Exception cause) when (cause is MalformedMessageException or JsonException or ArgumentException)
         {
-            Respond(new StateMachineFailed(0, $"the log has an unreadable transaction: {cause.Message}", Outcome.NotDone));
+            Respond(new StateMachineFailed(0, $"the log has an unreadable transaction: {cause.Message}", RaftOutcome.NotDone));
         }
     }
 

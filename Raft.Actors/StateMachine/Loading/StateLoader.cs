@@ -204,7 +204,7 @@ internal sealed class StateLoader(
         preloader.Cancel();
         foreach (var pending in _deferred.SelectMany(static committed => committed.Replies))
         {
-            pending.Client.Tell(new StateMachineFailed(pending.Index, reason, Outcome.Unknown));
+            pending.Client.Tell(new StateMachineFailed(pending.Index, reason, RaftOutcome.Unknown));
         }
 
         _deferred.Clear();
@@ -230,7 +230,7 @@ internal sealed class StateLoader(
 
         foreach (var pending in committed.Replies)
         {
-            pending.Client.Tell(new StateMachineFailed(pending.Index, "the state is lost", Outcome.Unknown));
+            pending.Client.Tell(new StateMachineFailed(pending.Index, "the state is lost", RaftOutcome.Unknown));
         }
     }
 

@@ -60,7 +60,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             }
         }
 
-        return new StateMachineFailed(0, Exceptions.MakeReadable(exception).Message, Outcome.NotDone)
+        return new StateMachineFailed(0, Exceptions.MakeReadable(exception).Message, RaftOutcome.NotDone)
         {
             ExceptionType = exception.GetType().ToString(),
         };

@@ -81,7 +81,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec, int maxResultBytes)
     /// <summary>Prepares a response for the client by decoding its captured or retained result.</summary>
     /// <param name="response">The response.</param>
     /// <param name="entry">The entry that the response belongs to.</param>
-    /// <returns>The decoded response, or a failure with the outcome <see cref="Outcome.Done"/>.</returns>
+    /// <returns>The decoded response, or a failure with the outcome <see cref="RaftOutcome.Done"/>.</returns>
     public IRaftReply DecodeResponse(IRaftReply response, LogEntry entry)
     {
         if (response is not Applied applied)
@@ -91,7 +91,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec, int maxResultBytes)
 
         if (CheckSize(applied.Result) is { } tooLarge)
         {
-            return tooLarge with { Outcome = Outcome.Done };
+            return tooLarge with { Outcome = RaftOutcome.Done };
         }
 
         if (applied.Result is not (CapturedObject or EncodedPayload or PayloadException))
@@ -106,11 +106,11 @@ internal sealed class PayloadDecoder(PayloadCodec codec, int maxResultBytes)
         }
         catch (PayloadException) when (applied.Index < entry.Index)
         {
-            return new ResultNotRetained(entry.Session!.SessionId, entry.Session.Sequence, Outcome.Done);
+            return new ResultNotRetained(entry.Session!.SessionId, entry.Session.Sequence, RaftOutcome.Done);
         }
         catch (PayloadException failure)
         {
-            return new StateMachineFailed(entry.Index, failure.Message, Outcome.Done);
+            return new StateMachineFailed(entry.Index, failure.Message, RaftOutcome.Done);
         }
     }
 

@@ -38,7 +38,7 @@ internal sealed class RestorePreparation(
 
         var copies = state.Disk is null ? CopiesOfUpload : CopiesOfDurableState;
         check.Client.Tell(FindRestoreObstacle(check.Request, missing) is { } obstacle
-            ? new RestoreRefused(obstacle, Outcome.NotDone)
+            ? new RestoreRefused(obstacle, RaftOutcome.NotDone)
             : check.Room with { NeededBytes = copies * missing });
     }
 
@@ -101,7 +101,7 @@ internal sealed class RestorePreparation(
             RaftFailure failure =
                 state.Disk is null
                     ? NoTrustedState
-                    : new RestoreRefused(StateReplacement.DurableStateUnsupported, Outcome.Unknown);
+                    : new RestoreRefused(StateReplacement.DurableStateUnsupported, RaftOutcome.Unknown);
             replica.Node.Tell(new ReplacementChecked(check.RestoreId, failure, IsValidated: false));
         }
         else if (state.Replacement.Prepare(check.RestoreId, state.Machine.BeginRestore))

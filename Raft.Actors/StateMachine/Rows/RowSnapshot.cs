@@ -101,7 +101,7 @@ internal sealed class RowSnapshot(IStoreView view) : ICanonicalSnapshot
         private static ReadOnlySpan<byte> SkipSignature(ReadOnlySpan<byte> block) => IsFirstBlock(block)
             ? block[Signature.Length..]
             : throw new InvalidDataException(
-                "the snapshot does not hold the rows of a StateMachine<TState>: it is from another kind of state machine, or "
-                + "from another release of RaftAkka");
+                "the snapshot does not hold the rows of a TypedStateMachine<TState>: it is from another kind of state machine, "
+                + "or from another release of RaftAkka");
     }
 }

@@ -387,7 +387,7 @@ internal sealed class SessionTable(PayloadCodec codec)
 
         if (request.Sequence < session.LowestPendingSequence)
         {
-            return SessionVerdict.Reply(new ResultNotRetained(request.SessionId, request.Sequence, Outcome.Unknown));
+            return SessionVerdict.Reply(new ResultNotRetained(request.SessionId, request.Sequence, RaftOutcome.Unknown));
         }
 
         if (CheckOrder(request, session.HighestSequence) is { } outOfOrder)
@@ -458,7 +458,7 @@ internal sealed class SessionTable(PayloadCodec codec)
             return new Applied(retained.Index, retained.Term, result);
         }
 
-        return new ResultNotRetained(request.SessionId, request.Sequence, Outcome.Done);
+        return new ResultNotRetained(request.SessionId, request.Sequence, RaftOutcome.Done);
     }
 
     /// <summary>

@@ -5,8 +5,8 @@ using Raft.Actors.StateMachine.Tables;
 namespace Raft;
 
 /// <summary>
-/// A sorted dictionary in the state of a <see cref="StateMachine{TState}"/>, whose rows are stored one by one. A command costs
-/// only the rows that it uses (docs/guide/tables.md).
+/// A sorted dictionary in the state of a <see cref="TypedStateMachine{TState}"/>, whose rows are stored one by one. A command
+/// costs only the rows that it uses (docs/guide/tables.md).
 /// </summary>
 /// <typeparam name="TKey">
 /// A string, number, enum, <see cref="Guid"/>, date or time, or a tuple or record of these. Strings sort by code point, and their

@@ -6,7 +6,7 @@ namespace Raft;
 
 /// <summary>
 /// A secondary index: the rows of a table, ordered by a value that is computed from each, and then by their keys. Declare it with
-/// <see cref="StateMachine{TState}.Index"/>, and read it in handlers. It includes the running command's own changes.
+/// <see cref="TypedStateMachine{TState}.Index"/>, and read it in handlers. It includes the running command's own changes.
 /// </summary>
 /// <typeparam name="TValue">The type of the indexed value. It may be any type that a table's key may be.</typeparam>
 /// <typeparam name="TKey">The type of the table's keys.</typeparam>

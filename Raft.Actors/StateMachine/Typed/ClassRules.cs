@@ -28,7 +28,7 @@ internal static class ClassRules
     public static void RequireVoidHandler(Type owner, Type command, Delegate handler)
     {
         ArgumentNullException.ThrowIfNull(handler);
-        if (command.GetInterface(typeof(ICommand<>).FullName!) is { GenericTypeArguments: [var result] })
+        if (command.GetInterface(typeof(IRaftCommand<>).FullName!) is { GenericTypeArguments: [var result] })
         {
             throw new RaftConfigurationException(
                 $"{owner.Name}'s handler of {command.Name} returns nothing, but that command declares a result; use "

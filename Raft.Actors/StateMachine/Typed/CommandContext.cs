@@ -68,7 +68,7 @@ public sealed class CommandContext
     /// <param name="command">The command. It commits exactly once and never early; if it fails, it is retried.</param>
     /// <exception cref="InvalidOperationException">The state machine has no handler for the command.</exception>
     /// <exception cref="ArgumentException">The command would not be read back equal (docs/guide/serialization.md).</exception>
-    public void Schedule(string name, TimeSpan delay, ICommand command) =>
+    public void Schedule(string name, TimeSpan delay, IRaftCommand command) =>
         Write(CreateTimer(name, Timestamp, command) with
         {
             Due = _input.LogTime + ToMilliseconds(delay),
@@ -85,13 +85,13 @@ public sealed class CommandContext
     /// <param name="command">The command. It commits exactly once and never early; if it fails, it is retried.</param>
     /// <exception cref="InvalidOperationException">The state machine has no handler for the command.</exception>
     /// <exception cref="ArgumentException">The command would not be read back equal (docs/guide/serialization.md).</exception>
-    public void Schedule(string name, DateTimeOffset time, ICommand command) => Write(CreateTimer(name, time, command));
+    public void Schedule(string name, DateTimeOffset time, IRaftCommand command) => Write(CreateTimer(name, time, command));
 
     /// <summary>
     /// Schedules a command at a wall-clock time. A time of an unspecified kind is UTC, because the servers' zones may differ.
     /// </summary>
-    /// <inheritdoc cref="Schedule(string, DateTimeOffset, ICommand)" path="/param|/exception"/>
-    public void Schedule(string name, DateTime time, ICommand command)
+    /// <inheritdoc cref="Schedule(string, DateTimeOffset, IRaftCommand)" path="/param|/exception"/>
+    public void Schedule(string name, DateTime time, IRaftCommand command)
     {
         var utc = time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time;
         Schedule(name, new DateTimeOffset(utc, TimeSpan.Zero), command);
@@ -117,7 +117,7 @@ public sealed class CommandContext
     /// The expression is malformed or never matches, the zone is unknown, or the command would not be read back equal.
     /// </exception>
     public void ScheduleRecurring(
-        string name, string cron, string timeZone, ICommand command, MissedRuns missed = MissedRuns.RunOnce)
+        string name, string cron, string timeZone, IRaftCommand command, MissedRuns missed = MissedRuns.RunOnce)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(cron);
         ArgumentException.ThrowIfNullOrWhiteSpace(timeZone);
@@ -212,7 +212,7 @@ public sealed class CommandContext
         }
     }
 
-    private PendingTimer CreateTimer(string name, DateTimeOffset time, ICommand command)
+    private PendingTimer CreateTimer(string name, DateTimeOffset time, IRaftCommand command)
     {
         ArgumentNullException.ThrowIfNull(command);
         var payload = Store("timer's command", command, _handlers.EncodeTimerCommand);

@@ -33,7 +33,7 @@ internal sealed class HandlerTable(Type owner)
         + "add one in its constructor, or send it to another group";
 
     /// <exception cref="InvalidOperationException">The command has no handler.</exception>
-    public EncodedPayload EncodeTimerCommand(ICommand command) => FindCommand(command) is null
+    public EncodedPayload EncodeTimerCommand(IRaftCommand command) => FindCommand(command) is null
         ? throw new InvalidOperationException(DescribeMissing("timer's command", command))
         : CommandCodec.EncodeReadable(command).Payload;
 

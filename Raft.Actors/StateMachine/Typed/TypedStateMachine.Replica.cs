@@ -110,7 +110,7 @@ public abstract partial class TypedStateMachine
     void IRestoreObserver.OnRestored(long revision) => Begin(new Transaction(Rows.Store, LocalLevel)).End();
 
     bool IDiskReserveRule.MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
-        command is not ICommand typed || MayUseDiskReserve(typed);
+        command is not IRaftCommand typed || MayUseDiskReserve(typed);
 
     bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
         EffectFormat.IsCommand(command);

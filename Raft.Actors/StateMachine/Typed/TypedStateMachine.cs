@@ -4,7 +4,7 @@ using Raft.Actors.StateMachine.Typed;
 namespace Raft;
 
 /// <summary>
-/// The part of a <see cref="StateMachine{TState}"/> that does not depend on the state's type. Derive from that class.
+/// The part of a <see cref="TypedStateMachine{TState}"/> that does not depend on the state's type. Derive from that class.
 /// </summary>
 public abstract partial class TypedStateMachine
 {
@@ -37,7 +37,7 @@ public abstract partial class TypedStateMachine
     /// </param>
     /// <exception cref="RaftConfigurationException">Another handler already covers such commands.</exception>
     protected void Command<TCommand, TResult>(Func<TCommand, CommandContext, TResult> handler)
-        where TCommand : ICommand<TResult>
+        where TCommand : IRaftCommand<TResult>
     {
         ArgumentNullException.ThrowIfNull(handler);
         RequireConstructor();
@@ -46,7 +46,7 @@ public abstract partial class TypedStateMachine
 
     /// <inheritdoc cref="Command{TCommand, TResult}(Func{TCommand, CommandContext, TResult})"/>
     protected void Command<TCommand, TResult>(Func<TCommand, TResult> handler)
-        where TCommand : ICommand<TResult>
+        where TCommand : IRaftCommand<TResult>
     {
         ArgumentNullException.ThrowIfNull(handler);
         Command<TCommand, TResult>((command, _) => handler(command));
@@ -61,7 +61,7 @@ public abstract partial class TypedStateMachine
     /// The command declares a result, the handler is <c>async</c>, or another handler already covers such commands.
     /// </exception>
     protected void Command<TCommand>(Action<TCommand, CommandContext> handler)
-        where TCommand : ICommand
+        where TCommand : IRaftCommand
     {
         ClassRules.RequireVoidHandler(GetType(), typeof(TCommand), handler);
         RequireConstructor();
@@ -74,7 +74,7 @@ public abstract partial class TypedStateMachine
 
     /// <inheritdoc cref="Command{TCommand}(Action{TCommand, CommandContext})"/>
     protected void Command<TCommand>(Action<TCommand> handler)
-        where TCommand : ICommand
+        where TCommand : IRaftCommand
     {
         ClassRules.RequireVoidHandler(GetType(), typeof(TCommand), handler);
         Command<TCommand>((command, _) => handler(command));
@@ -89,7 +89,7 @@ public abstract partial class TypedStateMachine
     /// </param>
     /// <exception cref="RaftConfigurationException">Another handler already covers such queries.</exception>
     protected void Query<TQuery, TResult>(Func<TQuery, TResult> handler)
-        where TQuery : IQuery<TResult>
+        where TQuery : IRaftQuery<TResult>
     {
         ArgumentNullException.ThrowIfNull(handler);
         RequireConstructor();
@@ -110,7 +110,7 @@ public abstract partial class TypedStateMachine
     /// none is. The leader calls this on another thread, so it must not read the state.
     /// </summary>
     /// <param name="command">The command.</param>
-    protected virtual bool MayUseDiskReserve(ICommand command) => false;
+    protected virtual bool MayUseDiskReserve(IRaftCommand command) => false;
 
     private protected void RequireConstructor()
     {

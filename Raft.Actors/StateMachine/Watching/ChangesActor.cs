@@ -70,7 +70,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     {
         foreach (var pending in _pendingReads)
         {
-            pending.Client.Tell(new ShuttingDown(Outcome.NotDone), Self);
+            pending.Client.Tell(new ShuttingDown(RaftOutcome.NotDone), Self);
         }
     }
 

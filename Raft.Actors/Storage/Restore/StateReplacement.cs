@@ -166,7 +166,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         if (!step.IsChecked)
         {
             return new RestoreRefused(
-                "the upload was incomplete when completion was requested; retry the request", Outcome.NotDone);
+                "the upload was incomplete when completion was requested; retry the request", RaftOutcome.NotDone);
         }
 
         if (_prepared is { IsOutdated: true })
@@ -239,7 +239,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
             return new RestoreRefused(
                 $"restore {_id} is already in progress; "
                     + $"it gives way after {IdleTimeoutMilliseconds / 1000} s without progress",
-                Outcome.NotDone)
+                RaftOutcome.NotDone)
             {
                 IsBusy = true,
             };
@@ -295,7 +295,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         if (TryStep(begin, step) is { } problem)
         {
             DiscardPrepared();
-            _refusal = new RestoreRefused(problem, Outcome.NotDone);
+            _refusal = new RestoreRefused(problem, RaftOutcome.NotDone);
         }
     }
 
@@ -341,13 +341,13 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
 
         if (Bytes < target.Bytes)
         {
-            return new RestoreRefused($"only {Bytes} of {target.Bytes} bytes were received", Outcome.NotDone);
+            return new RestoreRefused($"only {Bytes} of {target.Bytes} bytes were received", RaftOutcome.NotDone);
         }
 
         return _upload?.Checksum == target.Checksum
             ? null
             : new RestoreRefused(
-                $"the snapshot's checksum is {_upload?.Checksum:X8}, expected {target.Checksum:X8}", Outcome.NotDone);
+                $"the snapshot's checksum is {_upload?.Checksum:X8}, expected {target.Checksum:X8}", RaftOutcome.NotDone);
     }
 
     private RestoreRefused NotInProgress(long id)
@@ -355,10 +355,10 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         // Clients that restore the same archive at the same time share its upload.
         if (id > 0 && id == _completedId)
         {
-            return new($"another client completed restore {id}", Outcome.Unknown);
+            return new($"another client completed restore {id}", RaftOutcome.Unknown);
         }
 
-        var outcome = id < _completedId ? Outcome.Unknown : Outcome.NotDone;
+        var outcome = id < _completedId ? RaftOutcome.Unknown : RaftOutcome.NotDone;
         return new($"restore {id} is not in progress", outcome);
     }
 

@@ -103,7 +103,7 @@ public sealed class ClientGroupTests(ITestOutputHelper output) : GroupTest(outpu
         Assert.Equal("a", Text((await client.ReadAsync(new ReadOnlyMemory<byte>(Bytes("all")))).Result));
         Assert.True((await client.RequestAsync<LeaderInfo>(new GetLeader())).Term > 0);
         var refused = await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync(new byte[200_000]));
-        Assert.Equal(Outcome.NotDone, refused.Outcome);
+        Assert.Equal(RaftOutcome.NotDone, refused.Outcome);
         Assert.IsType<TooLarge>(refused.Failure);
     }
 

@@ -30,7 +30,7 @@ public sealed class ClientInClusterTests : IAsyncLifetime
         var pending = client.RequestAsync<LeaderInfo>(new GetLeader(), TimeSpan.FromSeconds(20));
         var noServer = await Assert.ThrowsAsync<RaftRequestException>(
             () => client.RequestAsync<LeaderInfo>(new GetLeader(), TimeSpan.FromMilliseconds(200)));
-        Assert.Equal(Outcome.NotDone, noServer.Outcome);
+        Assert.Equal(RaftOutcome.NotDone, noServer.Outcome);
         Assert.Contains("no server of the group is currently known", noServer.Message, StringComparison.Ordinal);
 
         await Akka.Cluster.Cluster.Get(_system).JoinAsync(Akka.Cluster.Cluster.Get(_system).SelfAddress);

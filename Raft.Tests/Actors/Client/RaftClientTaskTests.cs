@@ -14,7 +14,7 @@ public sealed class RaftClientTaskTests(ITestOutputHelper output) : FakeServerTe
     public async Task RequestAsync_throws_a_failure_even_if_it_matches_the_requested_response_type()
     {
         var response = Start(RegisterSessions).RequestAsync<IRaftReply>(new CompleteRestore(7));
-        (await NextRequestAsync()).Respond(new RestoreRefused("restore 7 is not in progress", Outcome.NotDone));
+        (await NextRequestAsync()).Respond(new RestoreRefused("restore 7 is not in progress", RaftOutcome.NotDone));
         Assert.IsType<RestoreRefused>((await FailureOf(response)).Failure);
     }
 
@@ -72,12 +72,12 @@ public sealed class RaftClientTaskTests(ITestOutputHelper output) : FakeServerTe
 
         foreach (var command in commands)
         {
-            Assert.Equal(new ClientStopped(Outcome.Unknown), (await FailureOf(command)).Failure);
+            Assert.Equal(new ClientStopped(RaftOutcome.Unknown), (await FailureOf(command)).Failure);
         }
 
-        Assert.Equal(new ClientStopped(Outcome.NotDone), (await FailureOf(read)).Failure);
+        Assert.Equal(new ClientStopped(RaftOutcome.NotDone), (await FailureOf(read)).Failure);
         var late = await FailureOf(client.ApplyAsync("d"));
-        Assert.Equal(new ClientStopped(Outcome.NotDone), late.Failure);
+        Assert.Equal(new ClientStopped(RaftOutcome.NotDone), late.Failure);
         Assert.True(clock.Elapsed < TimeSpan.FromSeconds(5), $"{clock.Elapsed}");
     }
 
@@ -88,7 +88,7 @@ public sealed class RaftClientTaskTests(ITestOutputHelper output) : FakeServerTe
         var apply = group.ApplyAsync(new Typed<long>());
         (await NextRequestAsync()).Respond(new Applied(1, 1, "a text"));
         var exception = await FailureOf(apply);
-        Assert.Equal(Outcome.Done, exception.Outcome);
+        Assert.Equal(RaftOutcome.Done, exception.Outcome);
         Assert.True(exception.IsPermanent);
         Assert.Equal(
             "the result is a System.String, but the caller expects a System.Int64; the command was applied", exception.Message);
@@ -99,7 +99,7 @@ public sealed class RaftClientTaskTests(ITestOutputHelper output) : FakeServerTe
 
         var read = group.ReadAsync(new Typed<string>());
         (await NextRequestAsync()).Respond(new ReadResult(2, 5L));
-        Assert.Equal(Outcome.NotDone, (await FailureOf(read)).Outcome);
+        Assert.Equal(RaftOutcome.NotDone, (await FailureOf(read)).Outcome);
 
         // Null is a valid result for a nullable type.
         var nullRead = group.ReadAsync(new Typed<string?>());
@@ -113,5 +113,5 @@ public sealed class RaftClientTaskTests(ITestOutputHelper output) : FakeServerTe
     private RaftClient Start(Func<object, object?> respond) =>
         new(StartClient(Settings with { AttemptTimeout = LongTimeout, Timeout = LongTimeout }, respond), LongTimeout);
 
-    private sealed record Typed<TResult> : ICommand<TResult>, IQuery<TResult>;
+    private sealed record Typed<TResult> : IRaftCommand<TResult>, IRaftQuery<TResult>;
 }

@@ -59,7 +59,7 @@ public sealed partial class RaftClientTests : FakeServerTest
         client.Tell(new ClientRequest(new SkipEntry(5, 1), TimeSpan.FromMilliseconds(500)), _caller);
         await NextRequestAsync();
         var failure = await _caller.ExpectMsgAsync<DeadlineExceeded>();
-        Assert.Equal((Outcome.Unknown, 1), (failure.Outcome, failure.Attempts));
+        Assert.Equal((RaftOutcome.Unknown, 1), (failure.Outcome, failure.Attempts));
         await Servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
     }
 
@@ -70,9 +70,9 @@ public sealed partial class RaftClientTests : FakeServerTest
     public async Task Timed_out_restore_step_is_NotDone_unless_it_is_CompleteRestore()
     {
         var client = Start(registersSession: true);
-        foreach (var (step, expected) in new (RestoreRequest, Outcome)[]
+        foreach (var (step, expected) in new (RestoreRequest, RaftOutcome)[]
         {
-            (new BeginRestore(10, 1), Outcome.NotDone), (new CompleteRestore(7), Outcome.Unknown),
+            (new BeginRestore(10, 1), RaftOutcome.NotDone), (new CompleteRestore(7), RaftOutcome.Unknown),
         })
         {
             client.Tell(new ClientRequest(step, TimeSpan.FromMilliseconds(200)), _caller);
@@ -97,7 +97,7 @@ public sealed partial class RaftClientTests : FakeServerTest
         var client = StartClient(Settings, static request => RegisterSessions(request) ?? new NotLeader(default, null));
         client.Tell(new ClientRequest(Command("a"), TimeSpan.FromMilliseconds(400)), _caller);
         var failure = await _caller.ExpectMsgAsync<DeadlineExceeded>();
-        Assert.Equal(Outcome.NotDone, failure.Outcome);
+        Assert.Equal(RaftOutcome.NotDone, failure.Outcome);
         Assert.True(failure.Attempts > 1, $"{failure}");
     }
 
@@ -168,7 +168,7 @@ public sealed partial class RaftClientTests : FakeServerTest
         (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxResults: 256));
         (await NextRequestAsync()).Respond(new LeadershipLost(41, 1));
         (await NextRequestAsync()).Respond(new SessionExpired(40));
-        Assert.Equal(Outcome.Unknown, (await _caller.ExpectMsgAsync<SessionExpired>()).Outcome);
+        Assert.Equal(RaftOutcome.Unknown, (await _caller.ExpectMsgAsync<SessionExpired>()).Outcome);
     }
 
     /// <summary>
@@ -176,10 +176,10 @@ public sealed partial class RaftClientTests : FakeServerTest
     /// or have different limits.
     /// </summary>
     [Theory]
-    [InlineData("refused", Outcome.NotDone)]
-    [InlineData("unknown", Outcome.Unknown)]
-    [InlineData("silent", Outcome.Unknown)]
-    public async Task Rejected_retry_reports_the_outcome_of_the_first_attempt(string first, Outcome expected)
+    [InlineData("refused", RaftOutcome.NotDone)]
+    [InlineData("unknown", RaftOutcome.Unknown)]
+    [InlineData("silent", RaftOutcome.Unknown)]
+    public async Task Rejected_retry_reports_the_outcome_of_the_first_attempt(string first, RaftOutcome expected)
     {
         var client = Start(attemptTimeout: first == "silent" ? null : TimeSpan.FromMinutes(1));
         client.Tell(new ClientRequest(Command("a") with { Session = new CommandSession(40, 1, 1) }), _caller);
@@ -298,7 +298,7 @@ public sealed partial class RaftClientTests : FakeServerTest
         var client = Start();
         client.Tell(new ClientRequest(Command("a"), TimeSpan.FromMilliseconds(300)), _caller);
         var failure = await _caller.ExpectMsgAsync<DeadlineExceeded>();
-        Assert.Equal((Outcome.NotDone, 0), (failure.Outcome, failure.Attempts));
+        Assert.Equal((RaftOutcome.NotDone, 0), (failure.Outcome, failure.Attempts));
     }
 
     [Fact]
@@ -347,9 +347,9 @@ public sealed partial class RaftClientTests : FakeServerTest
     public static TheoryData<object> Permanent =>
     [
         new TooLarge(10, 5), new InvalidRequest("a type that is not listed"),
-        new ResultNotRetained(7, 3, Outcome.Done),
-        new ChangesCompacted(30), new StateMachineFailed(0, "no such query", Outcome.NotDone),
-        new WrongResultType("a", "b", Outcome.Done), new ClientStopped(Outcome.Unknown),
+        new ResultNotRetained(7, 3, RaftOutcome.Done),
+        new ChangesCompacted(30), new StateMachineFailed(0, "no such query", RaftOutcome.NotDone),
+        new WrongResultType("a", "b", RaftOutcome.Done), new ClientStopped(RaftOutcome.Unknown),
     ];
 
     [Theory]

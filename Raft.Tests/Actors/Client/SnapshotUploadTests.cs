@@ -29,7 +29,7 @@ public sealed class SnapshotUploadTests
 
     [Fact]
     public async Task Upload_fails_if_the_group_reports_fewer_bytes_than_were_sent() =>
-        Assert.Equal(Outcome.NotDone, (await Assert.ThrowsAsync<RaftRequestException>(() => SendAsync(skew: -1))).Outcome);
+        Assert.Equal(RaftOutcome.NotDone, (await Assert.ThrowsAsync<RaftRequestException>(() => SendAsync(skew: -1))).Outcome);
 
     [Fact]
     public async Task Upload_succeeds_if_a_concurrent_upload_of_the_same_snapshot_is_ahead() =>

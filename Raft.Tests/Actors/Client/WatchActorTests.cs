@@ -46,7 +46,7 @@ public sealed class WatchActorTests : FakeServerTest
         var unresponsive = await ExpectRequest(6);
         var next = await ExpectRequest(6);
         Assert.NotEqual(unresponsive.Address, next.Address);
-        next.Respond(new ShuttingDown(Outcome.NotDone));
+        next.Respond(new ShuttingDown(RaftOutcome.NotDone));
         var third = await ExpectRequest(6);
         third.Respond(Changes(6));
 

@@ -31,7 +31,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
         leader.Journal.Break(fault);
         var pending = Send(leader, "open");
         var failure = Assert.IsType<StorageFailed>(await ResponseTo(pending));
-        Assert.Equal((reason, Outcome.Unknown), (failure.Reason, failure.Outcome));
+        Assert.Equal((reason, RaftOutcome.Unknown), (failure.Reason, failure.Outcome));
         Network.Heal();
         await Eventually(
             async () => Assert.Equal(reason, Assert.IsType<Unavailable>(await Ask<object>(leader, new GetStatus())).Reason));

@@ -83,7 +83,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
         Assert.Equal(writes, node.Journal.Writes);
 
         // Only the client of the forwarded request gets a response, which reports that the request was not applied.
-        Assert.Equal(Outcome.NotDone, (await probe.ExpectMsgAsync<NotLeader>()).Outcome);
+        Assert.Equal(RaftOutcome.NotDone, (await probe.ExpectMsgAsync<NotLeader>()).Outcome);
         Assert.Empty(probe.Messages);
     }
 
@@ -102,7 +102,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
             {
                 var response = Assert.IsType<NotLeader>(await Ask<object>(follower, request));
                 Assert.Equal(
-                    (leader.Id, $"akka.test://raft@{leader.Id}:1", Outcome.NotDone),
+                    (leader.Id, $"akka.test://raft@{leader.Id}:1", RaftOutcome.NotDone),
                     (response.LeaderId, response.LeaderAddress, response.Outcome));
                 Assert.Contains($"send the request to {leader.Id}", response.Message, StringComparison.Ordinal);
             }

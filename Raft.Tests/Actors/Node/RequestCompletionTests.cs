@@ -48,7 +48,7 @@ public sealed class RequestCompletionTests(ITestOutputHelper output) : ScenarioT
         leader.Supervisor.Tell(new Apply(Bytes("throw")), client);
 
         var failure = await client.ExpectMsgAsync<StateMachineFailed>();
-        Assert.Equal((Outcome.Unknown, 3L), (failure.Outcome, failure.Index));
+        Assert.Equal((RaftOutcome.Unknown, 3L), (failure.Outcome, failure.Index));
         await client.ExpectMsgAsync<Terminated>();
     }
 

@@ -33,7 +33,7 @@ public sealed class ShutdownTests(ITestOutputHelper output) : GroupTest(output)
         var second = Send(leader, "shutdown", new Shutdown());
         Assert.IsType<ShutdownComplete>(await ResponseTo(first));
         Assert.IsType<ShutdownComplete>(await ResponseTo(second));
-        Assert.Equal(Outcome.Unknown, Assert.IsType<ShuttingDown>(Assert.Single(uncommitted.Responses)).Outcome);
+        Assert.Equal(RaftOutcome.Unknown, Assert.IsType<ShuttingDown>(Assert.Single(uncommitted.Responses)).Outcome);
         await AwaitServerTerminated(leader);
 
         Network.Heal();
@@ -51,7 +51,7 @@ public sealed class ShutdownTests(ITestOutputHelper output) : GroupTest(output)
         var last = Send(leader, "last");
         var shutdown = Send(leader, "shutdown", new Shutdown());
         var late = Send(leader, "late");
-        Assert.Equal(Outcome.NotDone, Assert.IsType<ShuttingDown>(await ResponseTo(late)).Outcome);
+        Assert.Equal(RaftOutcome.NotDone, Assert.IsType<ShuttingDown>(await ResponseTo(late)).Outcome);
         await ElapseTime(leader.Settings.Journal.StallTimeout / 10);
         Assert.Empty(shutdown.Responses);
         leader.Journal.Heal();
@@ -69,7 +69,7 @@ public sealed class ShutdownTests(ITestOutputHelper output) : GroupTest(output)
         leader.Journal.Break(JournalFault.Hang);
         var pending = Send(leader, "pending");
         Assert.IsType<ShutdownComplete>(await Ask<object>(leader, new Shutdown()));
-        Assert.Equal(Outcome.Unknown, Assert.IsType<ShuttingDown>(Assert.Single(pending.Responses)).Outcome);
+        Assert.Equal(RaftOutcome.Unknown, Assert.IsType<ShuttingDown>(Assert.Single(pending.Responses)).Outcome);
         await AwaitServerTerminated(leader);
         leader.Journal.Heal();
         StartServer(leader.Settings);

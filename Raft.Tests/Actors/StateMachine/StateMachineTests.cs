@@ -56,9 +56,9 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
         _gate.Open();
 
         var failure = Assert.IsType<StateMachineFailed>(await ResponseTo(poison));
-        Assert.Equal(Outcome.Unknown, failure.Outcome);
+        Assert.Equal(RaftOutcome.Unknown, failure.Outcome);
         Assert.Contains("the test's state machine throws", failure.Message, StringComparison.Ordinal);
-        Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await ResponseTo(behind)).Outcome);
+        Assert.Equal(RaftOutcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await ResponseTo(behind)).Outcome);
 
         // Each replica restarts, replays the log, and fails at the same index until the software is fixed.
         await Eventually(() =>
@@ -182,7 +182,7 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
         foreach (var consistency in Enum.GetValues<ReadConsistency>())
         {
             var failure = Assert.IsType<StateMachineFailed>(await Ask<object>(leader, new Read(Bytes("bad"), consistency)));
-            Assert.Equal((0, Outcome.NotDone), (failure.Index, failure.Outcome));
+            Assert.Equal((0, RaftOutcome.NotDone), (failure.Index, failure.Outcome));
             Assert.Contains("a bad query", failure.Message, StringComparison.Ordinal);
             Assert.Equal("good", Text((await Ask<ReadResult>(leader, new Read(Bytes("ok"), consistency))).Result));
         }

@@ -121,7 +121,7 @@ internal static class SnapshotContract
         await Poll.UntilAsync(async () =>
         {
             response = await raft.Ask<object>(new Apply(GroupTest.Bytes(command)), Timeout);
-            return response is not RaftFailure { Outcome: Outcome.NotDone };
+            return response is not RaftFailure { Outcome: RaftOutcome.NotDone };
         });
         Assert.IsType<Applied>(response);
     }

@@ -78,7 +78,7 @@ public sealed class PoorLinkTests : IAsyncLifetime, IDisposable
         proxy.Reset();
 
         Assert.IsType<ReadResult>(await read);
-        Assert.True(await write is Applied or LeaderGone { Outcome: Outcome.Unknown }, $"{await write}");
+        Assert.True(await write is Applied or LeaderGone { Outcome: RaftOutcome.Unknown }, $"{await write}");
         await AssertSameLeaderAsync();
     }
 

@@ -147,7 +147,7 @@ public sealed class HttpMemberTests
         await using var fixture = await HttpApiFixture.StartAsync(request => request switch
         {
             GetConfiguration => new ConfigurationInfo(7, Group, true),
-            TransferLeadership => new LeadershipTransferFailed("nobody is up to date", Outcome.NotDone),
+            TransferLeadership => new LeadershipTransferFailed("nobody is up to date", RaftOutcome.NotDone),
             _ => new ConfigurationRefused("another change is not committed yet"),
         });
 
@@ -166,7 +166,7 @@ public sealed class HttpMemberTests
     public async Task Refused_command_succeeds_only_if_it_is_redundant(bool isRedundant, int exitCode)
     {
         await using var fixture = await HttpApiFixture.StartAsync(
-            _ => new LeadershipTransferFailed("any wording", Outcome.NotDone) { IsRedundant = isRedundant });
+            _ => new LeadershipTransferFailed("any wording", RaftOutcome.NotDone) { IsRedundant = isRedundant });
 
         var (code, _, _) = await HostCommands.RunAsync("member", "transfer", "n1", "--url", $"{fixture.Client.BaseAddress}");
 
@@ -177,7 +177,7 @@ public sealed class HttpMemberTests
     public async Task Leadership_transfer_that_may_still_succeed_returns_504_with_outcome_unknown()
     {
         await using var fixture = await HttpApiFixture.StartAsync(
-            _ => new LeadershipTransferFailed("it did not win in time", Outcome.Unknown));
+            _ => new LeadershipTransferFailed("it did not win in time", RaftOutcome.Unknown));
 
         using var response = await fixture.Client.PostAsync("/leader", null);
 

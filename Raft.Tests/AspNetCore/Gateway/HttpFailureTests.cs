@@ -22,38 +22,38 @@ public sealed class HttpFailureTests
         { new LeaderGone(new("n2"), 2), 504, "unknown", false },
         { new LeadershipLost(0, 2), 503, "notDone", true },
         { new LeadershipTransferInProgress(), 503, "notDone", true },
-        { new StorageFailed("disk full", Outcome.Unknown), 500, "unknown", false },
-        { new StorageFailed("disk full", Outcome.NotDone), 503, "notDone", true },
-        { new StateMachineFailed(5, "broken", Outcome.Unknown), 500, "unknown", false },
-        { new StateMachineFailed(0, "broken", Outcome.NotDone), 500, "notDone", false },
-        { new ShuttingDown(Outcome.Unknown), 504, "unknown", false },
-        { new ShuttingDown(Outcome.NotDone), 503, "notDone", true },
+        { new StorageFailed("disk full", RaftOutcome.Unknown), 500, "unknown", false },
+        { new StorageFailed("disk full", RaftOutcome.NotDone), 503, "notDone", true },
+        { new StateMachineFailed(5, "broken", RaftOutcome.Unknown), 500, "unknown", false },
+        { new StateMachineFailed(0, "broken", RaftOutcome.NotDone), 500, "notDone", false },
+        { new ShuttingDown(RaftOutcome.Unknown), 504, "unknown", false },
+        { new ShuttingDown(RaftOutcome.NotDone), 503, "notDone", true },
         { new Unavailable("restarts"), 503, "notDone", true },
-        { new DeadlineExceeded(Outcome.Unknown, 2, "no server responded"), 504, "unknown", false },
-        { new DeadlineExceeded(Outcome.NotDone, 2, "no server responded"), 503, "notDone", true },
+        { new DeadlineExceeded(RaftOutcome.Unknown, 2, "no server responded"), 504, "unknown", false },
+        { new DeadlineExceeded(RaftOutcome.NotDone, 2, "no server responded"), 503, "notDone", true },
         { new CommandOutOfOrder("overtaken"), 503, "notDone", true },
         { new CommandNotSupported("n3 supports 0"), 503, "notDone", true },
         { new SessionExpired(7), 410, "unknown", false },
         { new SessionLimitReached("too many"), 503, "notDone", true },
-        { new ResultNotRetained(7, 3, Outcome.Unknown), 410, "unknown", false },
-        { new ResultNotRetained(7, 3, Outcome.Done), 410, "done", false },
+        { new ResultNotRetained(7, 3, RaftOutcome.Unknown), 410, "unknown", false },
+        { new ResultNotRetained(7, 3, RaftOutcome.Done), 410, "done", false },
         { new ConfigurationRefused("the last voter"), 409, "notDone", false },
-        { new LeadershipTransferFailed("nobody is up to date", Outcome.NotDone), 409, "notDone", false },
-        { new LeadershipTransferFailed("it did not win in time", Outcome.Unknown), 504, "unknown", false },
+        { new LeadershipTransferFailed("nobody is up to date", RaftOutcome.NotDone), 409, "notDone", false },
+        { new LeadershipTransferFailed("it did not win in time", RaftOutcome.Unknown), 504, "unknown", false },
         { new SnapshotNotTaken("nothing is new"), 409, "notDone", false },
         { new ChangesCompacted(30), 410, "notDone", false },
         { new SnapshotNotFound("there is none"), 404, "notDone", false },
-        { new RestoreRefused("another is under way", Outcome.NotDone), 409, "notDone", false },
-        { new RestoreRefused("another is under way", Outcome.Unknown), 504, "unknown", false },
+        { new RestoreRefused("another is under way", RaftOutcome.NotDone), 409, "notDone", false },
+        { new RestoreRefused("another is under way", RaftOutcome.Unknown), 504, "unknown", false },
         { new SkipRefused("the leader has not stopped there"), 409, "notDone", false },
         { new CommandSkipped(7), 409, "notDone", false },
         { new ReadTimedOut(TimeSpan.FromSeconds(5)), 503, "notDone", true },
-        { new WrongResultType("a", "b", Outcome.Done), 500, "done", false },
+        { new WrongResultType("a", "b", RaftOutcome.Done), 500, "done", false },
         { new QuotaExceeded(9, 2, 10), 507, "notDone", false },
         { new CommandFailed("System.FormatException", "no number"), 500, "notDone", false },
         { new OutboxFull(3, 300), 507, "notDone", false },
         { new DiskFull(new ServerId("n1"), 9, 10), 507, "notDone", false },
-        { new ClientStopped(Outcome.Unknown), 504, "unknown", false },
+        { new ClientStopped(RaftOutcome.Unknown), 504, "unknown", false },
         { new TooStale(null, TimeSpan.FromSeconds(5)), 503, "notDone", true },
     };
 
@@ -202,9 +202,9 @@ public sealed class HttpFailureTests
         JsonDocument.Parse(await response.Content.ReadAsStringAsync()).RootElement;
 
     [Theory]
-    [InlineData(Outcome.NotDone, true)]
-    [InlineData(Outcome.Unknown, false)]
-    public async Task Write_outlasts_a_leader_change_only_if_it_was_certainly_not_done(Outcome outcome, bool isRepeated)
+    [InlineData(RaftOutcome.NotDone, true)]
+    [InlineData(RaftOutcome.Unknown, false)]
+    public async Task Write_outlasts_a_leader_change_only_if_it_was_certainly_not_done(RaftOutcome outcome, bool isRepeated)
     {
         var failures = new Queue<object>([new NotLeader(default, null), new ShuttingDown(outcome)]);
         var apply = HttpApiFixture.UnreplicatedHandler();

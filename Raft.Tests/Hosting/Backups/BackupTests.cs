@@ -63,7 +63,7 @@ public sealed class BackupTests : IAsyncLifetime
             var refusal = await Assert.ThrowsAsync<BackupException>(
                 () => fresh.Runtime.Backups.RestoreAsync(new MemoryStream(bytes), options));
             Assert.Contains(reason, refusal.Message);
-            Assert.Equal(Outcome.NotDone, refusal.Outcome);
+            Assert.Equal(RaftOutcome.NotDone, refusal.Outcome);
         }
     }
 

@@ -75,7 +75,7 @@ public sealed class RestoreRefusalTests
                 () => target.Backups.RestoreAsync(new MemoryStream(archive), new() { IsDryRun = isDryRun }));
 
             Assert.Contains(reason, refusal.Message);
-            Assert.Equal(Outcome.NotDone, refusal.Outcome);
+            Assert.Equal(RaftOutcome.NotDone, refusal.Outcome);
             Assert.Equal("own", Assert.Single(((Notes)(await first.ReadAsync(new ReadNotes())).Result!).Keys));
             Assert.Null((await first.RequestAsync<RaftStatus>(new GetStatus())).Restore);
         }

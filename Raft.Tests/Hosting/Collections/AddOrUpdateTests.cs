@@ -89,7 +89,7 @@ public sealed class AddOrUpdateTests(CollectionsGroup group, ITestOutputHelper o
             await cancellation.CancelAsync();
 
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
-            Assert.Equal(Outcome.NotDone, (await Assert.ThrowsAsync<RaftRequestException>(() => late)).Outcome);
+            Assert.Equal(RaftOutcome.NotDone, (await Assert.ThrowsAsync<RaftRequestException>(() => late)).Outcome);
             Assert.Equal(1, queues.Count);
         }
 
@@ -147,7 +147,7 @@ public sealed class AddOrUpdateTests(CollectionsGroup group, ITestOutputHelper o
         var failed = await Assert.ThrowsAsync<RaftRequestException>(
             () => counts.AddOrUpdateAsync(Key, -1, Conflict).WaitAsync(TimeSpan.FromSeconds(30)));
 
-        Assert.Equal(Outcome.NotDone, Assert.IsType<DeadlineExceeded>(failed.Failure).Outcome);
+        Assert.Equal(RaftOutcome.NotDone, Assert.IsType<DeadlineExceeded>(failed.Failure).Outcome);
         Assert.Equal(0, (await other.GetAsync(Key))!.Value);
 
         int Conflict(int count)

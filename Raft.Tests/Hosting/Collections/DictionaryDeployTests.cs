@@ -29,7 +29,7 @@ public sealed class DictionaryDeployTests(CollectionsGroup group) : IClassFixtur
         static async Task RefusedAsync(Task write)
         {
             var refused = await Assert.ThrowsAsync<RaftRequestException>(() => write);
-            Assert.Equal(Outcome.NotDone, refused.Outcome);
+            Assert.Equal(RaftOutcome.NotDone, refused.Outcome);
             Assert.Contains("Line.Count", refused.Message, StringComparison.Ordinal);
         }
     }

@@ -98,7 +98,7 @@ public sealed class DictionaryQuotaTests
         Assert.Contains("2000 bytes of the quota of 2500 are in use (80%)", warning.Description, StringComparison.Ordinal);
         Assert.Equal(new QuotaExceeded(2000, 1000, 2500), refused.Failure);
         Assert.Equal(partitions > 0, warning.Description!.Contains("dictionary 'd'", StringComparison.Ordinal));
-        Assert.Equal((true, Outcome.NotDone), (refused.IsPermanent, refused.Outcome));
+        Assert.Equal((true, RaftOutcome.NotDone), (refused.IsPermanent, refused.Outcome));
         await Assert.ThrowsAsync<RaftRequestException>(() => files.TryCommitAsync(change => change.Set("c", value)));
         Assert.Equal(new QuotaUsage(2, 2000, 2500), await files.GetUsageAsync());
         Assert.Equal(partitions == 0 ? new(2, 2000, 2500) : new QuotaUsage(0, 0, 64 << 20), await other.GetUsageAsync());

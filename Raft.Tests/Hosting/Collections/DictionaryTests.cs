@@ -95,7 +95,7 @@ public sealed class DictionaryTests : IDisposable
     public async Task Watch_survives_a_timeout_and_reports_the_difference_after_changes_are_compacted()
     {
         var (strings, requests) = (Open<string, string>(), 0);
-        _intercept = _ => ++requests is 1 ? new DeadlineExceeded(Outcome.NotDone, 1, "silence") : null;
+        _intercept = _ => ++requests is 1 ? new DeadlineExceeded(RaftOutcome.NotDone, 1, "silence") : null;
         Commit(("kept", "1"), ("gone", "1"));
         await using var watch = strings.WatchAsync().GetAsyncEnumerator(_timeout.Token);
         Assert.Equal("gone=1 kept=1", await StepAsync());
@@ -194,7 +194,7 @@ public sealed class DictionaryTests : IDisposable
     {
         Commit(("kept", "1"));
         _intercept = request =>
-            beforeFirstStep || request is ReadChanges ? new DeadlineExceeded(Outcome.NotDone, 1, "silence") : null;
+            beforeFirstStep || request is ReadChanges ? new DeadlineExceeded(RaftOutcome.NotDone, 1, "silence") : null;
         var client = new RaftClient(_client.Actor, _client.Settings with { WatchTimeout = TimeSpan.FromMilliseconds(300) });
         var watch = new ReplicatedDictionary<string, string>(client, "d").WatchAsync();
 
@@ -246,7 +246,7 @@ public sealed class DictionaryTests : IDisposable
         await Assert.ThrowsAsync<ArgumentNullException>(() => strings.SetAsync("a", null!));
         await Assert.ThrowsAsync<ArgumentException>(() => strings.TryCommitAsync(static all => all.Set("a", "").Remove("a")));
         var large = await Assert.ThrowsAsync<RaftRequestException>(() => strings.SetAsync("a", new string('x', 2 << 20)));
-        Assert.Equal(Outcome.NotDone, large.Outcome);
+        Assert.Equal(RaftOutcome.NotDone, large.Outcome);
         Assert.Empty((await strings.GetAllAsync()).Value);
     }
 
@@ -280,7 +280,7 @@ public sealed class DictionaryTests : IDisposable
         var requests = 0;
         Commit(("Shop:Banner", "Sale"));
         _intercept = request =>
-            request is Read && !optional && ++requests > 2 ? null : new DeadlineExceeded(Outcome.NotDone, 1, "");
+            request is Read && !optional && ++requests > 2 ? null : new DeadlineExceeded(RaftOutcome.NotDone, 1, "");
 
         await host.StartAsync(_timeout.Token);
 

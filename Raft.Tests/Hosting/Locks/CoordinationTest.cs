@@ -113,6 +113,6 @@ public abstract class CoordinationTest
             }
         }
 
-        private static RaftRequestException NoResponse() => new(new DeadlineExceeded(Outcome.Unknown, 1, "cut"));
+        private static RaftRequestException NoResponse() => new(new DeadlineExceeded(RaftOutcome.Unknown, 1, "cut"));
     }
 }

@@ -82,7 +82,7 @@ public sealed class LostPartitionTests
             var error = await Assert.ThrowsAsync<RaftRequestException>(() => service.Partitions!.RecoverAllAsync());
 
             // Partition 2 was recovered, so the caller must not be told that nothing was done.
-            Assert.Equal(Outcome.Unknown, error.Outcome);
+            Assert.Equal(RaftOutcome.Unknown, error.Outcome);
             Assert.Contains("have no leader: 1.", error.Message, StringComparison.Ordinal);
             links.ForEach(link => network.Heal(link.From, link.To));
             service.IsRecovering = false;

@@ -71,7 +71,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
 
         await CountAsync(1);
         var refusal = await Assert.ThrowsAsync<RaftRequestException>(() => Client.MergeAsync(1, 99));
-        Assert.Equal(Outcome.NotDone, refusal.Outcome);
+        Assert.Equal(RaftOutcome.NotDone, refusal.Outcome);
         Assert.Throws<InvalidOperationException>(() => _hosts[0].Services.GetKeyedService<RaftClient>("counts"));
     }
 

@@ -33,7 +33,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
 
     // Each key is written once. Maps each acknowledged key to its position among the notes stored in its key slot.
     private readonly ConcurrentDictionary<string, int> _acknowledged = new();
-    private readonly ConcurrentDictionary<string, Outcome> _failed = new();
+    private readonly ConcurrentDictionary<string, RaftOutcome> _failed = new();
     private PartitionClient _client = null!;
     private LoopDisk? _disk;
 
@@ -162,7 +162,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         foreach (var key in _acknowledged.Keys.Except(beforeFailure))
         {
             _acknowledged.TryRemove(key, out _);
-            _failed[key] = Outcome.Unknown;
+            _failed[key] = RaftOutcome.Unknown;
         }
     }
 
@@ -270,7 +270,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
 
         Assert.All(_acknowledged, write => Assert.Equal(write.Key, notes[Slots.Of(write.Key)].ElementAtOrDefault(write.Value)));
         Assert.Distinct(found);
-        Assert.All(found.Except(_acknowledged.Keys), key => Assert.NotEqual(Outcome.NotDone, _failed[key]));
+        Assert.All(found.Except(_acknowledged.Keys), key => Assert.NotEqual(RaftOutcome.NotDone, _failed[key]));
         Assert.True(_acknowledged.Count > 10 * _failed.Count, "too many writes failed");
         Assert.All(_group.Hosts, static host => Assert.True(host.IsRunning));
     }

@@ -16,7 +16,7 @@ public sealed class SlotOrderTests
         _commands.OnSent(Call(1), Source);
         Assert.True(_commands.MaySend(Call(2), Source));
         Assert.False(_commands.MaySend(Call(2), Target));
-        _commands.OnCompleted(Call(1), Outcome.Done);
+        _commands.OnCompleted(Call(1), RaftOutcome.Done);
         Assert.True(_commands.MaySend(Call(2), Target));
     }
 
@@ -29,15 +29,15 @@ public sealed class SlotOrderTests
         _commands.OnRefused(Call(2));
         Send(Target, 1);
         Assert.False(_commands.MaySend(Call(2), Target));
-        _commands.OnCompleted(Call(1), Outcome.Done);
+        _commands.OnCompleted(Call(1), RaftOutcome.Done);
         Send(Target, 2, 3);
     }
 
     [Theory]
-    [InlineData(Outcome.Done, true)]
-    [InlineData(Outcome.Unknown, true)]
-    [InlineData(Outcome.NotDone, false)]
-    public void Refused_command_is_overtaken_if_a_later_one_may_have_been_applied(Outcome later, bool isOvertaken)
+    [InlineData(RaftOutcome.Done, true)]
+    [InlineData(RaftOutcome.Unknown, true)]
+    [InlineData(RaftOutcome.NotDone, false)]
+    public void Refused_command_is_overtaken_if_a_later_one_may_have_been_applied(RaftOutcome later, bool isOvertaken)
     {
         Send(Source, 1, 2);
         _commands.OnRefused(Call(1));
@@ -49,8 +49,8 @@ public sealed class SlotOrderTests
     public void Partition_with_an_abandoned_command_is_unsettled_until_it_has_admitted_a_later_one()
     {
         Send(Source, 1, 2);
-        _commands.OnCompleted(Call(2), Outcome.Unknown);
-        _commands.OnCompleted(Call(1), Outcome.Done);
+        _commands.OnCompleted(Call(2), RaftOutcome.Unknown);
+        _commands.OnCompleted(Call(1), RaftOutcome.Done);
         Assert.Equal(Source, _commands.UnsettledPartition);
 
         Send(Source, 3);
@@ -58,7 +58,7 @@ public sealed class SlotOrderTests
         Assert.Null(_commands.UnsettledPartition);
 
         Send(Target, 3);
-        _commands.OnCompleted(Call(3), Outcome.Unknown);
+        _commands.OnCompleted(Call(3), RaftOutcome.Unknown);
         Assert.Equal(Target, _commands.UnsettledPartition);
     }
 

@@ -80,7 +80,7 @@ public sealed class EntityBackupTests
         {
             var refusal = await Assert.ThrowsAsync<BackupException>(() => target.System.RestoreAsync(file));
             Assert.Contains(expectedMessage, refusal.Message, StringComparison.Ordinal);
-            Assert.Equal(Outcome.NotDone, refusal.Outcome);
+            Assert.Equal(RaftOutcome.NotDone, refusal.Outcome);
         }
     }
 

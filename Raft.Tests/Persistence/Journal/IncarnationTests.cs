@@ -95,7 +95,7 @@ public sealed class IncarnationTests(EntityGroup group)
 
         var refusal = await stale.ExpectFailedWriteAsync("second");
 
-        Assert.Equal((true, Outcome.NotDone), (refusal.IsConflict, refusal.Outcome));
+        Assert.Equal((true, RaftOutcome.NotDone), (refusal.IsConflict, refusal.Outcome));
         await stale.Actor.WatchAsync().WaitAsync(EntityGroup.WaitTimeout);
         await other.WriteAsync("third");
         Assert.Equal(["first", "third"], await _application.RecoverAsync(_id));
@@ -143,7 +143,7 @@ public sealed class IncarnationTests(EntityGroup group)
         {
             // On a stalled machine, the timeout may expire before anything is sent.
             var failure = await (await proxy.Application.StartAsync(_id)).ExpectFailedWriteAsync("late 1", "late 2", "late 3");
-            Assert.True(failure.Outcome == Outcome.Unknown || proxy.Commands.IsEmpty);
+            Assert.True(failure.Outcome == RaftOutcome.Unknown || proxy.Commands.IsEmpty);
         }
 
         var next = await _application.StartAsync(_id);

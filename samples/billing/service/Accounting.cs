@@ -2,7 +2,7 @@ using Raft;
 
 namespace Samples.Billing;
 
-public sealed class Accounting : StateMachine<Books>
+public sealed class Accounting : TypedStateMachine<Books>
 {
 #if SINCE_2
     private const decimal TaxRate = 0.21m;

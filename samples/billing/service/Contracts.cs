@@ -18,20 +18,20 @@ public sealed record InvoiceView(long Number, decimal Total, DateTimeOffset Issu
 
 public sealed record InvoiceList(IReadOnlyList<InvoiceView> Invoices, string? Next);
 
-public sealed record Register(string Name, string Email) : ICommand<CustomerId>;
+public sealed record Register(string Name, string Email) : IRaftCommand<CustomerId>;
 
 /// <summary>Issues an invoice, once for each of a customer's request IDs.</summary>
-public sealed record PlaceOrder(CustomerId Customer, string RequestId, IReadOnlyList<Line> Lines) : ICommand<InvoiceView>;
+public sealed record PlaceOrder(CustomerId Customer, string RequestId, IReadOnlyList<Line> Lines) : IRaftCommand<InvoiceView>;
 
-public sealed record Subscribe(CustomerId Customer, Line Plan) : ICommand;
+public sealed record Subscribe(CustomerId Customer, Line Plan) : IRaftCommand;
 
-public sealed record VoidInvoice(long Number) : ICommand<InvoiceView>;
+public sealed record VoidInvoice(long Number) : IRaftCommand<InvoiceView>;
 
-public sealed record RecordPayment(long Number, bool IsAccepted) : ICommand;
+public sealed record RecordPayment(long Number, bool IsAccepted) : IRaftCommand;
 
-public sealed record RetryCharge(long Number) : ICommand;
+public sealed record RetryCharge(long Number) : IRaftCommand;
 
-public sealed record ListInvoices(CustomerId Customer, string? Cursor) : IQuery<InvoiceList>;
+public sealed record ListInvoices(CustomerId Customer, string? Cursor) : IRaftQuery<InvoiceList>;
 
 /// <summary>The outbox message that asks the payment provider for an invoice's amount.</summary>
 public sealed record Charge(long Number, int Attempt, decimal Amount);

@@ -42,6 +42,6 @@ static async Task<IResult> RespondAsync(Task<Receipt> booking)
     catch (RaftRequestException failure) when (failure.Failure is not CommandFailed)
     {
         // After 503 the caller can safely retry. After 504 the command may have been applied.
-        return Results.Problem(failure.Message, statusCode: failure.Outcome == Outcome.NotDone ? 503 : 504);
+        return Results.Problem(failure.Message, statusCode: failure.Outcome == RaftOutcome.NotDone ? 503 : 504);
     }
 }

@@ -2,14 +2,14 @@ using Raft;
 
 namespace Samples.Stock;
 
-public sealed record Deliver(string Item, int Count) : ICommand<Receipt>;
+public sealed record Deliver(string Item, int Count) : IRaftCommand<Receipt>;
 
-public sealed record Sell(string Item, int Count) : ICommand<Receipt>;
+public sealed record Sell(string Item, int Count) : IRaftCommand<Receipt>;
 
 /// <summary>A command that takes the day's inventory. It carries the date, so that a repeat is refused.</summary>
-public sealed record CloseDay(DateOnly Day) : ICommand<Receipt>;
+public sealed record CloseDay(DateOnly Day) : IRaftCommand<Receipt>;
 
-public sealed record GetStock(string Item) : IQuery<long>;
+public sealed record GetStock(string Item) : IRaftQuery<long>;
 
 /// <summary>The result of a command: the quantity in stock, and the reason if the command was refused.</summary>
 public sealed record Receipt(long Count, string? Refusal = null);
@@ -22,7 +22,7 @@ public sealed class Books
 }
 
 /// <summary>The state machine that holds the stock and enforces its rules. Each command is a transaction.</summary>
-public sealed class Warehouse : StateMachine<Books>
+public sealed class Warehouse : TypedStateMachine<Books>
 {
     public Warehouse()
     {

@@ -104,11 +104,11 @@ internal sealed class BackupEndpoints(BackupClient client, EndpointSettings sett
         }
         catch (InvalidDataException invalid)
         {
-            response = (StatusCodes.Status400BadRequest, new ErrorBody(invalid.Message, JsonResponse.Text(Outcome.NotDone)));
+            response = (StatusCodes.Status400BadRequest, new ErrorBody(invalid.Message, JsonResponse.Text(RaftOutcome.NotDone)));
         }
         catch (BackupException failure)
         {
-            var status = failure.Outcome == Outcome.NotDone
+            var status = failure.Outcome == RaftOutcome.NotDone
                 ? StatusCodes.Status409Conflict
                 : StatusCodes.Status500InternalServerError;
             response = (status, new ErrorBody(failure.Message, JsonResponse.Text(failure.Outcome)));

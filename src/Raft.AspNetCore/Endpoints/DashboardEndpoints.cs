@@ -73,7 +73,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
         catch (AskTimeoutException)
         {
             const string Busy = "this server is too busy to report the group's status, or is shutting down";
-            await JsonResponse.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, Busy, Outcome.NotDone);
+            await JsonResponse.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, Busy, RaftOutcome.NotDone);
             return;
         }
 

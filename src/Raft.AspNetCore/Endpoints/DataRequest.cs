@@ -24,7 +24,8 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
     {
         [var only] => only,
         [] => throw new RequestRefusedException(
-            StatusCodes.Status404NotFound, "no group with a StateMachine<TState> was found; 'raftctl table list' shows them"),
+            StatusCodes.Status404NotFound,
+            "no group with a TypedStateMachine<TState> was found; 'raftctl table list' shows them"),
         _ => throw Invalid(
             $"name one of the groups {string.Join(", ", groups.Select(static one => one.Name))} with --group, or groups/NAME"),
     };
@@ -44,7 +45,8 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
         }
         catch (IncompleteChangeException incomplete)
         {
-            await JsonResponse.ErrorAsync(context, StatusCodes.Status500InternalServerError, incomplete.Message, Outcome.Unknown);
+            await JsonResponse.ErrorAsync(
+                context, StatusCodes.Status500InternalServerError, incomplete.Message, RaftOutcome.Unknown);
         }
     }
 

@@ -11,7 +11,7 @@ namespace Raft.AspNetCore.Endpoints;
 /// </summary>
 internal sealed partial class EffectEndpoints(DataSubject subject)
 {
-    private static readonly string Done = JsonResponse.Text(Outcome.Done);
+    private static readonly string Done = JsonResponse.Text(RaftOutcome.Done);
 
     private bool IsOutbox => subject == DataSubject.Outbox;
 

@@ -72,10 +72,10 @@ internal sealed class LockEndpoints
     private static Task WriteRefusalAsync(HttpContext context, CoordinationResult response) => response switch
     {
         Refused refused =>
-            JsonResponse.ErrorAsync(context, StatusCodes.Status400BadRequest, refused.Reason, Outcome.NotDone),
+            JsonResponse.ErrorAsync(context, StatusCodes.Status400BadRequest, refused.Reason, RaftOutcome.NotDone),
         Expired or Outdated => JsonResponse.ErrorAsync(
             context, StatusCodes.Status410Gone, "this owner's hold has expired, and another owner may have the lock",
-            Outcome.NotDone),
+            RaftOutcome.NotDone),
         _ => throw new NotSupportedException(response.GetType().Name),
     };
 
@@ -193,7 +193,7 @@ internal sealed class LockEndpoints
         }
 
         static Task WriteConflictAsync(HttpContext context, string reason) =>
-            JsonResponse.ErrorAsync(context, StatusCodes.Status409Conflict, reason, Outcome.NotDone);
+            JsonResponse.ErrorAsync(context, StatusCodes.Status409Conflict, reason, RaftOutcome.NotDone);
     }
 
     /// <summary>
@@ -210,7 +210,7 @@ internal sealed class LockEndpoints
         {
             throw new GatewayFailureException(new GatewayResponse.NoResponse(
                 $"the lock was acquired, but its value may not be set; send the request again ({failure.Message})",
-                Outcome.Unknown,
+                RaftOutcome.Unknown,
                 TimedOut: false));
         }
     }
@@ -258,7 +258,7 @@ internal sealed class LockEndpoints
         var response = await group.ApplyAsync(release, _settings.RequestTimeout, context.RequestAborted);
         await (response switch
         {
-            Done => WriteOkAsync(context, new { Outcome = JsonResponse.Text(Outcome.Done) }),
+            Done => WriteOkAsync(context, new { Outcome = JsonResponse.Text(RaftOutcome.Done) }),
             Refused when held.Token == 0 => throw new RequestRefusedException(
                 StatusCodes.Status400BadRequest,
                 $"owner '{held.Owner}' holds '{held.Name}', and without the parameter 'token' DELETE only leaves the queue; "

@@ -162,7 +162,7 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
                 context,
                 StatusCodes.Status409Conflict,
                 $"server {id} is not a member ({info.Configuration}); add it first",
-                Outcome.NotDone);
+                RaftOutcome.NotDone);
         }
         else
         {

@@ -89,7 +89,7 @@ internal sealed class QuotaEndpoints(Func<IRaftRequest, CancellationToken, Task<
                     + "as in size=256MiB");
     }
 
-    private static Task WriteDecodeErrorAsync(HttpContext context, Outcome outcome) => JsonResponse.ErrorAsync(
+    private static Task WriteDecodeErrorAsync(HttpContext context, RaftOutcome outcome) => JsonResponse.ErrorAsync(
         context,
         StatusCodes.Status500InternalServerError,
         "the state machine returned an unexpected result; do the servers run different versions?",
@@ -103,7 +103,7 @@ internal sealed class QuotaEndpoints(Func<IRaftRequest, CancellationToken, Task<
             : KeyValueQueryResult.Decode(completed.Result) is KeyValueQueryResult.Usage usage
                 ? JsonResponse.WriteAsync(
                     context, StatusCodes.Status200OK, new { Keys = usage.KeyCount, usage.UsedBytes, usage.QuotaBytes })
-            : WriteDecodeErrorAsync(context, Outcome.NotDone));
+            : WriteDecodeErrorAsync(context, RaftOutcome.NotDone));
     }
 
     private async Task SetAsync(HttpContext context)
@@ -115,7 +115,7 @@ internal sealed class QuotaEndpoints(Func<IRaftRequest, CancellationToken, Task<
         await (response is not GatewayResponse.Completed completed ? FailureResponse.WriteAsync(context, response, settings)
             : KeyValueResult.Decode(completed.Result)?.Kind == KeyValueResultKind.Committed
                 ? JsonResponse.WriteAsync(
-                    context, StatusCodes.Status200OK, new { Outcome = JsonResponse.Text(Outcome.Done), QuotaBytes = quota })
-            : WriteDecodeErrorAsync(context, Outcome.Unknown));
+                    context, StatusCodes.Status200OK, new { Outcome = JsonResponse.Text(RaftOutcome.Done), QuotaBytes = quota })
+            : WriteDecodeErrorAsync(context, RaftOutcome.Unknown));
     }
 }

@@ -114,7 +114,7 @@ internal sealed class StatusEndpoints(
         var (status, error) = await GetStatusAsync(context);
         if (status is null)
         {
-            await JsonResponse.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, error!, Outcome.NotDone);
+            await JsonResponse.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, error!, RaftOutcome.NotDone);
             return;
         }
 

@@ -24,12 +24,12 @@ internal static class FailureResponse
         ChangesCompacted or SessionExpired or ResultNotRetained => StatusCodes.Status410Gone,
         SnapshotNotFound => StatusCodes.Status404NotFound,
         ConfigurationRefused or SnapshotNotTaken or SkipRefused or CommandSkipped
-            or RestoreRefused { Outcome: Outcome.NotDone }
-            or LeadershipTransferFailed { Outcome: Outcome.NotDone } => StatusCodes.Status409Conflict,
+            or RestoreRefused { Outcome: RaftOutcome.NotDone }
+            or LeadershipTransferFailed { Outcome: RaftOutcome.NotDone } => StatusCodes.Status409Conflict,
         StateMachineFailed or CommandFailed or WrongResultType => StatusCodes.Status500InternalServerError,
-        StorageFailed { Outcome: Outcome.Unknown } => StatusCodes.Status500InternalServerError,
-        { Outcome: Outcome.Unknown } => StatusCodes.Status504GatewayTimeout,
-        { Outcome: Outcome.NotDone } => StatusCodes.Status503ServiceUnavailable,
+        StorageFailed { Outcome: RaftOutcome.Unknown } => StatusCodes.Status500InternalServerError,
+        { Outcome: RaftOutcome.Unknown } => StatusCodes.Status504GatewayTimeout,
+        { Outcome: RaftOutcome.NotDone } => StatusCodes.Status503ServiceUnavailable,
         _ => StatusCodes.Status500InternalServerError,
     };
 

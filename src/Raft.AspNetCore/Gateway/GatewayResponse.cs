@@ -29,5 +29,5 @@ internal abstract record GatewayResponse
     /// <param name="Error">The error message.</param>
     /// <param name="Outcome">Whether the request may have been applied.</param>
     /// <param name="TimedOut">Whether the request timed out.</param>
-    public sealed record NoResponse(string Error, Outcome Outcome, bool TimedOut) : GatewayResponse;
+    public sealed record NoResponse(string Error, RaftOutcome Outcome, bool TimedOut) : GatewayResponse;
 }

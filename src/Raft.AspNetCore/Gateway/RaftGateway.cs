@@ -17,7 +17,7 @@ namespace Raft.AspNetCore.Gateway;
 internal sealed class RaftGateway(
     ActorSystem system, string group, IActorRef raft, EndpointSettings settings, RemoteReplica? remote = null)
 {
-    private static readonly ShuttingDown Stopped = new(Outcome.NotDone);
+    private static readonly ShuttingDown Stopped = new(RaftOutcome.NotDone);
 
     private readonly ClientAsk _ask = new(system);
 
@@ -75,24 +75,24 @@ internal sealed class RaftGateway(
         if (deadline.Remaining == TimeSpan.Zero)
         {
             return new GatewayResponse.NoResponse(
-                "the request timed out before the command was sent", Outcome.NotDone, TimedOut: true);
+                "the request timed out before the command was sent", RaftOutcome.NotDone, TimedOut: true);
         }
 
         var apply = new Apply(command) { Session = session, TraceParent = Traces.Current };
-        return await HoldAsync(apply, deadline, Outcome.Unknown, aborted, client);
+        return await HoldAsync(apply, deadline, RaftOutcome.Unknown, aborted, client);
     }
 
     /// <summary>Queries the state machine.</summary>
     public Task<GatewayResponse> ReadAsync(Read read, IPAddress? client, Deadline deadline, CancellationToken aborted) =>
-        HoldAsync(read, deadline, Outcome.NotDone, aborted, client);
+        HoldAsync(read, deadline, RaftOutcome.NotDone, aborted, client);
 
     /// <summary>Sends a request that changes the group. A timeout has an unknown outcome.</summary>
     public Task<GatewayResponse> AdministerAsync(IRaftRequest request, Deadline deadline, CancellationToken aborted) =>
-        AskAsync(request, deadline, Outcome.Unknown, aborted);
+        AskAsync(request, deadline, RaftOutcome.Unknown, aborted);
 
     /// <summary>Sends a request that the local node handles in any role. A timeout is reported as not done.</summary>
     public Task<GatewayResponse> AskLocalAsync(IRaftRequest request, Deadline deadline, CancellationToken aborted) =>
-        AskAsync(request, deadline, Outcome.NotDone, aborted);
+        AskAsync(request, deadline, RaftOutcome.NotDone, aborted);
 
     /// <summary>Runs a consistency check on the current leader.</summary>
     /// <exception cref="RaftRequestException">The check was rejected or timed out.</exception>
@@ -148,7 +148,7 @@ internal sealed class RaftGateway(
 
     private bool IsLeaderChange(RaftFailure failure) => failure switch
     {
-        { Outcome: not Outcome.NotDone } => false,
+        { Outcome: not RaftOutcome.NotDone } => false,
         NotLeader { LeaderId.IsNone: false } => settings.WritesOnFollower == WritesOnFollower.Forward,
         _ => failure is NotLeader or ShuttingDown or LeadershipTransferInProgress or LeadershipLost or LeaderGone,
     };
@@ -179,7 +179,7 @@ internal sealed class RaftGateway(
         catch (AskTimeoutException)
         {
             return new GatewayResponse.NoResponse(
-                outcomeOnTimeout == Outcome.Unknown
+                outcomeOnTimeout == RaftOutcome.Unknown
                     ? "the request timed out before the command was known to be committed; it may have been, or may yet be"
                     : "the read timed out; try again",
                 outcomeOnTimeout,

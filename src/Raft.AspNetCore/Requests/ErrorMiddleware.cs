@@ -16,12 +16,12 @@ internal static partial class ErrorMiddleware
                 context.Response.Headers.RetryAfter = "1";
             }
 
-            await JsonResponse.ErrorAsync(context, refused.Status, refused.Message, Outcome.NotDone);
+            await JsonResponse.ErrorAsync(context, refused.Status, refused.Message, RaftOutcome.NotDone);
         }
         catch (BadHttpRequestException bad) when (!context.Response.HasStarted)
         {
             // Kestrel throws this for a truncated or malformed body. The body is read before anything is applied.
-            await JsonResponse.ErrorAsync(context, bad.StatusCode, bad.Message, Outcome.NotDone);
+            await JsonResponse.ErrorAsync(context, bad.StatusCode, bad.Message, RaftOutcome.NotDone);
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
@@ -36,7 +36,7 @@ internal static partial class ErrorMiddleware
                 context,
                 StatusCodes.Status500InternalServerError,
                 $"the host failed: {unexpected.Message}",
-                isReadOnly ? Outcome.NotDone : Outcome.Unknown);
+                isReadOnly ? RaftOutcome.NotDone : RaftOutcome.Unknown);
         }
     }
 

@@ -15,10 +15,10 @@ internal static class JsonResponse
     };
 
     /// <summary>Returns the JSON representation of an outcome.</summary>
-    public static string Text(Outcome outcome) => outcome switch
+    public static string Text(RaftOutcome outcome) => outcome switch
     {
-        Outcome.Done => "done",
-        Outcome.NotDone => "notDone",
+        RaftOutcome.Done => "done",
+        RaftOutcome.NotDone => "notDone",
         _ => "unknown",
     };
 
@@ -38,7 +38,7 @@ internal static class JsonResponse
         }
     }
 
-    public static Task ErrorAsync(HttpContext context, int status, string error, Outcome outcome) =>
+    public static Task ErrorAsync(HttpContext context, int status, string error, RaftOutcome outcome) =>
         WriteAsync(context, status, new ErrorBody(error, Text(outcome)));
 }
 

@@ -138,24 +138,24 @@ public sealed class BackupClient
         await using var disposal = run.ConfigureAwait(false);
         var plans = await PlanAsync(manifest, run).ConfigureAwait(false);
         var archive = run.Read(open());
-        await ForEachAsync(Outcome.NotDone, plan => plan.PrepareAsync(archive)).ConfigureAwait(false);
-        await RunStepAsync(plans[^1].Group, Outcome.NotDone, () => archive.ReadToManifestAsync(cancellationToken))
+        await ForEachAsync(RaftOutcome.NotDone, plan => plan.PrepareAsync(archive)).ConfigureAwait(false);
+        await RunStepAsync(plans[^1].Group, RaftOutcome.NotDone, () => archive.ReadToManifestAsync(cancellationToken))
             .ConfigureAwait(false);
-        await ForEachAsync(Outcome.NotDone, static plan => plan.ConfirmAsync()).ConfigureAwait(false);
+        await ForEachAsync(RaftOutcome.NotDone, static plan => plan.ConfirmAsync()).ConfigureAwait(false);
         if (!options.IsDryRun)
         {
             archive = run.Read(open());
-            await ForEachAsync(Outcome.Unknown, static plan => plan.BeginAsync()).ConfigureAwait(false);
-            await ForEachAsync(Outcome.Unknown, plan => plan.CompleteAsync(archive)).ConfigureAwait(false);
+            await ForEachAsync(RaftOutcome.Unknown, static plan => plan.BeginAsync()).ConfigureAwait(false);
+            await ForEachAsync(RaftOutcome.Unknown, plan => plan.CompleteAsync(archive)).ConfigureAwait(false);
         }
 
         return manifest with { Groups = [.. plans.Select(static one => one.Group with { Parts = one.Plan.Parts })] };
 
-        async Task ForEachAsync(Outcome outcome, Func<RestorePlan, Task> step)
+        async Task ForEachAsync(RaftOutcome outcome, Func<RestorePlan, Task> step)
         {
             foreach (var (group, plan) in plans)
             {
-                run.Activity = outcome == Outcome.NotDone ? $"preparing {group.Name}" : $"restoring {group.Name}";
+                run.Activity = outcome == RaftOutcome.NotDone ? $"preparing {group.Name}" : $"restoring {group.Name}";
                 await RunStepAsync(group, outcome, () => step(plan)).ConfigureAwait(false);
             }
         }
@@ -225,7 +225,7 @@ public sealed class BackupClient
         return [selected[0] with { Name = target }];
     }
 
-    private static async Task RunStepAsync(BackupGroup group, Outcome outcome, Func<Task> step)
+    private static async Task RunStepAsync(BackupGroup group, RaftOutcome outcome, Func<Task> step)
     {
         try
         {
@@ -242,9 +242,9 @@ public sealed class BackupClient
             };
             var consequence = cause switch
             {
-                RestoreRefused { Outcome: Outcome.Unknown } when outcome == Outcome.NotDone =>
+                RestoreRefused { Outcome: RaftOutcome.Unknown } when outcome == RaftOutcome.NotDone =>
                     "This restore changed nothing, but another may have: check the state before you run it again",
-                _ when outcome == Outcome.NotDone => "Nothing was changed",
+                _ when outcome == RaftOutcome.NotDone => "Nothing was changed",
                 RestoreRefused or ({ IsPermanent: true } and not ClientStopped) =>
                     "The restore is incomplete: keep clients away, remove that cause, and run it again",
                 _ => "The restore is incomplete: keep clients away, and run it again",
@@ -264,7 +264,7 @@ public sealed class BackupClient
         var plans = new List<(BackupGroup, RestorePlan)>();
         foreach (var group in SelectSources(manifest, run.Options))
         {
-            await RunStepAsync(group, Outcome.NotDone, async () =>
+            await RunStepAsync(group, RaftOutcome.NotDone, async () =>
             {
                 var target = _groups.FirstOrDefault(candidate => candidate.Name == group.Name) ?? throw new BackupException(
                     $"the cluster has only the groups {string.Join(", ", _groups.Select(static one => one.Name))}. Add it, for "

@@ -51,12 +51,12 @@ public sealed record BackupProgress(string Activity, long Bytes, double Fraction
 /// <param name="message">The cause and the remedy.</param>
 /// <param name="outcome">Whether the cluster's state has changed.</param>
 /// <param name="cause">The underlying exception, if any.</param>
-public sealed class BackupException(string message, Outcome outcome = Outcome.NotDone, Exception? cause = null)
+public sealed class BackupException(string message, RaftOutcome outcome = RaftOutcome.NotDone, Exception? cause = null)
     : Exception(message, cause)
 {
     /// <summary>
-    /// <see cref="Outcome.NotDone"/> if nothing has changed; <see cref="Outcome.Unknown"/> if a restore is incomplete and must
-    /// be repeated.
+    /// <see cref="RaftOutcome.NotDone"/> if nothing has changed; <see cref="RaftOutcome.Unknown"/> if a restore is incomplete and
+    /// must be repeated.
     /// </summary>
-    public Outcome Outcome => outcome;
+    public RaftOutcome Outcome => outcome;
 }

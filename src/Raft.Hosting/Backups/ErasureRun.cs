@@ -28,7 +28,7 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
             throw new BackupException(
                 $"failed to erase the deleted data of group '{group.Name}': {failure.Message.TrimEnd('.')}. Run it again once "
                 + "that is resolved",
-                Outcome.Unknown,
+                RaftOutcome.Unknown,
                 failure);
         }
     }

@@ -96,7 +96,7 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <returns>The value that was stored.</returns>
     /// <exception cref="RaftRequestException">
     /// A request failed, or waiting and conflicts took longer than the client's timeout (<see cref="DeadlineExceeded"/> with
-    /// <see cref="Outcome.NotDone"/>). Each read and write has a full timeout of its own.
+    /// <see cref="RaftOutcome.NotDone"/>). Each read and write has a full timeout of its own.
     /// </exception>
     /// <remarks>
     /// One client's calls on a key take turns, and each makes its own write. After a conflict with another writer, a call backs

@@ -104,7 +104,7 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
             _timeout - Stopwatch.GetElapsedTime(started) is { Ticks: > 0 } remaining ? remaining : throw TimedOut(conflicts);
 
         RaftRequestException TimedOut(int conflicts) => new(new DeadlineExceeded(
-            Outcome.NotDone, conflicts,
+            RaftOutcome.NotDone, conflicts,
             $"other updates of the key kept this one waiting for {_timeout.TotalSeconds} s; check that the group has a leader, "
                 + "spread the updates over more keys, or raise the client's timeout"));
     }

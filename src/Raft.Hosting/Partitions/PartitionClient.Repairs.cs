@@ -239,7 +239,7 @@ public sealed partial class PartitionClient
 
     // Other partitions may have been recovered by then, so the outcome is not "not done".
     private static RaftRequestException Unfinished(string reason) =>
-        new(new DeadlineExceeded(Outcome.Unknown, Attempts: 1, reason));
+        new(new DeadlineExceeded(RaftOutcome.Unknown, Attempts: 1, reason));
 
     private static RaftRequestException Refused(string reason) => new(new ConfigurationRefused(reason));
 }

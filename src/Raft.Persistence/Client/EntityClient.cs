@@ -139,13 +139,14 @@ internal sealed class EntityClient
         {
             // The outcome is unknown, because an earlier attempt may have had a different result.
             NotAccepted refusal =>
-                throw new RaftPersistenceException($"The group rejected the request: {refusal.Reason}.", Outcome.Unknown),
+                throw new RaftPersistenceException($"The group rejected the request: {refusal.Reason}.", RaftOutcome.Unknown),
             T expected => expected,
             _ => throw Unreadable(new MalformedMessageException($"it is {result.GetType().Name} and not {typeof(T).Name}")),
         };
 
     private static RaftPersistenceException Unreadable(MalformedMessageException error) =>
-        new($"Failed to decode the group's response: {error.Message}. Its servers must run EntityLog.", Outcome.Unknown, error);
+        new($"Failed to decode the group's response: {error.Message}. Its servers must run EntityLog.",
+            RaftOutcome.Unknown, error);
 
     /// <summary>Reads from this process's server if possible, and otherwise from the leader.</summary>
     private async Task<ReadResult> ReadAsync(EntityQuery query, TimeSpan? deadline, CancellationToken cancellationToken)

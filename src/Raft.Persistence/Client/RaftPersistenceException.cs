@@ -5,14 +5,14 @@ namespace Raft.Persistence;
 /// </summary>
 public sealed class RaftPersistenceException : Exception
 {
-    internal RaftPersistenceException(string message, Outcome outcome = Outcome.NotDone, Exception? cause = null)
+    internal RaftPersistenceException(string message, RaftOutcome outcome = RaftOutcome.NotDone, Exception? cause = null)
         : base(message, cause) => Outcome = outcome;
 
     /// <summary>
-    /// Whether the change may have been stored. <see cref="Outcome.NotDone"/> means that it was not and never will be.
-    /// <see cref="Outcome.Unknown"/> means that it may have been, or may still be later.
+    /// Whether the change may have been stored. <see cref="RaftOutcome.NotDone"/> means that it was not and never will be.
+    /// <see cref="RaftOutcome.Unknown"/> means that it may have been, or may still be later.
     /// </summary>
-    public Outcome Outcome { get; }
+    public RaftOutcome Outcome { get; }
 
     /// <summary>
     /// Whether another incarnation of the entity has written concurrently, which means that two actors have or had the same

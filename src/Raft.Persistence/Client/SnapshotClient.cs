@@ -84,7 +84,7 @@ internal sealed class SnapshotClient(EntityClient client)
         await client.ApplyAsync<EntityResult>(change, deadline).ConfigureAwait(false) is SnapshotsChanged changed
             ? changed.Revision
             : throw new RaftPersistenceException(
-                $"Another incarnation concurrently changed the snapshots of '{change.Entity}'.", Outcome.Unknown)
+                $"Another incarnation concurrently changed the snapshots of '{change.Entity}'.", RaftOutcome.Unknown)
             {
                 IsConflict = true,
             };

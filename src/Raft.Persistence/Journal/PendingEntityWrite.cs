@@ -83,7 +83,7 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
     public int ChunkSize { get; private set; }
 
     /// <summary>The combined outcome of all attempts to send the current chunk.</summary>
-    public Outcome Outcome { get; set; } = Outcome.NotDone;
+    public RaftOutcome Outcome { get; set; } = RaftOutcome.NotDone;
 
     /// <summary>Marks the current chunk as stored and builds the next one. Returns false if everything is stored.</summary>
     public bool NextChunk()
@@ -91,7 +91,7 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
         After = Chunk?.Events[^1].Number ?? After;
         _storedCount = _chunkEnd;
         ChunkSize = _headerSize;
-        Outcome = Outcome.NotDone;
+        Outcome = RaftOutcome.NotDone;
         while (_chunkEnd < _atomicWrites.Count && ChunkSize + _atomicWrites[_chunkEnd].Size <= _maxSize)
         {
             ChunkSize += _atomicWrites[_chunkEnd++].Size;

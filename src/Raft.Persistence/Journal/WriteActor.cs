@@ -194,7 +194,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
     private void OnFailure(PendingEntityWrite write, RaftFailure failure)
     {
-        write.Outcome = failure.Outcome == Outcome.NotDone ? write.Outcome : Outcome.Unknown;
+        write.Outcome = failure.Outcome == RaftOutcome.NotDone ? write.Outcome : RaftOutcome.Unknown;
         if (failure is DeadlineExceeded && groups.Now - write.Arrival < _settings.WriteTimeout)
         {
             EnqueueReady(write);
@@ -223,7 +223,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
                 var conflict = $"Another incarnation of '{write.Entity}' has written events: the group has them up to "
                     + $"{result.Highest}, but this actor only up to {write.After}. Restart the actor.";
                 var isFinal = result.Status == EntityWriteStatus.Refused && result.Highest > write.After;
-                var outcome = isFinal ? Outcome.NotDone : Outcome.Unknown;
+                var outcome = isFinal ? RaftOutcome.NotDone : RaftOutcome.Unknown;
                 Complete(write, new RaftPersistenceException(conflict, outcome) { IsConflict = true });
                 break;
         }
@@ -288,7 +288,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
     private RaftPersistenceException FailureOf(PendingEntityWrite write, string reason) =>
         new(
             $"Group {groups.All[write.GroupIndex].Name} "
-                + $"{(write.Outcome == Outcome.NotDone ? "has not" : "may or may not have")} stored "
+                + $"{(write.Outcome == RaftOutcome.NotDone ? "has not" : "may or may not have")} stored "
                 + $"the events of '{write.Entity}' after {write.After}: {reason}.",
             write.Outcome);
 

@@ -156,7 +156,7 @@ internal sealed class ImportRun
                 $"{_conflicts.Count} entities have written to the target although the source has events that were never copied, "
                 + $"so their histories have diverged: {_conflicts}. The log names all of them. Import into new servers, or keep "
                 + $"the target's histories by excluding them with {nameof(ImportSource)}.Where.",
-                Outcome.Unknown)
+                RaftOutcome.Unknown)
             {
                 IsConflict = true,
             };
@@ -264,7 +264,7 @@ internal sealed class ImportRun
                 throw new RaftPersistenceException(
                     $"The import stopped at '{entity}' of {source.Reader.Name}; fix the cause and run it again. "
                     + failure.Message,
-                    Outcome.Unknown,
+                    RaftOutcome.Unknown,
                     failure);
             }
         });

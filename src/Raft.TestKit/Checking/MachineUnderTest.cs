@@ -42,6 +42,6 @@ internal sealed record MachineUnderTest(
     private static IStateMachine RequireLowLevel(IStateMachine machine) => machine is TypedStateMachine
         ? throw new NotSupportedException(
             $"{machine.GetType().Name} need not be deterministic, because only the leader runs the handlers of a "
-            + "StateMachine<TState>; test it with RaftTestGroup, RaftSimulation and ReleaseCheck.ReadState")
+            + "TypedStateMachine<TState>; test it with RaftTestGroup, RaftSimulation and ReleaseCheck.ReadState")
         : machine;
 }

@@ -11,21 +11,22 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
     private static readonly RaftClientSettings Defaults = new() { Group = string.Empty };
 
     public Task<TResult> ApplyAsync<TResult>(
-        ICommand<TResult> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        Run(() => TypedResults.Cast<TResult>(Ask<Applied>(new Apply(command), timeout, cancellationToken).Result, Outcome.Done));
+        IRaftCommand<TResult> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        Run(() =>
+            TypedResults.Cast<TResult>(Ask<Applied>(new Apply(command), timeout, cancellationToken).Result, RaftOutcome.Done));
 
-    public Task ApplyAsync(ICommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+    public Task ApplyAsync(IRaftCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         Run(() => Ask<Applied>(new Apply(command), timeout, cancellationToken));
 
     public Task<TResult> ReadAsync<TResult>(
-        IQuery<TResult> query,
+        IRaftQuery<TResult> query,
         ReadConsistency consistency = ReadConsistency.Linearizable,
         TimeSpan? timeout = null,
         CancellationToken cancellationToken = default) =>
         Run(() => Read(query, consistency, timeout, cancellationToken).Result);
 
     public Task<(TResult Result, long Revision)> ReadWithRevisionAsync<TResult>(
-        IQuery<TResult> query, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        IRaftQuery<TResult> query, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         Run(() => Read(query, ReadConsistency.Linearizable, timeout, cancellationToken));
 
     public IAsyncEnumerable<Change<TKey, TRow>> WatchAsync<TKey, TRow>(
@@ -45,10 +46,10 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
     }
 
     private (TResult Result, long Revision) Read<TResult>(
-        IQuery<TResult> query, ReadConsistency consistency, TimeSpan? timeout, CancellationToken cancellationToken)
+        IRaftQuery<TResult> query, ReadConsistency consistency, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         var read = Ask<ReadResult>(new Read(query, consistency), timeout, cancellationToken);
-        return (TypedResults.Cast<TResult>(read.Result, Outcome.NotDone), read.Revision);
+        return (TypedResults.Cast<TResult>(read.Result, RaftOutcome.NotDone), read.Revision);
     }
 
     private IEnumerable<Change<TKey, TRow>> Watch<TKey, TRow>(string table, long? after, CancellationToken cancellationToken)
@@ -71,7 +72,7 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
         }
 
         var reason = $"no row of '{table}' changed for {Defaults.WatchTimeout.TotalSeconds} s of virtual time";
-        throw new RaftRequestException(new DeadlineExceeded(Outcome.NotDone, 1, reason));
+        throw new RaftRequestException(new DeadlineExceeded(RaftOutcome.NotDone, 1, reason));
     }
 
     private T Ask<T>(IRaftRequest request, TimeSpan? timeout, CancellationToken cancellationToken)

@@ -2,12 +2,12 @@ using Raft;
 
 namespace Market;
 
-public sealed record Increment(string Name) : ICommand<long>;
+public sealed record Increment(string Name) : IRaftCommand<long>;
 
-public sealed record GetCount(string Name) : IQuery<long>;
+public sealed record GetCount(string Name) : IRaftQuery<long>;
 
 /// <summary>A state machine that counts how often each name was sent.</summary>
-public sealed class Tally : StateMachine<Table<string, long>>
+public sealed class Tally : TypedStateMachine<Table<string, long>>
 {
     public Tally()
     {

@@ -2,13 +2,13 @@ using Raft;
 
 namespace Seats;
 
-public sealed record Hold(int Seat, string Customer) : ICommand<HoldResult>;
+public sealed record Hold(int Seat, string Customer) : IRaftCommand<HoldResult>;
 
-public sealed record Buy(int Seat, long Token) : ICommand<bool>;
+public sealed record Buy(int Seat, long Token) : IRaftCommand<bool>;
 
-public sealed record Expire(int Seat) : ICommand;
+public sealed record Expire(int Seat) : IRaftCommand;
 
-public sealed record GetBookings : IQuery<IReadOnlyDictionary<int, Booking>>;
+public sealed record GetBookings : IRaftQuery<IReadOnlyDictionary<int, Booking>>;
 
 public abstract record HoldResult;
 
@@ -28,7 +28,7 @@ public sealed class Hall
 /// <summary>
 /// Sells each seat once. A customer holds a seat, and has five minutes to buy it; the ticket then comes by mail.
 /// </summary>
-public sealed class BoxOffice : StateMachine<Hall>
+public sealed class BoxOffice : TypedStateMachine<Hall>
 {
     private const int SeatCount = 10_000;
 

@@ -123,15 +123,15 @@ internal static class EffectsCommand
         SameTypeFails,
     }
 
-    internal sealed record Post(Backlog Kind, int First, int Count) : ICommand;
+    internal sealed record Post(Backlog Kind, int First, int Count) : IRaftCommand;
 
-    internal sealed record Subscribe(TimeSpan Period) : ICommand;
+    internal sealed record Subscribe(TimeSpan Period) : IRaftCommand;
 
     internal sealed record Mail(int Number);
 
     internal sealed record Payment(bool IsStuck);
 
-    internal sealed class Shop : StateMachine<int>
+    internal sealed class Shop : TypedStateMachine<int>
     {
         public Shop()
         {

@@ -2,7 +2,7 @@ namespace Raft.Benchmarks.Load;
 
 /// <summary>A typical application command: a record with a few properties and some nested records.</summary>
 internal sealed record Booking(Guid Id, string Account, DateTime At, decimal Amount, string? Note, Position[] Positions)
-    : ICommand
+    : IRaftCommand
 {
     public static Booking Sample { get; } = new(
         new Guid("6ac21a4c-4f4b-4ba1-9a71-3a7d2bd0d0a5"),
@@ -26,7 +26,7 @@ internal sealed record Booking(Guid Id, string Account, DateTime At, decimal Amo
 internal sealed record Position(string Item, int Count, decimal Price);
 
 /// <summary>A typed state machine that counts bookings.</summary>
-internal sealed class BookingCounter : StateMachine<long>
+internal sealed class BookingCounter : TypedStateMachine<long>
 {
     public BookingCounter() => Command<Booking>(_ => State++);
 }

@@ -1,16 +1,16 @@
 namespace Raft.Benchmarks.Orders;
 
-internal sealed record PlaceOrders(long First, int Count) : ICommand;
+internal sealed record PlaceOrders(long First, int Count) : IRaftCommand;
 
-internal sealed record DeleteOrder(long Order) : ICommand<bool>;
+internal sealed record DeleteOrder(long Order) : IRaftCommand<bool>;
 
-internal sealed record Pay(long Order, decimal Amount) : ICommand<long>;
+internal sealed record Pay(long Order, decimal Amount) : IRaftCommand<long>;
 
-internal sealed record CountOrders : IQuery<long>;
+internal sealed record CountOrders : IRaftQuery<long>;
 
-internal sealed record SumOrders(long First, long End) : IQuery<decimal>;
+internal sealed record SumOrders(long First, long End) : IRaftQuery<decimal>;
 
-internal sealed record SumCustomers(long First, long End) : IQuery<decimal>;
+internal sealed record SumCustomers(long First, long End) : IRaftQuery<decimal>;
 
 internal sealed record OrderLine(string Sku, int Quantity, decimal Price);
 
@@ -58,7 +58,7 @@ internal sealed class Books
 }
 
 /// <summary>The state machine of the orders workload. A payment changes an order and its customer.</summary>
-internal sealed class Shop : StateMachine<Books>
+internal sealed class Shop : TypedStateMachine<Books>
 {
     public Shop(bool hasIndex)
     {

@@ -122,9 +122,9 @@ internal sealed class RowTarget : IFuzzTarget
         return ToSnapshot(rows);
     }
 
-    internal sealed record Lend(string Title) : ICommand<int>;
+    internal sealed record Lend(string Title) : IRaftCommand<int>;
 
-    private sealed class Library : StateMachine<Table<string, Point>>
+    private sealed class Library : TypedStateMachine<Table<string, Point>>
     {
         public Library()
         {

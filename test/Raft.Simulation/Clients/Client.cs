@@ -214,7 +214,7 @@ internal sealed class Client : ISimulatedClient
                 _group.Rules.CheckDiskFull(operation);
                 _history.Fail(operation);
                 break;
-            case RaftFailure { Outcome: Outcome.NotDone }:
+            case RaftFailure { Outcome: RaftOutcome.NotDone }:
                 _history.Fail(operation);
                 break;
         }

@@ -138,7 +138,7 @@ internal sealed class LockGroup(
             if (process.GetElapsedTime(startedAt) >= timeout)
             {
                 throw new RaftRequestException(
-                    new DeadlineExceeded(Outcome.Unknown, attempts, "the simulated group did not respond"));
+                    new DeadlineExceeded(RaftOutcome.Unknown, attempts, "the simulated group did not respond"));
             }
         }
     }

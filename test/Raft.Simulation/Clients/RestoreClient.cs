@@ -136,7 +136,7 @@ internal sealed class RestoreClient : ISimulatedClient
                 _history.Restored(_operations, restored.Index, restored.Term);
                 End(null);
                 break;
-            case RestoreRefused { Outcome: Outcome.NotDone }:
+            case RestoreRefused { Outcome: RaftOutcome.NotDone }:
                 End(OperationOutcome.NotDone);
                 break;
             case RestoreRefused:

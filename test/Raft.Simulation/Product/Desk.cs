@@ -3,12 +3,12 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Product;
 
 /// <summary>Appends a number to a key's list.</summary>
-internal sealed record AppendWrite(string Key, long Write) : ICommand<Receipt>;
+internal sealed record AppendWrite(string Key, long Write) : IRaftCommand<Receipt>;
 
 /// <summary>The same with a label. The first release lacks it.</summary>
-internal sealed record AppendLabelled(string Key, long Write, string Label) : ICommand<Receipt>;
+internal sealed record AppendLabelled(string Key, long Write, string Label) : IRaftCommand<Receipt>;
 
-internal sealed record GetWrites(string Key) : IQuery<long[]>;
+internal sealed record GetWrites(string Key) : IRaftQuery<long[]>;
 
 /// <summary>The second type of message. It is so large that a few fill the outbox.</summary>
 internal sealed record Memo(string Key, long Write, bool IsReply)
@@ -19,7 +19,7 @@ internal sealed record Memo(string Key, long Write, bool IsReply)
 }
 
 /// <summary>The command with which a memo's handler records its result. It sends another memo.</summary>
-internal sealed record ReplyToMemo(string Key, long Write) : ICommand;
+internal sealed record ReplyToMemo(string Key, long Write) : IRaftCommand;
 
 /// <summary>The result of a write.</summary>
 /// <param name="Key">The write's key.</param>
@@ -58,7 +58,7 @@ internal sealed class Drawer<TFolder>
 /// A typed state machine whose handlers are random, and throw before or after their writes. Each write is sent through the
 /// outbox. Some change a timer.
 /// </summary>
-internal abstract class Desk<TFolder> : StateMachine<Drawer<TFolder>>
+internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
     where TFolder : Folder, new()
 {
     private const int Colors = 4;
@@ -130,7 +130,7 @@ internal abstract class Desk<TFolder> : StateMachine<Drawer<TFolder>>
 
     protected abstract void Announce(string key, long[] list, CommandContext context);
 
-    protected abstract ICommand NewRing(string key, long write, long run);
+    protected abstract IRaftCommand NewRing(string key, long write, long run);
 
     private void MayThrow(double rate)
     {

@@ -6,7 +6,7 @@ internal static class FirstRelease
     internal sealed record Notice(string Key, long[] List);
 
     [PayloadName("Ring")]
-    internal sealed record Ring(string Key, long Write, long Run) : ICommand;
+    internal sealed record Ring(string Key, long Write, long Run) : IRaftCommand;
 
     internal sealed class Page : Folder;
 
@@ -19,7 +19,7 @@ internal static class FirstRelease
         protected override void Announce(string key, long[] list, CommandContext context) =>
             context.Send(new Notice(key, list), orderingKey: key);
 
-        protected override ICommand NewRing(string key, long write, long run) => new Ring(key, write, run);
+        protected override IRaftCommand NewRing(string key, long write, long run) => new Ring(key, write, run);
     }
 }
 
@@ -32,7 +32,7 @@ internal static class SecondRelease
     internal sealed record Bulletin(string Key, [PayloadName("List")] long[] Writes, bool IsUrgent = false);
 
     [PayloadName("Ring")]
-    internal sealed record Alarm([PayloadName("Key")] string Name, long Write, long Run, bool IsLoud = false) : ICommand;
+    internal sealed record Alarm([PayloadName("Key")] string Name, long Write, long Run, bool IsLoud = false) : IRaftCommand;
 
     internal sealed class Page : Folder
     {
@@ -66,7 +66,7 @@ internal static class SecondRelease
         protected override void Announce(string key, long[] list, CommandContext context) =>
             context.Send(new Bulletin(key, list, IsUrgent: true), orderingKey: key);
 
-        protected override ICommand NewRing(string key, long write, long run) => new Alarm(key, write, run);
+        protected override IRaftCommand NewRing(string key, long write, long run) => new Alarm(key, write, run);
     }
 }
 

@@ -70,7 +70,7 @@ internal sealed class EffectOperator(TypedService service)
     private async Task ResumeAsync(Replica leader, KeyHistory key, EffectKinds kind)
     {
         if (await SendAsync(leader, key, EffectChangeFormat.WritePause(kind, isPaused: false))
-            is Applied or RaftFailure { Outcome: Outcome.NotDone })
+            is Applied or RaftFailure { Outcome: RaftOutcome.NotDone })
         {
             _openResumes--;
         }

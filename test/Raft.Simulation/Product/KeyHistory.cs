@@ -42,7 +42,7 @@ internal sealed class KeyHistory(SimulatedCluster cluster, string name, IReadOnl
                 Observe(list, start, "a write");
             }
         }
-        catch (Exception failure) when (SimulatedCluster.OutcomeOf(failure) == Outcome.NotDone)
+        catch (Exception failure) when (SimulatedCluster.OutcomeOf(failure) == RaftOutcome.NotDone)
         {
             Refuse(write);
             throw;

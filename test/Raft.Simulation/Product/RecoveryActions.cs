@@ -23,13 +23,13 @@ internal static class RecoveryActions
         {
             var rewind = BeginRewind(service, service.Keys, key => archive.Lists[key]);
             var outcome = await TryRestoreAsync(service, archive, new RestoreOptions());
-            if (outcome == Outcome.NotDone)
+            if (outcome == RaftOutcome.NotDone)
             {
                 service.Rewinds.Remove(rewind);
                 return;
             }
 
-            if (outcome == Outcome.Unknown)
+            if (outcome == RaftOutcome.Unknown)
             {
                 await RepeatRestoreAsync(service, archive, new RestoreOptions());
             }
@@ -63,7 +63,7 @@ internal static class RecoveryActions
             options = options with { SourceGroup = archive.Services[0].Name };
         }
 
-        if (await TryRestoreAsync(service, archive, options) is var outcome && outcome != Outcome.NotDone)
+        if (await TryRestoreAsync(service, archive, options) is var outcome && outcome != RaftOutcome.NotDone)
         {
             cluster.Report($"a wrong archive was not refused; {outcome} for {service.Name} from {options.SourceGroup}");
         }
@@ -478,7 +478,7 @@ internal static class RecoveryActions
         var rewind = BeginRewind(service, service.Keys, key => archive.Lists[key]);
         var before = service.State.Map;
         var options = new RestoreOptions { Partition = group.Id };
-        while (service.DataGroups.Contains(group) && await TryRestoreAsync(service, archive, options) != Outcome.Done)
+        while (service.DataGroups.Contains(group) && await TryRestoreAsync(service, archive, options) != RaftOutcome.Done)
         {
             await service.Cluster.DelayAsync(TimeSpan.FromSeconds(1));
         }
@@ -493,13 +493,13 @@ internal static class RecoveryActions
 
     public static async Task RepeatRestoreAsync(Service service, Archive archive, RestoreOptions options)
     {
-        while (await TryRestoreAsync(service, archive, options) != Outcome.Done)
+        while (await TryRestoreAsync(service, archive, options) != RaftOutcome.Done)
         {
             await service.Cluster.DelayAsync(TimeSpan.FromSeconds(1));
         }
     }
 
-    private static async Task<Outcome> TryRestoreAsync(Service service, Archive archive, RestoreOptions options)
+    private static async Task<RaftOutcome> TryRestoreAsync(Service service, Archive archive, RestoreOptions options)
     {
         // The archive says that it is unconfirmed, and the operator takes it anyway.
         archive.Divergences.ForEach(static divergence => divergence.IsAccepted = true);
@@ -509,11 +509,11 @@ internal static class RecoveryActions
             using var stream = new MemoryStream(archive.Bytes);
             await client.RestoreAsync(stream, options with { Groups = [service.Name], RetryTimeout = RetryTimeout });
             service.Cluster.Coverage.Count("restored", service.Name);
-            return Outcome.Done;
+            return RaftOutcome.Done;
         }
         catch (InvalidDataException) when (archive.Services.Count == 0)
         {
-            return Outcome.NotDone;
+            return RaftOutcome.NotDone;
         }
         catch (BackupException failed)
         {
@@ -525,7 +525,7 @@ internal static class RecoveryActions
 
             // The last attempt succeeded, but its response was lost.
             var isDone = service.IsClosed && failed.Message.Contains("already been restored", StringComparison.Ordinal);
-            return isDone ? Outcome.Done : failed.Outcome;
+            return isDone ? RaftOutcome.Done : failed.Outcome;
         }
     }
 

@@ -19,7 +19,7 @@ internal sealed record Reminder(long Write, long Run)
 
 /// <summary>Uses one key's timers in every way that the API allows, within one transaction, and checks each firing.</summary>
 internal sealed class Reminders(
-    TypedService service, List<Reminder> pending, CommandContext context, Func<Reminder, ICommand> newRing)
+    TypedService service, List<Reminder> pending, CommandContext context, Func<Reminder, IRaftCommand> newRing)
 {
     private const string Cron = "*/2 * * * * *";
 

@@ -146,12 +146,12 @@ internal sealed class SimulatedCluster : ClientEnvironment
     }
 
     /// <summary>Returns the outcome that a client's documented exception reports; null for any other exception.</summary>
-    public static Outcome? OutcomeOf(Exception? failure) => failure switch
+    public static RaftOutcome? OutcomeOf(Exception? failure) => failure switch
     {
         RaftRequestException request => request.Outcome,
         RaftPersistenceException persistence => persistence.Outcome,
         BackupException backup => backup.Outcome,
-        CoordinationException => Outcome.Unknown,
+        CoordinationException => RaftOutcome.Unknown,
         _ => null,
     };
 

@@ -149,7 +149,7 @@ internal sealed class TransactionRules(TypedService service)
         }
 
         // A keep-alive or a refused command may have overtaken the command that its client has given up.
-        var isUnforeseen = response is SessionExpired or ResultNotRetained { Outcome: Outcome.Unknown };
+        var isUnforeseen = response is SessionExpired or ResultNotRetained { Outcome: RaftOutcome.Unknown };
         Require(inARow > 1 || isUnforeseen, $"a transaction was rejected needlessly; {response}");
         Require(inARow <= MaxRejectionsInARow, "a leader keeps building on a rejected transaction");
     }

@@ -81,7 +81,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
             Transactions.OnAcknowledged(write, receipt, start);
             return receipt.Writes;
         }
-        catch (RaftRequestException exception) when (exception.Failure is CommandFailed { Outcome: Outcome.NotDone } failure)
+        catch (RaftRequestException exception) when (exception.Failure is CommandFailed { Outcome: RaftOutcome.NotDone } failure)
         {
             Transactions.OnAcknowledged(failure);
             key.Conflict(write);

@@ -196,7 +196,7 @@ internal static class TypedSteps
         Applied applied when !isRepeated && SlotEnvelope.IsRefusal(applied.Result) =>
             throw new RaftRequestException(new Unavailable("the slot has moved")),
         RaftFailure failure when !isRepeated => throw new RaftRequestException(failure),
-        _ => throw new RaftRequestException(new DeadlineExceeded(Outcome.Unknown, 1, $"the response was {response}")),
+        _ => throw new RaftRequestException(new DeadlineExceeded(RaftOutcome.Unknown, 1, $"the response was {response}")),
     };
 
     private static void InterruptEvaluation(Replica leader)

@@ -159,8 +159,8 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTo
         {
             "none" => request.Response is null ? null : Text(request),
             "done" => request.Response is null or RaftFailure ? Text(request) : null,
-            "not-done" => request.Response is RaftFailure { Outcome: Outcome.NotDone } ? null : Text(request),
-            "unknown" => request.Response is RaftFailure { Outcome: Outcome.Unknown } ? null : Text(request),
+            "not-done" => request.Response is RaftFailure { Outcome: RaftOutcome.NotDone } ? null : Text(request),
+            "unknown" => request.Response is RaftFailure { Outcome: RaftOutcome.Unknown } ? null : Text(request),
             _ when long.TryParse(expected, out var value) => request.Value == value ? null : Text(request),
             _ => request.Response?.GetType().Name == expected ? null : Text(request),
         };

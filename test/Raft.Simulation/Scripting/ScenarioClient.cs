@@ -113,7 +113,7 @@ internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, H
             case ReadResult:
                 history.Return(operation, ValueOf(response)!.Value);
                 break;
-            case RaftFailure { Outcome: Outcome.NotDone }:
+            case RaftFailure { Outcome: RaftOutcome.NotDone }:
                 history.Fail(operation);
                 break;
         }

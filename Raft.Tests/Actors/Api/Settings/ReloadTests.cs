@@ -85,7 +85,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
         {
             var refused = Assert.IsType<InvalidRequest>(await Ask<object>(server, invalid));
             Assert.Contains(setting, refused.Reason, StringComparison.Ordinal);
-            Assert.Equal(Outcome.NotDone, refused.Outcome);
+            Assert.Equal(RaftOutcome.NotDone, refused.Outcome);
         }
 
         Assert.Equal(before, (await Ask<SettingsReloaded>(server, new ReloadSettings())).InForce);

@@ -26,12 +26,12 @@ public sealed class ResponseTaskTests : Akka.TestKit.Xunit2.TestKit
         var requester = CreateTestProbe();
         var task = new ResponseTask(requester, static response => response is not RaftFailure, new ClientEnvironment());
         var responseRef = new ResponseRef(requester, "a request", ResponseRef.GetClientPath(requester, "client"), task);
-        responseRef.Tell(new ShuttingDown(Outcome.NotDone), requester);
+        responseRef.Tell(new ShuttingDown(RaftOutcome.NotDone), requester);
         Assert.False(task.Response.IsCompleted);
         responseRef.Tell("a response", requester);
         Assert.Equal("a response", await task.Response.WaitAsync(TimeSpan.FromSeconds(10)));
 
-        await requester.ExpectMsgAsync(new ReplyReceived("a request", new ShuttingDown(Outcome.NotDone)));
+        await requester.ExpectMsgAsync(new ReplyReceived("a request", new ShuttingDown(RaftOutcome.NotDone)));
         await requester.ExpectMsgAsync(new ReplyReceived("a request", "a response"));
     }
 }

@@ -51,7 +51,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
         // A transfer without a target does not choose a nonvoter either.
         await Change(new RemoveServer(Other(leader, nonvoter).Id));
         var noTarget = Assert.IsType<LeadershipTransferFailed>(await Ask<object>(leader, new TransferLeadership()));
-        Assert.Equal((Outcome.NotDone, "no other voter has responded recently"), (noTarget.Outcome, noTarget.Reason));
+        Assert.Equal((RaftOutcome.NotDone, "no other voter has responded recently"), (noTarget.Outcome, noTarget.Reason));
 
         async Task<string> Failure(string to) =>
             Assert.IsType<LeadershipTransferFailed>(
@@ -78,7 +78,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
 
         Assert.IsType<ReadResult>(await Ask<object>(leader, new Read(Bytes("all"))));
         var failed = Assert.IsType<LeadershipTransferFailed>(await ResponseTo(transfer));
-        Assert.Equal(Outcome.NotDone, failed.Outcome);
+        Assert.Equal(RaftOutcome.NotDone, failed.Outcome);
         Assert.Contains("did not catch up in time", failed.Reason, StringComparison.Ordinal);
         await Apply(leader, "b");
         Assert.Equal(term, (await StatusOf(leader)).Term);
@@ -96,7 +96,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
             (await StatusOf(leader)).LastLogIndex,
             (await StatusOf(leader)).Followers.Single(follower => follower.ServerId == next.Id).MatchIndex));
         Assert.Equal(
-            Outcome.Unknown,
+            RaftOutcome.Unknown,
             Assert.IsType<LeadershipTransferFailed>(await Ask<object>(leader, new TransferLeadership(next.Id))).Outcome);
         await Apply(leader, "b");
     }

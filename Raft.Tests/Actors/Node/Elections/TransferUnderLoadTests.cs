@@ -26,8 +26,8 @@ public sealed class TransferUnderLoadTests(ITestOutputHelper output) : GroupTest
         }
 
         var requests = await load.StopAsync();
-        Assert.Contains(requests, static request => request.Outcome == Outcome.Done);
-        Assert.DoesNotContain(requests, static request => request.Outcome == Outcome.Unknown);
+        Assert.Contains(requests, static request => request.Outcome == RaftOutcome.Done);
+        Assert.DoesNotContain(requests, static request => request.Outcome == RaftOutcome.Unknown);
         await AssertResponsesMatchState(requests);
     }
 }

@@ -62,7 +62,7 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
         var server = await StartEmptyAndWait(1);
         server.Journal.Break(JournalFault.Fail);
         var failed = Assert.IsType<StorageFailed>(await Ask<object>(server, new Bootstrap(ConfigurationOf(1))));
-        Assert.Equal(Outcome.Unknown, failed.Outcome);
+        Assert.Equal(RaftOutcome.Unknown, failed.Outcome);
         server.Journal.Heal();
     }
 

@@ -119,7 +119,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
 
         // The vote of the server that lost its disk does not elect a leader either.
         await StopAsync(leader);
-        Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await ResponseTo(pending)).Outcome);
+        Assert.Equal(RaftOutcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await ResponseTo(pending)).Outcome);
         await Eventually(
             async () => Assert.True((await StatusOf(behind)).LastLeaderContact > behind.Settings.ElectionTimeout * 4));
         Assert.NotEqual(RaftRole.Leader, (await StatusOf(behind)).Role);

@@ -41,7 +41,7 @@ public sealed class AdmissionTests(ITestOutputHelper output) : GroupTest(output,
         var leader = await SingleLeader();
         Assert.IsType<Applied>(await Ask<object>(leader, new Apply(new byte[600]) { Extensions = new byte[400] }));
         var refusal = Assert.IsType<TooLarge>(await Ask<object>(leader, new Apply(new byte[600]) { Extensions = new byte[401] }));
-        Assert.Equal((1001, 1000, Outcome.NotDone), (refusal.Size, refusal.Limit, refusal.Outcome));
+        Assert.Equal((1001, 1000, RaftOutcome.NotDone), (refusal.Size, refusal.Limit, refusal.Outcome));
     }
 
     [Fact]
@@ -50,7 +50,7 @@ public sealed class AdmissionTests(ITestOutputHelper output) : GroupTest(output,
         var leader = await SingleLeader();
         var refusal = Assert.IsType<TooLarge>(await Ask<object>(leader, new Apply(new string('x', 17 * 1024 * 1024))));
         Assert.True(refusal.Size > 16 * 1024 * 1024);
-        Assert.Equal((1000, Outcome.NotDone), (refusal.Limit, refusal.Outcome));
+        Assert.Equal((1000, RaftOutcome.NotDone), (refusal.Limit, refusal.Outcome));
     }
 
     [Fact]
@@ -71,7 +71,7 @@ public sealed class AdmissionTests(ITestOutputHelper output) : GroupTest(output,
         _gate.Close();
         var admitted = SendMany(leader, "c0", "c1", "c2", "c3");
         var refusal = Assert.IsType<Overloaded>(await Ask<object>(leader, new Apply(Bytes("refused"))));
-        Assert.Equal((4, Outcome.NotDone), (refusal.InFlight, refusal.Outcome));
+        Assert.Equal((4, RaftOutcome.NotDone), (refusal.InFlight, refusal.Outcome));
         Assert.True(refusal.RetryAfter > TimeSpan.Zero);
         Assert.Equal(4, (await StatusOf(leader)).InFlight);
 

@@ -31,7 +31,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         StartGroup(3);
         await Apply(await Leader(), "a");
         var refused = Assert.IsType<CommandNotSupported>(await Ask<object>(await Leader(), NewCommand(1, "too early")));
-        Assert.Equal((Outcome.NotDone, false), (refused.Outcome, refused.IsPermanent));
+        Assert.Equal((RaftOutcome.NotDone, false), (refused.Outcome, refused.IsPermanent));
         Assert.Contains(
             "the command requires state machine version 1, but the group is at version 0: n1 supports 0",
             refused.Message,

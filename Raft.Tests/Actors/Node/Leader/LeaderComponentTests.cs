@@ -82,7 +82,8 @@ public sealed class LeaderComponentTests
         Assert.Equal(2, _leader.StepDownTerm);
 
         _leader.End();
-        Assert.Equal([Outcome.Unknown, Outcome.NotDone], Effects.Take<RaftFailure>().Select(static failure => failure.Outcome));
+        Assert.Equal([RaftOutcome.Unknown, RaftOutcome.NotDone], Effects.Take<RaftFailure>().Select(static failure =
+            > failure.Outcome));
         Assert.Equal(Effects.Started.Except(["snapshots"]), Effects.Stopped);
     }
 
@@ -159,7 +160,7 @@ public sealed class LeaderComponentTests
         _leader.Handle(NodeTick.Leadership);
         Assert.Equal(1, CountTimeoutNow());
         _transfer.OnTimeout();
-        Assert.Equal(Outcome.Unknown, Effects.TakeSingle<LeadershipTransferFailed>().Outcome);
+        Assert.Equal(RaftOutcome.Unknown, Effects.TakeSingle<LeadershipTransferFailed>().Outcome);
 
         int CountTimeoutNow()
         {

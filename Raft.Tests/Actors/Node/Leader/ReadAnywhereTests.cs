@@ -109,7 +109,7 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
         {
             var failure = Assert.IsAssignableFrom<RaftFailure>(
                 await Ask<object>(server, new Read(Bytes("all"), consistency) { MaxStaleness = TimeSpan.Zero }));
-            Assert.Equal(Outcome.NotDone, failure.Outcome);
+            Assert.Equal(RaftOutcome.NotDone, failure.Outcome);
             Assert.True(failure is NotLeader or LeadershipLost or ReadTimedOut or TooStale, failure.ToString());
         }
     }

@@ -49,7 +49,7 @@ public sealed class ReadTests(ITestOutputHelper output) : GroupTest(output)
         Network.Drop(static message => message is HeartbeatResponse);
         var waiting = Enumerable.Range(0, 3).Select(_ => Send(leader, "read", new Read(Bytes("all")))).ToArray();
         var refused = await Ask<object>(leader, new VerifyLeader());
-        Assert.Equal(Outcome.NotDone, Assert.IsAssignableFrom<RaftFailure>(refused).Outcome);
+        Assert.Equal(RaftOutcome.NotDone, Assert.IsAssignableFrom<RaftFailure>(refused).Outcome);
         Assert.True(refused is Overloaded or NotLeader, refused.ToString());
         Network.Heal();
         foreach (var read in waiting)

@@ -91,7 +91,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         Assert.Equal(RaftRole.Follower, (await StatusOf(restarted)).Role);
         Assert.All(
             removal.Responses,
-            static response => Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(response).Outcome));
+            static response => Assert.Equal(RaftOutcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(response).Outcome));
     }
 
     [Fact]
@@ -157,7 +157,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         Assert.Contains(
             "not committed yet", ReasonOf(await Ask<object>(first, new RemoveServer(Other(first).Id))), StringComparison.Ordinal);
         await StopAsync(first);
-        Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await ResponseTo(pending)).Outcome);
+        Assert.Equal(RaftOutcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await ResponseTo(pending)).Outcome);
 
         // No entries are delivered, so the new leader cannot commit the first entry of its term.
         var second = Servers[0];
@@ -347,6 +347,6 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         var leader = await Leader();
         var addVoter = Send(leader, string.Empty, new AddVoter(Id(7), AddressOf(7)));
         Network.Isolate(leader.Id);
-        Assert.Equal(Outcome.NotDone, Assert.IsType<NotLeader>(await ResponseTo(addVoter)).Outcome);
+        Assert.Equal(RaftOutcome.NotDone, Assert.IsType<NotLeader>(await ResponseTo(addVoter)).Outcome);
     }
 }

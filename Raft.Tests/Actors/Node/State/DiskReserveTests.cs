@@ -36,7 +36,7 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
         await SetFreeAsync(Low, [.. Servers]);
 
         var refusal = Assert.IsType<DiskFull>(await WriteAsync(leader));
-        Assert.Equal((Low, true, Outcome.NotDone), (refusal.FreeBytes, refusal.IsPermanent, refusal.Outcome));
+        Assert.Equal((Low, true, RaftOutcome.NotDone), (refusal.FreeBytes, refusal.IsPermanent, refusal.Outcome));
         await Apply(leader, "remove");
         await Ask<ReadResult>(leader, new Read(Bytes("all")));
         await Ask<SessionRegistered>(leader, new RegisterSession());

@@ -39,8 +39,8 @@ public sealed class DeadLetterResponderTests : Akka.TestKit.Xunit2.TestKit
 
         HandleDeadLetter(new ApplyCommitted(log, 3, [new PendingReply(2, TestActor), new PendingReply(3, TestActor)]), _child);
 
-        Assert.Equal(new StorageFailed("2", Outcome.Unknown), ExpectMsg<StorageFailed>());
-        Assert.Equal(new StorageFailed("3", Outcome.Unknown), ExpectMsg<StorageFailed>());
+        Assert.Equal(new StorageFailed("2", RaftOutcome.Unknown), ExpectMsg<StorageFailed>());
+        Assert.Equal(new StorageFailed("3", RaftOutcome.Unknown), ExpectMsg<StorageFailed>());
     }
 
     [Fact]
@@ -86,7 +86,7 @@ public sealed class DeadLetterResponderTests : Akka.TestKit.Xunit2.TestKit
     private void HandleDeadLetter(object message, IActorRef recipient) => _responder.Respond(
         new DeadLetter(message, TestActor, recipient),
         NotDone,
-        static index => new StorageFailed($"{index}", Outcome.Unknown),
+        static index => new StorageFailed($"{index}", RaftOutcome.Unknown),
         ActorRefs.Nobody);
 
     private sealed class Parent : UntypedActor

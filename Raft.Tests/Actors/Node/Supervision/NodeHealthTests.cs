@@ -69,13 +69,13 @@ public sealed class NodeHealthTests
     [Fact]
     public void Pending_requests_get_the_nodes_reported_failure_until_it_restarts()
     {
-        Assert.Equal(new ShuttingDown(Outcome.Unknown), _health.UnknownOutcome(7));
+        Assert.Equal(new ShuttingDown(RaftOutcome.Unknown), _health.UnknownOutcome(7));
 
         _health.OnFailed(Failure("disk full"));
-        Assert.Equal(new StorageFailed("disk full at 7", Outcome.Unknown), _health.UnknownOutcome(7));
+        Assert.Equal(new StorageFailed("disk full at 7", RaftOutcome.Unknown), _health.UnknownOutcome(7));
 
         _health.OnStarted(Second);
-        Assert.Equal(new ShuttingDown(Outcome.Unknown), _health.UnknownOutcome(7));
+        Assert.Equal(new ShuttingDown(RaftOutcome.Unknown), _health.UnknownOutcome(7));
     }
 
     [Fact]
@@ -113,7 +113,7 @@ public sealed class NodeHealthTests
     }
 
     private static NodeFailed Failure(string reason) =>
-        new(reason, index => new StorageFailed($"{reason} at {index}", Outcome.Unknown));
+        new(reason, index => new StorageFailed($"{reason} at {index}", RaftOutcome.Unknown));
 
     private TimeSpan BackoffAfterUptime(TimeSpan uptime, NodeFailed? failure = null)
     {

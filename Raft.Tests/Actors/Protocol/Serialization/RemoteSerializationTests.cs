@@ -67,16 +67,16 @@ public sealed class RemoteSerializationTests : IAsyncLifetime
     {
         var (_, response) = await AskAsync(new Apply(new byte[] { 1 }), new Applied(9, 2, new Node(1, null)));
         var failure = Assert.IsType<StateMachineFailed>(response);
-        Assert.Equal((9, Outcome.Unknown), (failure.Index, failure.Outcome));
+        Assert.Equal((9, RaftOutcome.Unknown), (failure.Index, failure.Outcome));
     }
 
     [Fact]
     public async Task Result_type_unlisted_on_the_server_yields_Unknown_for_commands_and_NotDone_for_reads()
     {
         var (_, response) = await AskAsync(new Apply(new byte[] { 1 }), new Applied(9, 2, new Unlisted("x")));
-        Assert.Equal(Outcome.Unknown, Assert.IsType<StateMachineFailed>(response).Outcome);
+        Assert.Equal(RaftOutcome.Unknown, Assert.IsType<StateMachineFailed>(response).Outcome);
         (_, response) = await AskAsync(new Read(new byte[] { 1 }), new ReadResult(9, new Unlisted("x")));
-        Assert.Equal(Outcome.NotDone, Assert.IsType<StateMachineFailed>(response).Outcome);
+        Assert.Equal(RaftOutcome.NotDone, Assert.IsType<StateMachineFailed>(response).Outcome);
     }
 
     [Fact]

@@ -64,7 +64,7 @@ public sealed class RollingDeployTests
             }
 
             var refused = Assert.IsType<CommandNotSupported>(response);
-            Assert.Equal(Outcome.NotDone, refused.Outcome);
+            Assert.Equal(RaftOutcome.NotDone, refused.Outcome);
             Assert.Contains($"'{uses}'", refused.Message, StringComparison.Ordinal);
         }
 

@@ -30,7 +30,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         });
 
         var refused = Assert.IsType<CommandNotSupported>(await SendTypedCommand(leader, new Transfer(5)));
-        Assert.Equal((Outcome.NotDone, false), (refused.Outcome, refused.IsPermanent));
+        Assert.Equal((RaftOutcome.NotDone, false), (refused.Outcome, refused.IsPermanent));
         Assert.Contains($"server {older.Id} does not support", refused.Message, StringComparison.Ordinal);
         Assert.Contains(nameof(Transfer), refused.Message, StringComparison.Ordinal);
 
@@ -163,7 +163,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
     private Task ApplyFirstTypedCommand(TestServer leader, object command) => Eventually(async () =>
     {
         var response = await SendTypedCommand(leader, command);
-        Assert.True(response is Applied or CommandNotSupported or Unavailable { Outcome: Outcome.NotDone }, $"{response}");
+        Assert.True(response is Applied or CommandNotSupported or Unavailable { Outcome: RaftOutcome.NotDone }, $"{response}");
         Assert.IsType<Applied>(response);
     });
 

@@ -36,7 +36,7 @@ public sealed class StateOnDiskTests : IDisposable
     {
         await VisitAsync(server, 1);
 
-        Assert.Equal(Outcome.NotDone, (await UntilAsync<RestoreRefused>(server, new BeginRestore(10, 0))).Outcome);
+        Assert.Equal(RaftOutcome.NotDone, (await UntilAsync<RestoreRefused>(server, new BeginRestore(10, 0))).Outcome);
     });
 
     [Fact]
@@ -116,7 +116,7 @@ public sealed class StateOnDiskTests : IDisposable
         (T)await Poll.ReadUntilAsync(() => server.Ask<object>(request, Timeout), response =>
         {
             var isMet = response is T typed && condition?.Invoke(typed) != false;
-            Assert.True(isMet || response is not RaftFailure { Outcome: Outcome.Unknown }, $"{response}");
+            Assert.True(isMet || response is not RaftFailure { Outcome: RaftOutcome.Unknown }, $"{response}");
             return isMet;
         });
 

@@ -145,9 +145,9 @@ public sealed class OutboxTests
         Assert.Equal(12, deliveries.DistinctBy(static message => message.Id).Count());
     }
 
-    private sealed record SendMany(int Count, bool HasOtherType) : ICommand;
+    private sealed record SendMany(int Count, bool HasOtherType) : IRaftCommand;
 
-    private sealed class Sender : StateMachine<int>
+    private sealed class Sender : TypedStateMachine<int>
     {
         public Sender()
         {

@@ -60,6 +60,7 @@ public sealed class PayloadDecoderTests
     {
         var entry = LogBuilder.Entry(5, 2) with { Session = new CommandSession(4, 9, 8) };
 
-        Assert.Equal(new ResultNotRetained(4, 9, Outcome.Done), _decoder.DecodeResponse(new Applied(3, 2, Unreadable), entry));
+        Assert.Equal(
+            new ResultNotRetained(4, 9, RaftOutcome.Done), _decoder.DecodeResponse(new Applied(3, 2, Unreadable), entry));
     }
 }

@@ -196,7 +196,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         var refused = Assert.IsType<RestoreRefused>(await Ask<object>(leader, new CompleteRestore(begun.RestoreId)));
 
         Assert.StartsWith(expected, refused.Reason, StringComparison.Ordinal);
-        Assert.Equal(Outcome.NotDone, refused.Outcome);
+        Assert.Equal(RaftOutcome.NotDone, refused.Outcome);
         await ApplyAndAwaitState(["before", "last"], leader, "last");
     }
 

@@ -121,7 +121,7 @@ public sealed class SessionTableTests
 
         Assert.Equal(8, _harness.Table.RetainedBytes);
         _harness.Restore();
-        Assert.Equal(new ResultNotRetained(session, 1, Outcome.Done), _harness.Send(session, 1));
+        Assert.Equal(new ResultNotRetained(session, 1, RaftOutcome.Done), _harness.Send(session, 1));
         Assert.IsType<Applied>(_harness.Send(session, 2));
         Assert.Equal(2, _harness.Applied.Count);
     }
@@ -132,8 +132,8 @@ public sealed class SessionTableTests
         var session = _harness.Register();
         _harness.Send(session, 1);
         _harness.Send(session, 3, lowest: 3);
-        Assert.Equal(new ResultNotRetained(session, 1, Outcome.Unknown), _harness.Send(session, 1));
-        Assert.Equal(new ResultNotRetained(session, 2, Outcome.Unknown), _harness.Send(session, 2));
+        Assert.Equal(new ResultNotRetained(session, 1, RaftOutcome.Unknown), _harness.Send(session, 1));
+        Assert.Equal(new ResultNotRetained(session, 2, RaftOutcome.Unknown), _harness.Send(session, 2));
         Assert.Equal([(session, 1L), (session, 3L)], _harness.Applied);
         Assert.Equal(8, _harness.Table.RetainedBytes);
     }
@@ -251,7 +251,7 @@ public sealed class SessionTableTests
     {
         var session = _harness.Register();
         Assert.IsType<Applied>(_harness.Send(session, 1, resultBytes: 101));
-        Assert.Equal(new ResultNotRetained(session, 1, Outcome.Done), _harness.Send(session, 1));
+        Assert.Equal(new ResultNotRetained(session, 1, RaftOutcome.Done), _harness.Send(session, 1));
         Assert.Equal((1, 0L), (_harness.Applied.Count, _harness.Table.RetainedBytes));
     }
 
@@ -274,8 +274,8 @@ public sealed class SessionTableTests
         _harness.Send(other, 3, lowest: 2);
         _harness.Restore();
         Assert.Equal(SessionTableHarness.Text(first), SessionTableHarness.Text(_harness.Send(one, 1)));
-        Assert.Equal(new ResultNotRetained(other, 2, Outcome.Done), _harness.Send(other, 2));
-        Assert.Equal(new ResultNotRetained(other, 1, Outcome.Unknown), _harness.Send(other, 1));
+        Assert.Equal(new ResultNotRetained(other, 2, RaftOutcome.Done), _harness.Send(other, 2));
+        Assert.Equal(new ResultNotRetained(other, 1, RaftOutcome.Unknown), _harness.Send(other, 1));
         Assert.Equal(3, _harness.Applied.Count);
         _harness.Now += 1000;
         Assert.Equal(new SessionExpired(other), _harness.Send(other, 3));

@@ -197,13 +197,13 @@ public sealed class TableTests
         Array.ForEach(
             parcels, one => depot.Parcels.Add(depot.Parcels.Count, new Parcel { City = one.City, Weight = one.Weight })));
 
-    private sealed record GetAll : IQuery<IReadOnlyDictionary<string, Letter>>;
+    private sealed record GetAll : IRaftQuery<IReadOnlyDictionary<string, Letter>>;
 
-    private sealed record GetLazily : IQuery<IEnumerable<Letter>>, ICommand<IEnumerable<Letter>>;
+    private sealed record GetLazily : IRaftQuery<IEnumerable<Letter>>, IRaftCommand<IEnumerable<Letter>>;
 
-    private sealed record GetPage(string? Cursor) : IQuery<RowPage<string, Letter>>;
+    private sealed record GetPage(string? Cursor) : IRaftQuery<RowPage<string, Letter>>;
 
-    private sealed class Listing : StateMachine<Table<string, Letter>>
+    private sealed class Listing : TypedStateMachine<Table<string, Letter>>
     {
         public Listing()
             : base(new() { ["b"] = new("2"), ["a"] = new("1") })

@@ -36,22 +36,22 @@ public sealed class ClassRulesTests
     public void Setting_service_or_declared_cache_is_accepted(Type type) =>
         Assert.Null(Record.Exception(() => ClassRules.Require(type)));
 
-    private sealed class Holding<T> : StateMachine<int>
+    private sealed class Holding<T> : TypedStateMachine<int>
     {
         public T? Value { get; }
     }
 
-    private sealed class AssignedInClosure<T>(T last) : StateMachine<int>
+    private sealed class AssignedInClosure<T>(T last) : TypedStateMachine<int>
     {
         public Func<T> Replace(T next) => () => last = next ?? last;
     }
 
-    private sealed class PassedByReference(int count) : StateMachine<int>
+    private sealed class PassedByReference(int count) : TypedStateMachine<int>
     {
         public int Next() => Interlocked.Increment(ref count);
     }
 
-    private sealed class Configured(TimeSpan timeout, CultureInfo culture) : StateMachine<int>
+    private sealed class Configured(TimeSpan timeout, CultureInfo culture) : TypedStateMachine<int>
     {
         // F# compiles 'as this' and 'let' to such fields.
         internal int Initialized = 1;

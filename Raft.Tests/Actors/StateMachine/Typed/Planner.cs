@@ -1,18 +1,18 @@
 namespace Raft.Tests.Actors.StateMachine.Typed;
 
-internal sealed record Remind(string Name, TimeSpan? Delay = null, DateTimeOffset? Time = null) : ICommand<DateTimeOffset>;
+internal sealed record Remind(string Name, TimeSpan? Delay = null, DateTimeOffset? Time = null) : IRaftCommand<DateTimeOffset>;
 
-internal sealed record RemindMany(int Count) : ICommand;
+internal sealed record RemindMany(int Count) : IRaftCommand;
 
-internal sealed record Forget(string Name) : ICommand<bool>;
+internal sealed record Forget(string Name) : IRaftCommand<bool>;
 
-internal sealed record Ring(string Name) : ICommand;
+internal sealed record Ring(string Name) : IRaftCommand;
 
-internal sealed record Post(string Text, string Key = "") : ICommand;
+internal sealed record Post(string Text, string Key = "") : IRaftCommand;
 
-internal sealed record Announce(string Key, int? Value, string? OtherKey = null) : ICommand<long>;
+internal sealed record Announce(string Key, int? Value, string? OtherKey = null) : IRaftCommand<long>;
 
-internal sealed record GetRung : IQuery<IReadOnlyList<Rung>>;
+internal sealed record GetRung : IRaftQuery<IReadOnlyList<Rung>>;
 
 internal sealed record Rung(string Name, long Number, DateTimeOffset Timestamp);
 
@@ -27,7 +27,7 @@ internal sealed class Agenda
 }
 
 /// <summary>A typed state machine whose commands drive each feature of the context.</summary>
-internal sealed class Planner : StateMachine<Agenda>
+internal sealed class Planner : TypedStateMachine<Agenda>
 {
     public const string Poison = "poison";
 

@@ -11,12 +11,12 @@ using Raft.TestKit.World;
 
 namespace Raft.Tests.Actors.StateMachine.Typed;
 
-internal sealed record RunScript(int Number) : ICommand<string?>;
+internal sealed record RunScript(int Number) : IRaftCommand<string?>;
 
-internal sealed record ReadScript(int Number) : IQuery<string?>;
+internal sealed record ReadScript(int Number) : IRaftQuery<string?>;
 
 /// <summary>A typed state machine whose handlers are the lambdas of a test.</summary>
-internal class Scripted<TState> : StateMachine<TState>
+internal class Scripted<TState> : TypedStateMachine<TState>
     where TState : notnull, new()
 {
     public Scripted()

@@ -59,7 +59,7 @@ public sealed class TypedStateMachineTests
 
         Assert.True(simulation.Run(seed: 1, Any).Restores > 0);
 
-        static ICommand Any(Random random) => random.Next(4) switch
+        static IRaftCommand Any(Random random) => random.Next(4) switch
         {
             0 => new Remind($"{random.Next(9)}", TimeSpan.FromSeconds(random.Next(9))),
             1 => new Remind($"{random.Next(9)}", Time: DateTimeOffset.UnixEpoch),
@@ -87,29 +87,29 @@ public sealed class TypedStateMachineTests
         await host.StopAsync();
     }
 
-    private sealed record Greet : ICommand<byte[]>;
+    private sealed record Greet : IRaftCommand<byte[]>;
 
-    private sealed class Greeter : StateMachine<int>
+    private sealed class Greeter : TypedStateMachine<int>
     {
         public Greeter(Letter greeting, ILogger<Greeter> logger) =>
             Command<Greet, byte[]>(_ => logger is null ? [] : System.Text.Encoding.UTF8.GetBytes(greeting.Text));
     }
 
-    private sealed class WithField : StateMachine<int>
+    private sealed class WithField : TypedStateMachine<int>
     {
         private int _count;
 
         public WithField() => Command<Post>(_ => State = ++_count);
     }
 
-    private sealed class WithCollection : StateMachine<int>
+    private sealed class WithCollection : TypedStateMachine<int>
     {
         public List<string> Seen { get; } = [];
     }
 
-    private sealed class WithoutInitialState : StateMachine<Letter>;
+    private sealed class WithoutInitialState : TypedStateMachine<Letter>;
 
-    private sealed class Declared : StateMachine<Table<int, Rung>>
+    private sealed class Declared : TypedStateMachine<Table<int, Rung>>
     {
         public Declared(Action<Declared> declare) => declare(this);
 
@@ -118,7 +118,7 @@ public sealed class TypedStateMachineTests
         public void HandleTwice()
         {
             Command<Post>(static _ => { });
-            Command<ICommand>(static _ => { });
+            Command<IRaftCommand>(static _ => { });
         }
 
         public void DropResult() => Command<Forget>(static _ => { });

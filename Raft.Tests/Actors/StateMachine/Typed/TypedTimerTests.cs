@@ -147,7 +147,7 @@ public sealed class TypedTimerTests
         Assert.All(keys, key => Assert.Equal(["at a time", "delayed"], group.Read(key, new GetRung()).Select(one => one.Name)));
     }
 
-    private sealed class AlarmClock : StateMachine<Table<string, Rung>>
+    private sealed class AlarmClock : TypedStateMachine<Table<string, Rung>>
     {
         public AlarmClock(DateTimeKind kind)
         {

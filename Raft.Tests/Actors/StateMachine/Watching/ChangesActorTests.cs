@@ -137,8 +137,8 @@ public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
         SendRead(1, "", Long);
         Assert.IsType<Overloaded>(await ExpectMsgAsync<object>());
         Sys.Stop(_changes);
-        Assert.Equal(Outcome.NotDone, (await ExpectMsgAsync<ShuttingDown>()).Outcome);
-        Assert.Equal(Outcome.NotDone, (await ExpectMsgAsync<ShuttingDown>()).Outcome);
+        Assert.Equal(RaftOutcome.NotDone, (await ExpectMsgAsync<ShuttingDown>()).Outcome);
+        Assert.Equal(RaftOutcome.NotDone, (await ExpectMsgAsync<ShuttingDown>()).Outcome);
         await ExpectNoMsgAsync(TimeSpan.FromMilliseconds(50));
     }
 

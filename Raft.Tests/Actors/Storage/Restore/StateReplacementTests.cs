@@ -67,7 +67,7 @@ public sealed class StateReplacementTests : IDisposable
             ApplyStep(new BeginRestore(7, 7), time: 1001 + StateReplacement.IdleTimeoutMilliseconds));
 
         Assert.Equal(0, _replacement.Bytes);
-        Assert.Equal(Outcome.NotDone, Assert.IsType<RestoreRefused>(Complete(first.RestoreId)).Outcome);
+        Assert.Equal(RaftOutcome.NotDone, Assert.IsType<RestoreRefused>(Complete(first.RestoreId)).Outcome);
         Assert.NotEqual(first.RestoreId, second.RestoreId);
         Assert.Equal(0, _machine.Restores);
     }
@@ -82,7 +82,7 @@ public sealed class StateReplacementTests : IDisposable
         ApplyStep(new RestoreBlock(second.RestoreId, 0, Content));
         Complete(second.RestoreId);
 
-        Assert.Equal(Outcome.Unknown, Assert.IsType<RestoreRefused>(Complete(first.RestoreId)).Outcome);
+        Assert.Equal(RaftOutcome.Unknown, Assert.IsType<RestoreRefused>(Complete(first.RestoreId)).Outcome);
         Assert.Equal(2, _machine.Restores);
     }
 
@@ -172,7 +172,7 @@ public sealed class StateReplacementTests : IDisposable
 
         var refused = Assert.IsType<RestoreRefused>(ApplyStep(new RestoreBlock(id, 0, Content)));
 
-        Assert.Equal((Outcome.Unknown, $"another client completed restore {id}"), (refused.Outcome, refused.Reason));
+        Assert.Equal((RaftOutcome.Unknown, $"another client completed restore {id}"), (refused.Outcome, refused.Reason));
     }
 
     private static StateReplacement NewReplacement() => new(RestoreResources.Unlimited, static failure => throw failure);

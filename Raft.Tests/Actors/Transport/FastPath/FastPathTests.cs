@@ -115,8 +115,8 @@ public sealed class FastPathTests : IAsyncLifetime
         var path = Encoding.UTF8.GetBytes(client.Path.ToString());
         var replyTo = new RemoteResponseRef(path, Reference(here, there, "client"), ((ExtendedActorSystem)here).Provider);
 
-        Assert.Equal(Outcome.NotDone, Assert.IsType<Overloaded>(Respond(new ReadResult(1, new byte[5000]))).Outcome);
-        Assert.Equal(Outcome.Done, Assert.IsType<ResultNotRetained>(Respond(new Applied(1, 1, new byte[5000]))).Outcome);
+        Assert.Equal(RaftOutcome.NotDone, Assert.IsType<Overloaded>(Respond(new ReadResult(1, new byte[5000]))).Outcome);
+        Assert.Equal(RaftOutcome.Done, Assert.IsType<ResultNotRetained>(Respond(new Applied(1, 1, new byte[5000]))).Outcome);
         Assert.IsType<Applied>(Respond(new Applied(1, 1, "small")));
 
         object Respond(IRaftReply response)

@@ -206,7 +206,7 @@ async function load() {
     // Only the named group is asked, so that another one's outage does not hide it.
     const { groups } = await request('GET', '/tables');
     group = groups[0];
-    if (!group) throw new Error('No group with a StateMachine<TState> was found, so there are no tables.');
+    if (!group) throw new Error('No group with a TypedStateMachine<TState> was found, so there are no tables.');
     find('group').textContent = group.name;
     find('groups').replaceChildren(...groupName
       ? [element('a', 'All groups', { href: '?' })]

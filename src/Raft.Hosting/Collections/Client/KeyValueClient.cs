@@ -23,7 +23,7 @@ internal sealed class KeyValueClient(RaftClient client)
         var applied = await client.RequestAsync<Applied>(request, null, cancellationToken).ConfigureAwait(false);
         return KeyValueResult.Decode(BytesOf(applied.Result)) switch
         {
-            null => throw UnexpectedResult(applied.Result, Outcome.Unknown),
+            null => throw UnexpectedResult(applied.Result, RaftOutcome.Unknown),
             { Kind: KeyValueResultKind.Malformed } refusal => throw new RaftRequestException(new InvalidRequest(refusal.Reason)),
             { Refusal: { } exceeded } => throw new RaftRequestException(exceeded),
             var result => result,
@@ -35,7 +35,7 @@ internal sealed class KeyValueClient(RaftClient client)
     {
         var response = await client.RequestAsync<ReadResult>(read, null, cancellationToken).ConfigureAwait(false);
         var result = KeyValueQueryResult.Decode(BytesOf(response.Result)) as T;
-        return (result ?? throw UnexpectedResult(response.Result, Outcome.NotDone), response);
+        return (result ?? throw UnexpectedResult(response.Result, RaftOutcome.NotDone), response);
     }
 
     /// <summary>Reads all keys with a prefix as of a single revision. The servers keep no state for the reader.</summary>
@@ -50,7 +50,7 @@ internal sealed class KeyValueClient(RaftClient client)
         }
 
         throw new RaftRequestException(new DeadlineExceeded(
-            Outcome.NotDone, CopyAttempts,
+            RaftOutcome.NotDone, CopyAttempts,
             "no server returned the changes that were made while the keys were being read; raise raft.watch.max-bytes"));
     }
 
@@ -113,7 +113,7 @@ internal sealed class KeyValueClient(RaftClient client)
     private static ReadOnlyMemory<byte> BytesOf(object? result) =>
         result is ReadOnlyMemory<byte> bytes ? bytes : result as byte[];
 
-    private static RaftRequestException UnexpectedResult(object? result, Outcome outcome) =>
+    private static RaftRequestException UnexpectedResult(object? result, RaftOutcome outcome) =>
         new(new WrongResultType($"result of a {nameof(KeyValueStateMachine)}", result?.GetType().ToString(), outcome));
 
     private async Task<KeyValueCopy> CopyWithRetriesAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellationToken)

@@ -66,7 +66,7 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
                 Complete(request, reply.Response);
                 break;
             case DirectRequest timedOut:
-                Complete(timedOut, new DeadlineExceeded(Outcome.Unknown, 1, $"{timedOut.Address} did not respond"));
+                Complete(timedOut, new DeadlineExceeded(RaftOutcome.Unknown, 1, $"{timedOut.Address} did not respond"));
                 break;
             default:
                 Unhandled(message);

@@ -26,7 +26,7 @@ internal sealed partial class RouterActor
             return;
         }
 
-        commands.OnCompleted(call, (response as RaftFailure)?.Outcome ?? Outcome.Done);
+        commands.OnCompleted(call, (response as RaftFailure)?.Outcome ?? RaftOutcome.Done);
         OnSlotResponse(call, partition, response);
         SendHeld(commands);
     }

@@ -181,7 +181,7 @@ internal sealed partial class RouterActor(GroupAccess groups, PayloadCodec codec
     {
         var isMoving = call.Refusals > 0 || BootstrappedPartitionOf(call.Slot) is not null;
         var reason = _mapFailure ?? (isMoving ? $"slot {call.Slot} is moving" : "its partition has not been bootstrapped yet");
-        return new DeadlineExceeded(Outcome.NotDone, call.Refusals, reason);
+        return new DeadlineExceeded(RaftOutcome.NotDone, call.Refusals, reason);
     }
 
     private void Send(RoutedCall call)
@@ -215,7 +215,7 @@ internal sealed partial class RouterActor(GroupAccess groups, PayloadCodec codec
         // A rebuild starts the remains of a partition that was reset, and a request from before the reset can reach them.
         if (response is not RaftFailure && IsSuperseded(partition, call.Slot))
         {
-            var outcome = response is Applied ? Outcome.Unknown : Outcome.NotDone;
+            var outcome = response is Applied ? RaftOutcome.Unknown : RaftOutcome.NotDone;
             var reason = $"partition {partition} responded, but the map no longer gives it any slots";
             Finish(call, new Unavailable(reason) { Outcome = outcome });
             return;
@@ -271,8 +271,8 @@ internal sealed partial class RouterActor(GroupAccess groups, PayloadCodec codec
         // Without a session, a refusal proves only that this attempt was not applied. A duplicate may have been.
         var mayBeApplied = call is { Refusals: > 0, Request.IsIdempotent: true };
         call.ReplyTo.Tell(
-            mayBeApplied && response is RaftFailure { Outcome: Outcome.NotDone } failure
-                ? failure with { Outcome = Outcome.Unknown }
+            mayBeApplied && response is RaftFailure { Outcome: RaftOutcome.NotDone } failure
+                ? failure with { Outcome = RaftOutcome.Unknown }
                 : response,
             Self);
     }

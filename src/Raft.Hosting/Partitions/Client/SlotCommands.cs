@@ -74,16 +74,16 @@ internal sealed class SlotCommands
     }
 
     /// <summary>Records the final outcome of a command that was sent.</summary>
-    public void OnCompleted(RoutedCall call, Outcome outcome)
+    public void OnCompleted(RoutedCall call, RaftOutcome outcome)
     {
         _inFlight--;
-        if (outcome == Outcome.NotDone)
+        if (outcome == RaftOutcome.NotDone)
         {
             return;
         }
 
         _newestApplied = Math.Max(_newestApplied, call.Number);
-        if (outcome == Outcome.Unknown)
+        if (outcome == RaftOutcome.Unknown)
         {
             _newestUnknown = Math.Max(_newestUnknown, call.Number);
             return;

@@ -20,22 +20,22 @@ namespace Raft;
 /// </remarks>
 /// <example>
 /// <code>
-/// public sealed record Add(int Amount) : ICommand&lt;long&gt;;
+/// public sealed record Add(int Amount) : IRaftCommand&lt;long&gt;;
 ///
-/// public sealed class Counter : StateMachine&lt;long&gt;
+/// public sealed class Counter : TypedStateMachine&lt;long&gt;
 /// {
 ///     public Counter() => Command&lt;Add, long&gt;(add => State += add.Amount);
 /// }
 /// </code>
 /// </example>
-public abstract class StateMachine<TState> : TypedStateMachine
+public abstract class TypedStateMachine<TState> : TypedStateMachine
     where TState : notnull
 {
     /// <summary>Starts with a state from the parameterless constructor of <typeparamref name="TState"/>.</summary>
     /// <exception cref="RaftConfigurationException">
     /// The state has no such constructor, or a collection that is not a table, or the class keeps data outside of its state.
     /// </exception>
-    protected StateMachine()
+    protected TypedStateMachine()
         : this(CreateState())
     {
     }
@@ -45,7 +45,7 @@ public abstract class StateMachine<TState> : TypedStateMachine
     /// <exception cref="RaftConfigurationException">
     /// The state has a collection that is not a table, or the class keeps data outside of its state.
     /// </exception>
-    protected StateMachine(TState initial)
+    protected TypedStateMachine(TState initial)
         : base(typeof(TState), initial ?? throw new ArgumentNullException(nameof(initial)))
     {
     }
