@@ -1,6 +1,5 @@
 using Raft;
 using Raft.Hosting;
-using Raft.Messages;
 using Samples.Billing;
 
 var builder = WebApplication.CreateBuilder(args);
@@ -10,17 +9,7 @@ builder.Services.AddRaft(raft => raft
 
 var app = builder.Build();
 app.MapRaft();
-app.Use(async (http, next) =>
-{
-    try
-    {
-        await next(http);
-    }
-    catch (RaftRequestException exception) when (exception.Failure is CommandFailed failed)
-    {
-        await Results.Problem(failed.Reason, title: failed.ExceptionType, statusCode: 422).ExecuteAsync(http);
-    }
-});
+app.UseRaftProblemDetails(typeof(ArgumentException), typeof(KeyNotFoundException));
 
 app.MapPost("/customers", async (Register register, IRaftGroup billing) => (await billing.ApplyAsync(register)).Value);
 app.MapPost("/customers/{id:guid}/orders/{requestId}", (Guid id, string requestId, List<Line> lines, IRaftGroup billing) =>

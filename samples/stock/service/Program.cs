@@ -1,7 +1,6 @@
 using OpenTelemetry;
 using Raft;
 using Raft.Hosting;
-using Raft.Messages;
 using Samples.Stock;
 
 var builder = WebApplication.CreateBuilder(args);
@@ -24,6 +23,7 @@ builder.Services.AddAuthorizationBuilder()
 var app = builder.Build();
 app.MapRaft(read: "staff", operate: "operators");
 app.MapHealthChecks("/health");
+app.UseRaftProblemDetails();
 
 app.MapGet("/items/{item}", (string item, IRaftGroup stock) => stock.ReadAsync(new GetStock(item)));
 app.MapPost("/items/{item}/deliveries", (string item, int count, IRaftGroup stock) =>
@@ -34,14 +34,6 @@ app.Run();
 
 static async Task<IResult> RespondAsync(Task<Receipt> booking)
 {
-    try
-    {
-        var receipt = await booking;
-        return receipt.Refusal is null ? Results.Ok(receipt.Count) : Results.Conflict(receipt.Refusal);
-    }
-    catch (RaftRequestException failure) when (failure.Failure is not CommandFailed)
-    {
-        // After 503 the caller can safely retry. After 504 the command may have been applied.
-        return Results.Problem(failure.Message, statusCode: failure.Outcome == RaftOutcome.NotDone ? 503 : 504);
-    }
+    var receipt = await booking;
+    return receipt.Refusal is null ? Results.Ok(receipt.Count) : Results.Conflict(receipt.Refusal);
 }
