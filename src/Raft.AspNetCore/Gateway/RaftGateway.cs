@@ -129,7 +129,8 @@ internal sealed class RaftGateway(
     /// limits meanwhile. After <see cref="EndpointSettings.MaxHold"/>, the client is better off at another server.
     /// </summary>
     private async Task<GatewayResponse> HoldAsync(
-        IRaftRequest request, Deadline deadline, Outcome outcomeOnTimeout, CancellationToken aborted, IPAddress? client = null)
+        IRaftRequest request, Deadline deadline, RaftOutcome outcomeOnTimeout, CancellationToken aborted,
+        IPAddress? client = null)
     {
         var hold = Deadline.After(deadline.Remaining / 2).AtMost(settings.MaxHold);
         for (var attempt = 1; ; attempt++)
@@ -156,7 +157,7 @@ internal sealed class RaftGateway(
     private async Task<GatewayResponse> AskAsync(
         IRaftRequest request,
         Deadline deadline,
-        Outcome outcomeOnTimeout,
+        RaftOutcome outcomeOnTimeout,
         CancellationToken aborted,
         IPAddress? client = null)
     {

@@ -82,8 +82,8 @@ public sealed class LeaderComponentTests
         Assert.Equal(2, _leader.StepDownTerm);
 
         _leader.End();
-        Assert.Equal([RaftOutcome.Unknown, RaftOutcome.NotDone], Effects.Take<RaftFailure>().Select(static failure =
-            > failure.Outcome));
+        Assert.Equal(
+            [RaftOutcome.Unknown, RaftOutcome.NotDone], Effects.Take<RaftFailure>().Select(static failure => failure.Outcome));
         Assert.Equal(Effects.Started.Except(["snapshots"]), Effects.Stopped);
     }
 
