@@ -14,7 +14,7 @@ public sealed class ProblemDetailsTests
     [InlineData("Development")]
     public async Task Failure_has_its_status_and_shows_its_message_only_in_Development(string environment)
     {
-        (RaftFailure Failure, int Status, string RaftOutcome)[] cases =
+        (RaftFailure Failure, int Status, string Outcome)[] cases =
         [
             (new DeadlineExceeded(RaftOutcome.NotDone, 1, Secret), 503, "notDone"),
             (new DeadlineExceeded(RaftOutcome.Unknown, 1, Secret), 504, "unknown"),
