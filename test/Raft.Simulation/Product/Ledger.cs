@@ -49,8 +49,8 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         }
 
         var number = long.Parse(write, CultureInfo.InvariantCulture);
-        var isRewritten = command.Timestamp < replica.Rewrite?.Before
-            && replica.Rewrite?.Journal == replica.Disk.Durable.Journal;
+        var isRewritten = replica.Rewrite is ({ } before, var journal) && journal == replica.Disk.Durable.Journal
+            && command.Term <= before.Term && command.Timestamp < before.Timestamp;
         State = State with
         {
             Lists = State.Lists.SetItem(key, [.. ListOf(key), isRewritten ? -number : number]),

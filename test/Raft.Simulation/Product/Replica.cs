@@ -46,10 +46,10 @@ internal sealed class Replica
     public TimeSpan DivergedViewAt { get; set; } = TimeSpan.MinValue;
 
     /// <summary>
-    /// The timestamp before which the running build treats commands differently; null for a correct build. A slot's commands
-    /// have no log index.
+    /// The entry before which the running build treats commands differently; null for a correct build. A slot's commands
+    /// have no log index, so they are compared by timestamp, and by term, because a later leader's clock may be behind.
     /// </summary>
-    public (long Before, JournalIdentity Journal)? Rewrite { get; set; }
+    public (LogEntry? Before, JournalIdentity Journal)? Rewrite { get; set; }
 
     /// <summary>Whether the operator has turned <c>raft.integrity.check-replay</c> off.</summary>
     public bool AcceptsReplay { get; set; }

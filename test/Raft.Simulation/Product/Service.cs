@@ -353,6 +353,12 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
     private void OnStepped(int partition, SimulatedServer server)
     {
         GroupOf(partition).OnStepped(server);
+        ObserveOwnership(partition, server);
+    }
+
+    /// <summary>Passes the map or the slots of a replica to the rules.</summary>
+    public void ObserveOwnership(int partition, SimulatedServer server)
+    {
         if (server.StateMachine is MapMachine map && !IsDurable)
         {
             Rules.Observe(map.Map);

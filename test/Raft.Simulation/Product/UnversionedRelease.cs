@@ -30,10 +30,10 @@ internal static class UnversionedRelease
         var replicas = service.DataGroups.Select(group => group[server])
             .Where(static replica => replica is { IsIntact: true, AcceptsReplay: false }).ToList();
         var journals = replicas.ToDictionary(static replica => replica, static replica => replica.Disk.Durable.Journal);
-        var covered = replicas.ToDictionary(static replica => replica, LastCheckedTimestamp);
+        var covered = replicas.ToDictionary(static replica => replica, LastCheckedEntry);
         if (isGraceful)
         {
-            replicas.ForEach(replica => ShutDown(replica, timestamp => covered[replica] = timestamp));
+            replicas.ForEach(replica => ShutDown(replica, last => covered[replica] = last));
             await cluster.DelayAsync(StopTime);
         }
 
@@ -48,28 +48,28 @@ internal static class UnversionedRelease
         process.StartProcess();
     }
 
-    private static long LastCheckedTimestamp(Replica replica) =>
+    private static LogEntry? LastCheckedEntry(Replica replica) =>
         replica.Node is { Integrity.LastCheck: { } check } node
         && node.DurableIndex >= node.CommitIndex
         && check.Find(replica.Id, replica.Disk.Durable.Journal) is { Outcome: ReplicaOutcome.Agrees }
         && check.Index > node.Log.BaseIndex
         && !TermLimits.IsRecoveryBetween(node.Log[check.Index].Term, node.Term)
-            ? node.Log[check.Index].Timestamp
-            : 0;
+            ? node.Log[check.Index]
+            : null;
 
-    private static void ShutDown(Replica replica, Action<long> onStopped)
+    private static void ShutDown(Replica replica, Action<LogEntry?> onStopped)
     {
         var node = replica.Node!.Value;
         var startedAt = replica.Cluster.World.Now;
         var isCaughtUp = node.LastApplied == node.Log.LastIndex && node.LastApplied > node.Log.BaseIndex;
-        var timestamp = isCaughtUp ? node.Log[node.LastApplied].Timestamp : 0;
+        var last = isCaughtUp ? node.Log[node.LastApplied] : null;
         var network = replica.Group.Service.State.NetworkOf(replica.Group.Id);
         var client = new CallbackActorRef(replica.Cluster.World, replica.Group.Service.Admin.Actor.Path, (response, _) =>
         {
             // A node whose journal fails does not stop gracefully.
             if (response is ShutdownComplete && isCaughtUp && replica.Disk.FailingUntil < startedAt)
             {
-                onStopped(timestamp);
+                onStopped(last);
             }
         });
         network.Tell(replica.Server.Incarnation!, new Shutdown(), client);
