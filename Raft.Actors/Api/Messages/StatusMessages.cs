@@ -100,6 +100,9 @@ public sealed record RaftStatus(
     /// </summary>
     public string? ClockProblem { get; init; }
 
+    /// <summary>Describes stored rows, timers or messages that this server's release cannot read; otherwise null.</summary>
+    public string? ReleaseConflict { get; init; }
+
     /// <summary>
     /// Whether the state machine has been blocked on this server alone for <c>raft.health.max-blocked</c>, which fails the
     /// liveness check.

@@ -145,6 +145,7 @@ internal static class ReplyFormat
         writer.OptionalText(message.Slow);
         HeartbeatFormat.WritePace(ref writer, message.Pace);
         writer.OptionalText(message.ClockProblem);
+        writer.OptionalText(message.ReleaseConflict);
         writer.Bool(message.NeedsRestart);
         writer.Duration(message.QueryDuration);
         writer.Bool(message.HasQueryBacklog);
@@ -199,6 +200,7 @@ internal static class ReplyFormat
         Slow = reader.OptionalText(),
         Pace = HeartbeatFormat.ReadPace(ref reader),
         ClockProblem = reader.OptionalText(),
+        ReleaseConflict = reader.OptionalText(),
         NeedsRestart = reader.Bool(),
         QueryDuration = reader.Duration(),
         HasQueryBacklog = reader.Bool(),

@@ -134,6 +134,11 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     private IEnumerable<string> Transfers => (Leader?.Followers ?? []).Where(static follower => follower.Transfer is not null)
         .Select(static follower => $". {Label(follower.ServerId)} has received {ProgressText.Describe(follower.Transfer!)}");
 
+    /// <summary>Describes a member whose release cannot read the state. A rolling deploy must stop there.</summary>
+    private string? ReleaseConflict => Members.Where(static member => member.Status?.ReleaseConflict is not null)
+        .Select(static member => $"{member.Label} is not ready: {member.Status!.ReleaseConflict}")
+        .FirstOrDefault();
+
     /// <summary>Describes the members that are slow; null if there are none.</summary>
     private string? SlowMembers => Members.RemoveAll(static member => member.Status?.Slow is null) is [_, ..] slow
         ? string.Join("; ", slow.Select(static member => $"{member.Label} is slow: {member.Status!.Slow}"))
@@ -173,7 +178,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             {
                 return Members.Where(static member => member.Status!.Integrity.Problem is not null)
                     .Select(static member => $"{member.Label} reports: {member.Status!.Integrity.Problem}")
-                    .FirstOrDefault() ?? Nonmembers ?? BrokenLink ?? SlowMembers ?? Leader?.ClockProblem;
+                    .FirstOrDefault() ?? ReleaseConflict ?? Nonmembers ?? BrokenLink ?? SlowMembers ?? Leader?.ClockProblem;
             }
 
             var states = string.Join(", ", failed.Select(static member => $"{member.Label} is {NameOf(member.State)}"));

@@ -195,7 +195,13 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
         Quota.SetUsed(router.RowBytes);
         replica.Metrics.Quota = Quota.GetLevel();
-        replica.Metrics.SchemaConflict = router.FindConflict();
+        var conflict = router.FindConflict();
+        if (conflict is not null && replica.Metrics.SchemaConflict is null)
+        {
+            replica.Log.Warning("{Server} became unready: {Conflict}", replica.Settings.PersistenceId, conflict);
+        }
+
+        replica.Metrics.SchemaConflict = conflict;
         replica.Metrics.Effects = Effects.Measure(router.Targets);
     }
 

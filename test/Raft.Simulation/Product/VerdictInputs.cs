@@ -30,6 +30,7 @@ internal static class VerdictInputs
     private static readonly ImmutableArray<Input> Warnings =
     [
         new("slowness", Reason, static status => status with { Slow = Reason }),
+        new("a refused release", Reason, static status => status with { ReleaseConflict = Reason }),
         new("integrity", Reason, static status => status with { Integrity = status.Integrity with { Problem = Reason } }),
     ];
 

@@ -1,5 +1,6 @@
 using Raft.Actors.Client;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Servers.Health;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Tests.Actors.StateMachine.Typed;
@@ -182,6 +183,8 @@ public sealed class SchemaChangeTests
             group.Deploy(static () => new Release<TNew>());
             Assert.Contains(reason, group.Fail((Release<TNew> release) => release.Prices[1] = next).Reason);
             Assert.Contains(reason, group.Metrics.SchemaConflict);
+            Assert.Contains(reason, GroupHealth.Of("test", [group.Status]).Problem);
+            Assert.Contains(group.Log, static log => $"{log.Message}".Contains("became unready"));
 
             // An empty table may change freely.
             group.Deploy(static () => new Release<TOld>());
