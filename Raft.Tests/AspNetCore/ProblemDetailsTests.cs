@@ -48,7 +48,8 @@ public sealed class ProblemDetailsTests
         var builder = TestApplication.CreateBuilder("Production");
         builder.Services.AddRaft(static raft => raft.AddGroup<Thrower>("thrower").UseTemporaryServer());
         await using var app = builder.Build();
-        app.UseRaftProblemDetails(typeof(ArithmeticException));
+        Assert.Throws<ArgumentException>(() => app.UseRaftProblemDetails(typeof(InvalidOperationException)));
+        app.UseRaftProblemDetails(typeof(RejectedException));
         app.MapGet("/command/{isBug}", static (bool isBug, IRaftGroup group) => group.ApplyAsync(new Write(isBug)));
         app.MapGet("/query/{isBug}", static (bool isBug, IRaftGroup group) => group.ReadAsync(new Look(isBug)));
         await app.StartAsync();
@@ -64,6 +65,10 @@ public sealed class ProblemDetailsTests
         }
     }
 
+    public class RejectedException(string message) : Exception(message);
+
+    public sealed class TooMuchException<T>() : RejectedException("too much");
+
     public sealed record Write(bool IsBug) : IRaftCommand<long>;
 
     public sealed record Look(bool IsBug) : IRaftQuery<long>;
@@ -77,6 +82,6 @@ public sealed class ProblemDetailsTests
         }
 
         private static long Throw(bool isBug) =>
-            throw (isBug ? new InvalidOperationException(Secret) : new OverflowException("too much"));
+            throw (isBug ? new InvalidOperationException(Secret) : new TooMuchException<long>());
     }
 }

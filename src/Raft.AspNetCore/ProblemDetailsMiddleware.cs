@@ -16,7 +16,7 @@ internal sealed partial class ProblemDetailsMiddleware(Type[] rejections, bool i
     // A failure has only the name of its exception's type. It comes from another process, so it is never used to load a type.
     private readonly FrozenSet<string> _rejections = rejections
         .SelectMany(static rejection => rejection.Assembly.GetTypes().Where(rejection.IsAssignableFrom).Append(rejection))
-        .Select(static type => type.ToString())
+        .Select(static type => WithoutTypeArguments(type.ToString()))
         .ToFrozenSet(StringComparer.Ordinal);
 
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)
@@ -45,18 +45,22 @@ internal sealed partial class ProblemDetailsMiddleware(Type[] rejections, bool i
 
     private static string Describe(RaftOutcome outcome) => outcome switch
     {
-        RaftOutcome.NotDone => "The request was not applied.",
-        RaftOutcome.Done => "The request was applied, but its result is unavailable.",
-        _ => "The request may have been applied.",
+        RaftOutcome.NotDone => "The failed operation changed nothing. Earlier ones of this request are not undone.",
+        RaftOutcome.Done => "The operation was applied, but its result is unavailable.",
+        _ => "The operation may have been applied.",
     };
 
     [LoggerMessage("A request to {Endpoint} failed with status {Status}: {Reason}")]
     private static partial void LogFailure(ILogger logger, LogLevel level, string? endpoint, int status, string reason);
 
+    private static string WithoutTypeArguments(string typeName) => typeName.Split('[')[0];
+
+    private bool IsRejection(string typeName) => _rejections.Contains(WithoutTypeArguments(typeName));
+
     private string? FindRejection(RaftFailure failure) => failure switch
     {
-        CommandFailed command when _rejections.Contains(command.ExceptionType) => command.Reason,
-        StateMachineFailed { ExceptionType: { } type } query when _rejections.Contains(type) => query.Reason,
+        CommandFailed command when IsRejection(command.ExceptionType) => command.Reason,
+        StateMachineFailed { ExceptionType: { } type } query when IsRejection(type) => query.Reason,
         _ => null,
     };
 

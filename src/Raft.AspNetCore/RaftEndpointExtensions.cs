@@ -93,8 +93,9 @@ public static class RaftEndpointExtensions
     }
 
     /// <summary>
-    /// Responds with problem details when an endpoint throws a <see cref="RaftRequestException"/>. After 503 the caller can
-    /// safely retry, and after 504 the command may have been applied (docs/reference/host.md, Problem details).
+    /// Responds with problem details when an endpoint throws a <see cref="RaftRequestException"/>. After 503 the failed
+    /// call was not applied, and after 504 it may have been. The endpoint's earlier commands stay applied, so a retry of the
+    /// whole request repeats them (docs/reference/host.md, Problem details).
     /// </summary>
     /// <param name="app">The application. Call this method after <c>UseExceptionHandler</c>, if you use that.</param>
     /// <param name="rejections">
@@ -102,7 +103,7 @@ public static class RaftEndpointExtensions
     /// become 422 with their message. Any other message is logged, and reaches the caller only in Development.
     /// </param>
     /// <returns>The same application, for chaining.</returns>
-    /// <exception cref="ArgumentException">A type does not derive from <see cref="Exception"/>.</exception>
+    /// <exception cref="ArgumentException">A type is no exception, or is one of .NET's core exceptions.</exception>
     /// <example><code>app.UseRaftProblemDetails(typeof(OutOfStockException));</code></example>
     public static IApplicationBuilder UseRaftProblemDetails(this IApplicationBuilder app, params Type[] rejections)
     {
@@ -112,6 +113,13 @@ public static class RaftEndpointExtensions
         {
             throw new ArgumentException(
                 $"{invalid} does not derive from Exception; pass the types that handlers throw on purpose.", nameof(rejections));
+        }
+
+        if (Array.Find(rejections, static type => type.Assembly == typeof(Exception).Assembly) is { } common)
+        {
+            throw new ArgumentException(
+                $"Bugs and limits also throw {common}, and callers would see their messages; declare your own exception type.",
+                nameof(rejections));
         }
 
         var isDevelopment = app.ApplicationServices.GetRequiredService<IHostEnvironment>().IsDevelopment();

@@ -51,7 +51,8 @@ internal sealed class Customers(Servers servers, Guid customer)
     public async Task<bool> VoidAsync(long number)
     {
         var response = await servers.SendAsync(HttpMethod.Post, $"/invoices/{number}/void");
-        return response.StatusCode != HttpStatusCode.UnprocessableEntity && (await ReadAsync<Invoice>(response)).Number == number;
+        var hasThrown = !response.IsSuccessStatusCode && (await response.Content.ReadAsStringAsync()).Contains("CommandFailed");
+        return !hasThrown && (await ReadAsync<Invoice>(response)).Number == number;
     }
 
     /// <summary>After a restore, expects only these invoices, and those that are ordered from now on.</summary>

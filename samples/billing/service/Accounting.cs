@@ -76,7 +76,7 @@ public sealed class Accounting : TypedStateMachine<Books>
 #if SINCE_2
         if (order.Lines.Any(line => line.Quantity <= 0))
         {
-            throw new ArgumentException("each quantity must be positive");
+            throw new InvalidOrderException("each quantity must be positive");
         }
 #endif
 

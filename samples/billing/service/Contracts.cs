@@ -33,5 +33,8 @@ public sealed record RetryCharge(long Number) : IRaftCommand;
 
 public sealed record ListInvoices(CustomerId Customer, string? Cursor) : IRaftQuery<InvoiceList>;
 
+/// <summary>Rejects an order. Unlike the message of any other exception, its message reaches the HTTP caller.</summary>
+public sealed class InvalidOrderException(string message) : Exception(message);
+
 /// <summary>The outbox message that asks the payment provider for an invoice's amount.</summary>
 public sealed record Charge(long Number, int Attempt, decimal Amount);

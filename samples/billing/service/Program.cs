@@ -9,7 +9,7 @@ builder.Services.AddRaft(raft => raft
 
 var app = builder.Build();
 app.MapRaft();
-app.UseRaftProblemDetails(typeof(ArgumentException), typeof(KeyNotFoundException));
+app.UseRaftProblemDetails(typeof(InvalidOrderException));
 
 app.MapPost("/customers", async (Register register, IRaftGroup billing) => (await billing.ApplyAsync(register)).Value);
 app.MapPost("/customers/{id:guid}/orders/{requestId}", (Guid id, string requestId, List<Line> lines, IRaftGroup billing) =>

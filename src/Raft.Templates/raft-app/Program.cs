@@ -10,7 +10,7 @@ builder.Services.AddRaft(raft => raft.AddGroup<Counters>("counters"));
 
 var app = builder.Build();
 
-// A failed command or query becomes problem details: 503 if a retry is safe, and 504 if it may have been applied. Pass the
+// A failed command or query becomes problem details: 503 if it was not applied, and 504 if it may have been. Pass the
 // exception types that your handlers throw on purpose, to return their messages with 422.
 app.UseRaftProblemDetails();
 
