@@ -18,6 +18,7 @@ internal sealed class BriefAbsenceFilter : LogFilterBase
     private static readonly TimeSpan ForgetAfter = TimeSpan.FromSeconds(20);
 
     private readonly Lock _lock = new();
+    private readonly LogRateLimiter _notices = new();
     private readonly Dictionary<string, (DateTime First, DateTime Last)> _absences = new(StringComparer.Ordinal);
 
     // With only source filters, Akka.NET 1.5.75 prints every message without its level, time and exception.
@@ -29,7 +30,21 @@ internal sealed class BriefAbsenceFilter : LogFilterBase
     public override LogFilterDecision ShouldKeepMessage(LogEvent content, string? expandedMessage = null) =>
         Drops(content) ? LogFilterDecision.Drop : LogFilterDecision.Keep;
 
-    public bool Drops(LogEvent log)
+    /// <summary>Returns the event, or now and then an informational one in place of a dropped warning, or else null.</summary>
+    public LogEvent? Demote(LogEvent log)
+    {
+        if (!Drops(log))
+        {
+            return log;
+        }
+
+        var address = log is Warning { Message: LogMessage message } ? $"{message.Parameters().FirstOrDefault()}" : null;
+        return address is not null && _notices.ShouldLog(address, LogRateLimiter.SystemTime, out _)
+            ? new Info(log.LogSource, log.LogClass, $"failed to reach {LogText.Sanitize(address)}, and keeps trying")
+            : null;
+    }
+
+    private bool Drops(LogEvent log)
     {
         if (log is not Warning { Message: LogMessage message })
         {

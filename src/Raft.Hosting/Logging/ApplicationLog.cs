@@ -65,9 +65,9 @@ internal sealed class ApplicationLog : Setup
             var absences = new BriefAbsenceFilter();
             var warnings = new RemoteWarnings();
             Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
-            Receive<LogEvent>(logged =>
+            Receive<LogEvent>(received =>
             {
-                if (absences.Drops(logged))
+                if (absences.Demote(received) is not { } logged)
                 {
                     return;
                 }

@@ -16,9 +16,9 @@ internal sealed class RateLimitingLogger : ReceiveActor, IRequiresMessageQueue<I
         var absences = new BriefAbsenceFilter();
         var warnings = new RemoteWarnings();
         Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
-        Receive<LogEvent>(log =>
+        Receive<LogEvent>(received =>
         {
-            if (!absences.Drops(log) && warnings.ShouldLog(log, out var suppressed))
+            if (absences.Demote(received) is { } log && warnings.ShouldLog(log, out var suppressed))
             {
                 StructuredLog.Write(loggers, RemoteWarnings.Shorten(log, suppressed));
             }

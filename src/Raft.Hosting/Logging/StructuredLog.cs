@@ -24,8 +24,11 @@ internal static class StructuredLog
 
         // A text without a template may contain braces and untrusted input, so it becomes a field.
         IEnumerable<KeyValuePair<string, object>> arguments = message?.GetProperties().AsEnumerable() ?? [new("Text", text)];
-        List<KeyValuePair<string, object>> fields =
-            [.. arguments, new("LogSource", log.LogSource), new("{OriginalFormat}", message?.Format ?? "{Text}")];
+        var fields = new LogFields(text, arguments)
+        {
+            new("LogSource", log.LogSource),
+            new("{OriginalFormat}", message?.Format ?? "{Text}"),
+        };
         var id = message is null ? 0 : EventIdOf(message.Format);
         logger.Log(level, id, fields, log.Cause, (_, _) => text);
     }
@@ -51,4 +54,11 @@ internal static class StructuredLog
         AkkaLevel.WarningLevel => LogLevel.Warning,
         _ => LogLevel.Error,
     };
+
+    /// <summary>A message's fields. The JSON console formatter also prints their <see cref="ToString"/>.</summary>
+    private sealed class LogFields(string text, IEnumerable<KeyValuePair<string, object>> arguments)
+        : List<KeyValuePair<string, object>>(arguments)
+    {
+        public override string ToString() => text;
+    }
 }
