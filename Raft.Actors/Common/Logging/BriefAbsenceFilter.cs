@@ -40,7 +40,7 @@ internal sealed class BriefAbsenceFilter : LogFilterBase
 
         var address = log is Warning { Message: LogMessage message } ? $"{message.Parameters().FirstOrDefault()}" : null;
         return address is not null && _notices.ShouldLog(address, LogRateLimiter.SystemTime, out _)
-            ? new Info(log.LogSource, log.LogClass, $"failed to reach {LogText.Sanitize(address)}, and keeps trying")
+            ? new Info("raft", typeof(BriefAbsenceFilter), $"failed to reach {LogText.Sanitize(address)}, and keeps trying")
             : null;
     }
 

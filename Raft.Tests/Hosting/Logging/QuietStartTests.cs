@@ -35,6 +35,7 @@ public sealed class QuietStartTests : IDisposable
         Assert.Equal(("Raft.Node", 422244965), (elected.Category, elected.Id));
         Assert.StartsWith("raft/locks/local became the leader", elected.Text, StringComparison.Ordinal);
         Assert.Contains(new("Server", "raft/locks/local"), elected.Fields!);
+        Assert.Equal(elected.Text, $"{elected.Fields}");
         Assert.DoesNotContain(_entries, static entry => entry.Level >= LogLevel.Warning && entry.IsFromServers);
     }
 
@@ -57,6 +58,7 @@ public sealed class QuietStartTests : IDisposable
         await Poll.UntilAsync(() => _entries.Any(static entry => entry.Text.EndsWith("the end", StringComparison.Ordinal)));
 
         Assert.DoesNotContain(_entries, static entry => entry.Level >= LogLevel.Warning);
+        Assert.Contains(_entries, static entry => entry.Text.Contains("failed to reach"));
     }
 
     [Fact]
