@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Akka.Actor;
-using Akka.Configuration;
 using Raft;
 using Raft.Messages;
 
@@ -17,11 +16,8 @@ var servers = Server.Addresses.Keys.ToDictionary(server => server, server => Pro
     new ProcessStartInfo(Environment.ProcessPath!, ["server", server, data]) { RedirectStandardInput = true })!);
 try
 {
-    using var system = ActorSystem.Create("client", ConfigurationFactory.ParseString("""
-        raft.types = ["Add, quickstart", "GetSum, quickstart"]
-        akka { loglevel = ERROR, actor.provider = remote }
-        akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
-        """).WithFallback(RaftRemoting.Defaults));
+    using var system = RaftSystem.CreateClient(
+        "client", "akka { loglevel = ERROR, remote.dot-netty.tcp.hostname = \"127.0.0.1\" }", typeof(Add), typeof(GetSum));
     var client = RaftClient.Start(system, new RaftClientSettings { Group = "sum", Contacts = [.. Server.Addresses.Values] });
     var timeout = TimeSpan.FromSeconds(60);
 
@@ -88,7 +84,7 @@ internal static class Server
               servers = [ {{string.Join(", ", servers)}} ]
               storage.directory = """{{directory}}"""
             }
-            akka { loglevel = ERROR, actor.provider = remote }
+            akka.loglevel = ERROR
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{new Uri(Addresses[id]).Port}} }
             """");
         system.StartRaft(() => new Sum());
