@@ -205,10 +205,18 @@ public sealed class RaftExtension : IExtension
     /// Shuts a node down gracefully and leaves its supervisor running. The wait is bounded, so that a hung node cannot keep
     /// the process alive.
     /// </summary>
-    internal static Task ShutDownAsync(IActorRef supervisor, RaftSettings settings) =>
-        supervisor.Ask<object>(
-            new Shutdown { IsSystemShutdown = true },
-            settings.Outbox.DrainTimeout + settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout);
+    internal static async Task ShutDownAsync(IActorRef supervisor, RaftSettings settings)
+    {
+        var timeout =
+            settings.Outbox.DrainTimeout + settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout;
+        using var waiting = new CancellationTokenSource();
+        var response = supervisor.Ask<object>(new Shutdown { IsSystemShutdown = true }, timeout, waiting.Token);
+
+        // A supervisor that the application has already stopped never responds.
+        var first = await Task.WhenAny(response, supervisor.WatchAsync(waiting.Token)).ConfigureAwait(false);
+        await waiting.CancelAsync().ConfigureAwait(false);
+        await first.ConfigureAwait(false);
+    }
 
     /// <summary>
     /// Returns the initial configuration. If this server's address in it has port 0, that address is replaced with the one
