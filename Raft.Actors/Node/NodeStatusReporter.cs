@@ -49,7 +49,7 @@ internal sealed class NodeStatusReporter(
             Slow = serving.SlowDiskReason ?? leader?.TransferInitiator.SlowReason,
             Pace = machine.Pace,
             ClockProblem = leader?.Clocks.Problem,
-            ReleaseConflict = state.Metrics.SchemaConflict ?? state.Metrics.UnreadableEffect,
+            ReleaseConflict = state.Metrics.ReleaseConflict,
             NeedsRestart = machine.IsBlockedAlone(state.Settings.MaxBlocked),
             QueryDuration = machine.QueryDuration,
             HasQueryBacklog = machine.Queries.IsDelaying && !machine.IsBlockedAlone(state.Settings.MaxLag),

@@ -481,7 +481,7 @@ public sealed class RaftBuilder
     private RaftBuilder AddRemote(string name, bool isPartitioned, Type[] contracts)
     {
         var types = Contracts.WithResults(contracts);
-        return Add(GroupDefinition.Remote(name, isPartitioned, isTyped: contracts.Any(Contracts.IsTypedRequest)), types);
+        return Add(GroupDefinition.Remote(name, isPartitioned, isTyped: contracts.Any(Contracts.CoversTypedRequest)), types);
     }
 
     private IServiceCollection RequireServices(string feature) => Services ?? throw new InvalidOperationException(

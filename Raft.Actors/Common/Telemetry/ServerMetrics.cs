@@ -89,6 +89,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>Why this release cannot use the stored rows; null if it can.</summary>
     public string? SchemaConflict { get; set; }
 
+    /// <summary>Why this release cannot read the stored rows, timers or messages; null if it can.</summary>
+    public string? ReleaseConflict => SchemaConflict ?? UnreadableEffect;
+
     /// <summary>The result of the last replica consistency check, and any unrepaired damage or divergence.</summary>
     public IntegrityStatus Integrity { get; private set; } = new();
 

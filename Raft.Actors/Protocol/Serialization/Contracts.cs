@@ -13,7 +13,7 @@ internal static class Contracts
         ArgumentNullException.ThrowIfNull(contracts);
         var requests = Array.FindAll(
             contracts.GetExportedTypes(),
-            static type => type is { IsAbstract: false, ContainsGenericParameters: false } && IsTypedRequest(type));
+            static type => type is { IsAbstract: false, ContainsGenericParameters: false } && CoversTypedRequest(type));
         return requests.Length > 0 ? requests : throw new ArgumentException(
             $"Assembly '{contracts.GetName().Name}' has no public IRaftCommand or IRaftQuery<T>; pass the assembly that has "
             + "them, or list the types.",
@@ -28,9 +28,11 @@ internal static class Contracts
         return [.. contracts.Union(results.Where(TypedPayloads.IsObjectType))];
     }
 
+    /// <summary>Returns whether a type is a command or query of a typed state machine.</summary>
+    public static bool IsTypedRequest(Type type) => type.IsAssignableTo(typeof(IRaftCommand)) || ResultsOf(type).Any();
+
     /// <summary>Returns whether a type, or one that it stands for, is a command or query of a typed state machine.</summary>
-    public static bool IsTypedRequest(Type type) =>
-        WithDerived(type).Any(static one => one.IsAssignableTo(typeof(IRaftCommand)) || ResultsOf(one).Any());
+    public static bool CoversTypedRequest(Type type) => WithDerived(type).Any(IsTypedRequest);
 
     private static IEnumerable<Type> WithDerived(Type type) =>
         JsonContract.DerivedTypes(type).Where(derived => derived != type).SelectMany(WithDerived).Prepend(type);

@@ -1,4 +1,5 @@
 using System.Runtime.Serialization;
+using Raft.Actors.Protocol.Serialization;
 
 namespace Raft;
 
@@ -44,10 +45,7 @@ internal sealed class PayloadException : SerializationException
     public static PayloadException NotListed(Type type)
     {
         var listing = $"add '{type.FullName}, {type.Assembly.GetName().Name}' to raft.types on every server and client";
-        var isRequest = type.IsAssignableTo(typeof(IRaftCommand))
-            || type.GetInterfaces().Any(
-                static one => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(IRaftQuery<>));
-        return new(isRequest
+        return new(Contracts.IsTypedRequest(type)
             ? $"the type '{type}' is not listed; add a handler for it to the state machine, or, if this process does not know "
                 + $"the state machine's class, {listing}"
             : $"the type '{type}' is not listed; {listing}");

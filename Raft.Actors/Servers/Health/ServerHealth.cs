@@ -39,7 +39,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
             HealthCheckKind.Integrity => await CheckStatusAsync(static status => status.Integrity.Problem),
             HealthCheckKind.Quota => await CheckAdditionalAsync() ?? FindFullTables(),
             HealthCheckKind.Outbox => FindInReplicas(FindEffectProblem),
-            HealthCheckKind.Handlers => FindSchemaConflict() ?? FindInReplicas(static replica => replica.HandlerProblem),
+            HealthCheckKind.Handlers => FindReleaseConflict() ?? FindInReplicas(static replica => replica.HandlerProblem),
             HealthCheckKind.Backup => await CheckAdditionalAsync(),
             HealthCheckKind.Members => await FindMemberProblemAsync(timeout, cancellationToken),
             _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "There is no such health check."),
@@ -65,7 +65,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
     public string? FindReadinessProblem(RaftStatus status) => Registry.IsStopping
         ? "the server is stopping"
-        : FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status) ?? FindSchemaConflict() ?? FindDueCheck();
+        : FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status) ?? FindReleaseConflict() ?? FindDueCheck();
 
     /// <summary>
     /// Returns whether the server is a member: its own configuration lists it, and no other server has reported that it was
@@ -108,7 +108,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
         .FirstOrDefault();
 
     /// <summary>Such a server is not ready, so that a rolling deploy stops at the first one.</summary>
-    private string? FindSchemaConflict() => FindInReplicas(static replica => replica.SchemaConflict ?? replica.UnreadableEffect);
+    private string? FindReleaseConflict() => FindInReplicas(static replica => replica.ReleaseConflict);
 
     /// <summary>A partition's replica does not count, because it may start at any time, and on a server that is in use.</summary>
     private string? FindDueCheck() => FindInReplicas(replica => replica.IsEffectCheckDue && replica.Group == group
