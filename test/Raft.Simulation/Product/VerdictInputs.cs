@@ -76,6 +76,9 @@ internal static class VerdictInputs
         var clock = new Input("clocks", Reason, static status => status with { ClockProblem = Reason });
         yield return (clock.Name, Warns(leader, clock));
 
+        var deployed = Change(health, followers, static status => status with { ReleaseConflict = Reason });
+        yield return ("the last release that reads the state", deployed.Needs(leader) && !deployed.Needs(follower));
+
         var stopped = Change(health, [leader], static status => status with { NotServing = Reason });
         yield return ("that the leader does not serve", stopped.Tolerance < 0);
 

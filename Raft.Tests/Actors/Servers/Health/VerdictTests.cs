@@ -54,6 +54,29 @@ public sealed class VerdictTests
         Assert.False(lost.Needs(new ServerId("n1")));
     }
 
+    [Theory]
+    [InlineData(3, 0, "")]
+    [InlineData(3, 1, "n2 n3")]
+    [InlineData(3, 2, "n3")]
+    [InlineData(3, 3, "")]
+    [InlineData(5, 1, "")]
+    [InlineData(5, 2, "n3 n4 n5")]
+    public void Release_that_cannot_read_the_state_may_leave_but_replaces_no_quorum(int voters, int replaced, string needed)
+    {
+        Server[] all = [.. Enumerable.Range(1, voters).Select(static n => new Server(new($"n{n}"), $"akka.tcp://raft@n{n}:1"))];
+        var members = all.Select((server, position) => new MemberHealth(
+            server,
+            server == all[^1] ? MemberState.Leader : MemberState.Follower,
+            Statuses.Of(server.Id.Value, server == all[^1] ? RaftRole.Leader : RaftRole.Follower, 2, all) with
+            {
+                ReleaseConflict = position < replaced ? "it cannot read a row" : null,
+            })).ToImmutableArray();
+
+        var health = new GroupHealth("a", members[^1].Status, members);
+
+        Assert.Equal(needed, string.Join(' ', all.Select(static server => server.Id).Where(health.Needs)));
+    }
+
     [Fact]
     public void Dispute_in_any_group_replaces_the_advice_to_wait_or_to_replace_a_server()
     {
