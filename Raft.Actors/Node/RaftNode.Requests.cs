@@ -45,7 +45,10 @@ internal sealed partial class RaftNode
                 _machine.Tell(new WitnessRequested(witness, Sender));
                 break;
             case GetLeader:
-                _effects.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress));
+                _effects.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress)
+                {
+                    IsPartitioned = _state.Settings.Kind != GroupKind.Ordinary,
+                });
                 break;
             case Bootstrap bootstrap:
                 _bootstrapper.OnBootstrap(bootstrap);

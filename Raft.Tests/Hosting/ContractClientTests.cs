@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging.Abstractions;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Hosting;
@@ -15,14 +16,9 @@ public sealed class ContractClientTests
     [Trait("Category", LongTest.Category)]
     public async Task Client_with_contracts_gets_results_and_cannot_use_unlisted_types()
     {
-        await using var server = RaftRuntime.Start(
-            static raft => raft.AddGroup<Till>("till").AddPartitionedGroup<Till>("tills", 2).UseTemporaryServer(),
-            loggers: NullLoggerFactory.Instance);
-        var address = ((ExtendedActorSystem)server.ActorSystem).Provider.DefaultAddress;
-        await using var built = RaftRuntime.Start(
-            static raft => raft.AddClient("till", typeof(Pay)).AddPartitionedClient("tills", typeof(Pay)),
-            RaftConfigurationTests.Of($"Servers=local@127.0.0.1:{address.Port}", "Address=127.0.0.1:0"),
-            NullLoggerFactory.Instance);
+        await using var server = StartServer();
+        var address = AddressOf(server);
+        await using var built = StartClient(server, "till", "tills");
         using var system = RaftSystem.CreateClient(
             "plain", "akka { loglevel = OFF, remote.dot-netty.tcp.hostname = 127.0.0.1 }", typeof(Pay));
         var plain = RaftClient.Start(system, new() { Group = "till", Contacts = [$"{address}"] });
@@ -39,6 +35,29 @@ public sealed class ContractClientTests
         var unlisted = TypedPayloads.Encode(new Total(1));
         Assert.Throws<PayloadException>(() => RaftSerialization.CodecOf(system).DecodeResult(unlisted));
         Assert.Throws<PayloadException>(() => RaftSerialization.CodecOf(built.ActorSystem).DecodeResult(unlisted));
+    }
+
+    [Theory]
+    [Trait("Category", LongTest.Category)]
+    [InlineData("till", "tills", null, null)]
+    [InlineData("tills", "till", "group 'tills' is partitioned", "group 'till' is not partitioned")]
+    public async Task Client_is_ready_only_if_it_expects_partitions_where_the_servers_have_them(
+        string plain, string partitioned, string? plainProblem, string? partitionedProblem)
+    {
+        await using var server = StartServer();
+        await server.GetClient("till").ApplyAsync(new Pay(1), Timeout);
+        await server.GetPartitionClient("tills").For("a").ApplyAsync(new Pay(1), Timeout);
+        await using var client = StartClient(server, plain, partitioned);
+
+        Assert.Equal(plainProblem, await FindProblemAsync(plain));
+        Assert.Equal(partitionedProblem, await FindProblemAsync(partitioned));
+
+        async Task<string?> FindProblemAsync(string group)
+        {
+            var check = RaftHealthCheck.AllOf(client.Builder).Single(one => one.Name == $"raft-{group}-ready");
+            var result = await check.RunAsync(client, CancellationToken.None);
+            return result.Status == HealthStatus.Healthy ? null : result.Description!.Split(',')[0];
+        }
     }
 
     [Fact]
@@ -59,6 +78,18 @@ public sealed class ContractClientTests
 
         Assert.StartsWith("AddClient has no state machine for group 'till'", error.Message, StringComparison.Ordinal);
     }
+
+    private static Address AddressOf(RaftRuntime server) => ((ExtendedActorSystem)server.ActorSystem).Provider.DefaultAddress;
+
+    private static RaftRuntime StartServer() => RaftRuntime.Start(
+        static raft => raft.AddGroup<Till>("till").AddPartitionedGroup<Till>("tills", 2).UseTemporaryServer(),
+        loggers: NullLoggerFactory.Instance);
+
+    private static RaftRuntime StartClient(RaftRuntime server, string plain, string partitioned) => RaftRuntime.Start(
+        raft => raft.AddClient(plain, typeof(Pay)).AddPartitionedClient(partitioned, typeof(Pay))
+            .ConfigureHealthChecks(new() { Timeout = Timeout }),
+        RaftConfigurationTests.Of($"Servers=local@127.0.0.1:{AddressOf(server).Port}", "Address=127.0.0.1:0"),
+        NullLoggerFactory.Instance);
 
     public sealed record Pay(long Amount) : IRaftCommand<Payment>;
 

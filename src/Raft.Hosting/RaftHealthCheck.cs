@@ -25,28 +25,42 @@ internal sealed record RaftHealthCheck(
         var failure = kind is HealthCheckKind.Live or HealthCheckKind.Ready ? HealthStatus.Unhealthy : HealthStatus.Degraded;
         return new($"raft-{group}-{tag}", failure, ["raft", tag], async (runtime, cancellationToken) =>
         {
-            var problem = !runtime.IsClientOnly
-                ? await new ServerHealth(runtime.ActorSystem, group).FindProblemAsync(kind, options.Timeout, cancellationToken)
-                : kind == HealthCheckKind.Ready ? await FindClientProblemAsync(runtime, group, options.Timeout, cancellationToken)
-                : null;
+            var problem = await FindProblemAsync(runtime, group, kind, options.Timeout, cancellationToken);
             var advice = AdditionalHealthChecks.Of(runtime.ActorSystem).Advice.GetValueOrDefault(kind);
             return problem is null ? HealthCheckResult.Healthy(advice) : new HealthCheckResult(failure, problem);
         });
     }
 
+    private static async Task<string?> FindProblemAsync(
+        RaftRuntime runtime, string group, HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (!runtime.IsClientOnly)
+        {
+            return await new ServerHealth(runtime.ActorSystem, group).FindProblemAsync(kind, timeout, cancellationToken);
+        }
+
+        return kind == HealthCheckKind.Ready ? await FindClientProblemAsync(runtime, group, timeout, cancellationToken) : null;
+    }
+
     /// <summary>
-    /// Returns why a client is not ready, or null if a server responds and knows the leader. The check does not wake a
-    /// quiescent group.
+    /// Returns why a client is not ready, or null if a server of the expected kind of group knows the leader. The check does
+    /// not wake a quiescent group.
     /// </summary>
     private static async Task<string?> FindClientProblemAsync(
         RaftRuntime runtime, string group, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var client = runtime.Builder.FindGroup(group)!.IsPartitioned
-            ? runtime.GetPartitionClient(group).MapGroup
-            : runtime.GetClient(group);
+        var isPartitioned = runtime.Builder.FindGroup(group)!.IsPartitioned;
+        var client = isPartitioned ? runtime.GetPartitionClient(group).MapGroup : runtime.GetClient(group);
         try
         {
             var leader = await client.RequestAsync<LeaderInfo>(new GetLeader(), timeout, cancellationToken);
+            if (leader.IsPartitioned != isPartitioned)
+            {
+                var kind = leader.IsPartitioned ? "partitioned" : "not partitioned";
+                var call = leader.IsPartitioned ? nameof(RaftBuilder.AddPartitionedClient) : nameof(RaftBuilder.AddClient);
+                return $"group '{group}' is {kind}, so this client's requests fail; call {call}, or add it as its servers do";
+            }
+
             return leader.LeaderId.IsNone ? "the server that responded knows no leader" : null;
         }
         catch (RaftRequestException error)

@@ -54,7 +54,11 @@ public sealed record LeaderVerified(long Term, long CommitIndex) : IRaftReply;
 /// <param name="LeaderAddress">
 /// The address that the leader's messages come from, which may be newer than the one in the configuration; null if unknown.
 /// </param>
-public sealed record LeaderInfo(long Term, ServerId LeaderId, string? LeaderAddress) : IRaftReply;
+public sealed record LeaderInfo(long Term, ServerId LeaderId, string? LeaderAddress) : IRaftReply
+{
+    /// <summary>Whether the group holds a partition map, so that commands need a partition client.</summary>
+    internal bool IsPartitioned { get; init; }
+}
 
 /// <summary>The response to <see cref="Shutdown"/>: the node has stopped, and its journal is closed.</summary>
 public sealed record ShutdownComplete : IRaftReply;

@@ -108,7 +108,10 @@ internal static class MessageTable
         Reply<Applied>("r.a", ReplyFormat.Write, ReplyFormat.ReadApplied),
         Reply<ReadResult>("r.r", ReplyFormat.Write, ReplyFormat.ReadReadResult),
         Reply<LeaderVerified>("r.v", (ref f, m) => new(f.Index(m?.Term), f.Index(m?.CommitIndex))),
-        Reply<LeaderInfo>("r.l", (ref f, m) => new(f.Index(m?.Term), f.Server(m?.LeaderId), f.OptionalText(m?.LeaderAddress))),
+        Reply<LeaderInfo>("r.l", (ref f, m) => new(f.Index(m?.Term), f.Server(m?.LeaderId), f.OptionalText(m?.LeaderAddress))
+        {
+            IsPartitioned = f.Bool(m?.IsPartitioned),
+        }),
         Reply<RaftStatus>("r.s", ReplyFormat.Write, ReplyFormat.ReadRaftStatus),
         Reply<ShutdownComplete>("r.x"),
         Reply<SessionRegistered>("r.sr", (ref f, m) => new(f.Index(m?.SessionId), f.Time(m?.Timeout), f.Int(m?.MaxResults))),
