@@ -163,6 +163,15 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     }
 
     [Fact]
+    public async Task Command_line_does_not_call_a_server_silent_that_responded_with_a_login_page()
+    {
+        var (_, _, error) = await HostCommands.RunAsync("status", "--url", $"{shop.Url}/elsewhere");
+
+        Assert.Contains("returned 200 with a web page", error, StringComparison.Ordinal);
+        Assert.DoesNotContain("did not respond", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void MapRaft_throws_for_an_unknown_policy() => Assert.StartsWith(
         "MapRaft(operate: \"oprator\")",
         Assert.Throws<InvalidOperationException>(() => shop.App.MapRaft(operate: "oprator")).Message,

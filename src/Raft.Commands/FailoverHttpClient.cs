@@ -42,7 +42,8 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
                 when (method == HttpMethod.Get || failure.HttpRequestError is HttpRequestError.ConnectionError
                     or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError)
             {
-                reasons.Add($"{url} did not respond: {failure.GetBaseException().Message}");
+                var hasResponded = failure.StatusCode is not null;
+                reasons.Add(hasResponded ? failure.Message : $"{url} did not respond: {failure.GetBaseException().Message}");
             }
             catch (TaskCanceledException exception) when (exception.InnerException is TimeoutException)
             {
