@@ -9,6 +9,7 @@ public sealed class SlowestFirst : ITestCollectionOrderer
     [
         nameof(Persistence.Migration.SqlImportTests), nameof(Simulation.ScenarioFileTests),
         nameof(Hosting.Partitions.PartitionHostingTests), nameof(Actors.StateMachine.Quarantine.ErasureTests),
+        nameof(Actors.Node.Applying.PaceTests), nameof(Actors.Client.ClientInClusterTests),
     ];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) => testCollections

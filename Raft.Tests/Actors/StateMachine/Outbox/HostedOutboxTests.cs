@@ -51,6 +51,31 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
         await app.StopAsync();
     }
 
+    [Theory]
+    [Trait("Category", LongTest.Category)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Client_drops_a_stuck_message_once(bool isPartitioned)
+    {
+        var stuck = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var app = await StartAsync(string.Empty, isPartitioned, raft => raft.AddOutboxHandler<Letter>((message, _) =>
+        {
+            stuck.TrySetResult(message.Id);
+            return message.Body.Text == "bad" ? throw new IOException("no such address") : Accept(message);
+        }));
+        var group = ClientOf(app, isPartitioned);
+        await group.ApplyAsync(new Post("bad", Key: "ann"), Timeout);
+        await group.ApplyAsync(new Post("behind", Key: "ann"), Timeout);
+        var id = await stuck.Task.WaitAsync(Timeout);
+
+        Assert.True(await group.DropOutboxMessageAsync(id));
+
+        Assert.Equal("behind", (await NextAsync()).Body.Text);
+        Assert.False(await group.DropOutboxMessageAsync(id));
+        await Assert.ThrowsAsync<RaftRequestException>(() => group.DropOutboxMessageAsync("1-2"));
+        await app.StopAsync();
+    }
+
     [Fact]
     public async Task Full_outbox_refuses_only_commands_that_send_and_drains_through_a_handler_that_needs_the_group()
     {
@@ -112,6 +137,7 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
 
         await ClientOf(app, isPartitioned: false).ApplyAsync(new Post("b"), Timeout);
         Assert.Equal("b", (await ExpectMsgAsync<OutboxMessage<Letter>>(Timeout)).Body.Text);
+        LastSender.Tell(new Status.Success(null));
         await app.StopAsync();
     }
 
