@@ -92,6 +92,7 @@ internal static class RaftServices
             name,
             delaysStart,
             (copy, stopping) => changed(provider, copy, stopping),
+            provider,
             provider.GetRequiredService<ILogger<DictionaryWatchService>>()));
     }
 

@@ -3,8 +3,8 @@ using Akka.Event;
 namespace Raft.Actors.Common.Logging;
 
 /// <summary>
-/// Drops Akka.Remote's warnings about an unreachable address until it has been so for <see cref="GracePeriod"/>, because servers
-/// start and restart one after another. A failed TLS handshake has its own warning. Thread-safe.
+/// Drops Akka.Remote's warnings about an unreachable address until it has been so for <see cref="GracePeriod"/>, or time and
+/// again, because servers start and restart one after another. A failed TLS handshake has its own warning. Thread-safe.
 /// </summary>
 internal sealed class BriefAbsenceFilter : LogFilterBase
 {
@@ -14,12 +14,17 @@ internal sealed class BriefAbsenceFilter : LogFilterBase
     private const string Template = "Tried to associate with unreachable remote address";
     private const int MaxAddresses = 256;
 
+    // A first start, a deploy and its rollback.
+    private const int MaxBriefAbsences = 3;
+
     // Longer than Akka.Remote's connection timeout, after which an attempt fails if packets are dropped.
-    private static readonly TimeSpan ForgetAfter = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan AbsenceEndsAfter = TimeSpan.FromSeconds(20);
+
+    private static readonly TimeSpan ForgetAfter = TimeSpan.FromMinutes(10);
 
     private readonly Lock _lock = new();
     private readonly LogRateLimiter _notices = new();
-    private readonly Dictionary<string, (DateTime First, DateTime Last)> _absences = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Absence> _absences = new(StringComparer.Ordinal);
 
     // With only source filters, Akka.NET 1.5.75 prints every message without its level, time and exception.
     public override LogFilterType FilterType => LogFilterType.Content;
@@ -68,18 +73,24 @@ internal sealed class BriefAbsenceFilter : LogFilterBase
                 _absences.Remove(ended.Key);
             }
 
-            var isKnown = _absences.TryGetValue(address, out var known);
-            if (!isKnown && _absences.Count == MaxAddresses)
+            if (!_absences.TryGetValue(address, out var current) && _absences.Count == MaxAddresses)
             {
                 return false;
             }
 
-            var first = isKnown ? known.First : now;
-            _absences[address] = (first, now);
-            return now - first < GracePeriod;
+            if (current is null || (now - current.Last).Duration() > AbsenceEndsAfter)
+            {
+                current = new Absence(now, now, Number: (current?.Number ?? 0) + 1);
+            }
+
+            _absences[address] = current with { Last = now };
+            return now - current.First < GracePeriod && current.Number <= MaxBriefAbsences;
         }
     }
 
     // The exception's type is internal.
     private static bool IsDisassociation(object? cause) => cause?.GetType().Name == "EndpointDisassociatedException";
+
+    /// <summary>The first and last failure of an address's newest absence, and its number among the recent ones.</summary>
+    private sealed record Absence(DateTime First, DateTime Last, int Number);
 }

@@ -1,3 +1,4 @@
+using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Applying;
@@ -12,7 +13,8 @@ namespace Raft.Actors.Node.Leader;
 /// Judges the health of a leader's followers, and reports their status to observers, metrics and operators.
 /// </summary>
 internal sealed class FollowerMonitor(
-    NodeState state, StateMachineProxy machine, LeaderState leadership, Followers followers, ObservationPublisher observations)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
+    ObservationPublisher observations)
 {
     private readonly FollowerFailureDetector _failureDetector = new();
     private readonly TimeSpan _since = state.Now;
@@ -30,6 +32,7 @@ internal sealed class FollowerMonitor(
             switch (_failureDetector.Check(id, LastContactWith(follower), now, state.Settings.HeartbeatTimeout))
             {
                 case { } silentFor when silentFor > TimeSpan.Zero:
+                    effects.Logger.Info("{Server} lost contact with follower {Follower}", state.Name, id);
                     observations.Publish(new HeartbeatFailed(group, self, id, silentFor));
                     break;
                 case not null:

@@ -59,7 +59,7 @@ internal sealed class LeaderRole
         Admission = new(state, effects, machine, _leadership, proposals, Types, _versionGate, disks, _evaluation);
         Changes = new ConfigurationChanges(state, effects, _leadership, Followers, leadershipTransfer, Admission, Types, machine);
         _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);
-        Monitor = new FollowerMonitor(state, machine, _leadership, Followers, observations);
+        Monitor = new FollowerMonitor(state, effects, machine, _leadership, Followers, observations);
         Clocks = new ClockComparison(state, effects, Followers, machine.GroupClock);
         Drain = new OutboxDrain(state, effects, machine, leadershipTransfer);
         TransferInitiator = new LeadershipTransferInitiator(
@@ -368,9 +368,11 @@ internal sealed class LeaderRole
         else if (!_skippedQuorumCheck && !Quiescence.IsWaking
             && _leadership.TimeSinceQuorumActivity > _state.Settings.LeaderLeaseTimeout)
         {
-            _effects.Logger.Warning(
-                "{Server} stepped down in term {Term}: no response from a quorum for {Timeout}",
-                _state.Name, _state.Term, _state.Settings.LeaderLeaseTimeout);
+            // When all servers are stopped together, the leader outlasts its followers while it looks for a successor.
+            _effects.Logger.Log(
+                _leadershipTransfer.IsShutdownRequested ? LogLevel.InfoLevel : LogLevel.WarningLevel, cause: null,
+                "{Server} stepped down in term {Term}: no response from a quorum for {Timeout} ms",
+                _state.Name, _state.Term, (long)_state.Settings.LeaderLeaseTimeout.TotalMilliseconds);
             StepDownTerm = _state.Term;
         }
         else

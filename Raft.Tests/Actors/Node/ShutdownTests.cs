@@ -1,3 +1,4 @@
+using Akka.Event;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node;
@@ -17,6 +18,18 @@ public sealed class ShutdownTests(ITestOutputHelper output) : GroupTest(output)
         await Ask<ShutdownComplete>(leader, new Shutdown());
 
         Assert.Equal(last.Index + 1, (await StatusOf(others[0])).CommitIndex);
+    }
+
+    [Fact]
+    public async Task Leader_that_stops_together_with_its_followers_does_not_warn()
+    {
+        StartGroup(3);
+        var leader = await Leader();
+        await Apply(leader, "before");
+        Network.Isolate(leader.Id);
+        await ElapseTime(leader.Settings.LeaderLeaseTimeout / 2);
+
+        await ExpectLogLines<Info>(1, "no response from a quorum", () => Ask<ShutdownComplete>(leader, new Shutdown()));
     }
 
     [Fact]
@@ -40,6 +53,17 @@ public sealed class ShutdownTests(ITestOutputHelper output) : GroupTest(output)
         StartServer(leader.Settings);
         await AssertResponsesMatchState([uncommitted]);
         Assert.Equal("before", Servers[0].Applied[0]);
+    }
+
+    [Fact]
+    public async Task System_shutdown_does_not_wait_for_a_server_that_has_stopped()
+    {
+        StartGroup(1);
+        var server = await Leader();
+        await Ask<ShutdownComplete>(server, new Shutdown());
+        await AwaitServerTerminated(server);
+
+        Assert.Null(await Record.ExceptionAsync(() => RaftExtension.ShutDownAsync(server.Supervisor, server.Settings)));
     }
 
     [Fact]

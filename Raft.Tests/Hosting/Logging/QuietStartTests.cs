@@ -1,8 +1,11 @@
 using System.Collections.Concurrent;
 using Akka.Event;
+using Akka.Hosting.Logging;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Raft.Actors.Common.Logging;
+using Raft.Collections.Hosting;
 using Raft.Hosting;
 using Raft.Tests.AspNetCore;
 using Raft.Tests.Infrastructure;
@@ -73,6 +76,63 @@ public sealed class QuietStartTests : IDisposable
     }
 
     [Fact]
+    public void Peer_that_keeps_crashing_is_reported_until_it_has_run_for_a_while()
+    {
+        var filter = new BriefAbsenceFilter();
+        int[] minutes = [0, 1, 2, 3, 4, 15];
+
+        var reported = minutes.Where(minute => !filter.IsBrief("a", DateTime.UnixEpoch.AddMinutes(minute))).ToList();
+
+        Assert.Equal([3, 4], reported);
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Host_that_is_disposed_before_it_has_started_does_not_blame_a_dictionary()
+    {
+        var builder = TestApplication.CreateBuilder("Development", $"Storage:Directory={_directory.Path}");
+        var isDisposing = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        builder.Services.AddSingleton<ILoggerFactory>(new Recorder(_entries)).AddSingleton<DisposalHook>()
+            .AddRaft(static raft => raft.AddDictionary<string, string>("keys"))
+            .AddDictionaryFollower("keys", RaftBuilder.DefaultDictionaryGroup, delaysStart: false, async (provider, _, _) =>
+            {
+                await isDisposing.Task;
+                provider.GetRequiredService<RaftRuntime>();
+            });
+        var app = builder.Build();
+        var watch = app.Services.GetServices<IHostedService>().OfType<DictionaryWatchService>().Single();
+        await watch.StartingAsync(CancellationToken.None);
+
+        // The container disposes of its newest service first.
+        app.Services.GetRequiredService<DisposalHook>().RunAsync = () =>
+        {
+            isDisposing.SetResult();
+            return Poll.UntilAsync(() => watch.ExecuteTask!.IsCompleted || _entries.Any(IsError));
+        };
+        await app.DisposeAsync();
+
+        Assert.DoesNotContain(_entries, IsError);
+        Assert.True(watch.ExecuteTask!.IsCompletedSuccessfully);
+
+        static bool IsError(Entry entry) => entry.Level >= LogLevel.Error;
+    }
+
+    [Fact]
+    public async Task Warnings_of_remoting_have_an_event_id_for_each_template()
+    {
+        (string Template, string Address)[] warnings = [("gated {0}", "a"), ("gated {0}", "b"), ("quarantined {0}", "a")];
+        using var system = ActorSystem.Create("logs", BootstrapSetup.Create()
+            .WithConfig($"akka.loggers = [\"{typeof(RateLimitingLogger).AssemblyQualifiedName}\"]")
+            .And(new LoggerFactorySetup(new Recorder(_entries))));
+        var remoting = Akka.Event.Logging.GetLogger(system, "remoting");
+
+        Array.ForEach(warnings, warning => remoting.Warning(warning.Template, warning.Address));
+
+        await Poll.UntilAsync(() => _entries.Count == warnings.Length);
+        Assert.Equal([2, 1], _entries.CountBy(static entry => entry.Id).Select(static id => id.Value));
+    }
+
+    [Fact]
     public void Filter_leaves_the_format_of_other_messages_unchanged()
     {
         var error = new Error(new IOException("the cause"), "source", typeof(QuietStartTests), "failed");
@@ -85,6 +145,13 @@ public sealed class QuietStartTests : IDisposable
         string Category, LogLevel Level, int Id, string Text, IEnumerable<KeyValuePair<string, object>>? Fields)
     {
         public bool IsFromServers => !Category.StartsWith("Microsoft", StringComparison.Ordinal);
+    }
+
+    private sealed class DisposalHook : IAsyncDisposable
+    {
+        public Func<Task> RunAsync { get; set; } = static () => Task.CompletedTask;
+
+        public ValueTask DisposeAsync() => new(RunAsync());
     }
 
     private sealed class Recorder(ConcurrentQueue<Entry> entries, string category = "") : ILoggerFactory, ILogger

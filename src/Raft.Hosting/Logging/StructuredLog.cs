@@ -10,7 +10,7 @@ namespace Raft.Hosting;
 /// <summary>Writes Akka's log events to Microsoft.Extensions.Logging, each with a category, an event id and its fields.</summary>
 internal static class StructuredLog
 {
-    public static void Write(ILoggerFactory loggers, LogEvent log)
+    public static void Write(ILoggerFactory loggers, LogEvent log, int eventId)
     {
         var logger = loggers.CreateLogger(CategoryOf(log));
         var level = LevelOf(log);
@@ -29,12 +29,12 @@ internal static class StructuredLog
             new("LogSource", log.LogSource),
             new("{OriginalFormat}", message?.Format ?? "{Text}"),
         };
-        var id = message is null ? 0 : EventIdOf(message.Format);
-        logger.Log(level, id, fields, log.Cause, (_, _) => text);
+        logger.Log(level, eventId, fields, log.Cause, (_, _) => text);
     }
 
-    /// <summary>Derives an id from a message's template, so it is the same in every process, whatever the values.</summary>
-    private static int EventIdOf(string template) => (int)(Capabilities.Hash(Encoding.UTF8.GetBytes(template)) & int.MaxValue);
+    /// <summary>Derives an id from a message's template, so it is the same in every process; 0 if it has no template.</summary>
+    public static int EventIdOf(LogEvent log) =>
+        log.Message is LogMessage message ? (int)(Capabilities.Hash(Encoding.UTF8.GetBytes(message.Format)) & int.MaxValue) : 0;
 
     /// <summary>Names the layer instead of the class, so that a filter outlasts a refactoring.</summary>
     private static string CategoryOf(LogEvent log) => log.LogClass?.Namespace?.Split('.') switch

@@ -64,6 +64,20 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
+    public async Task Leader_logs_a_lost_follower_once()
+    {
+        StartGroup(3);
+        var leader = await Leader();
+        var disconnected = Other(leader);
+
+        await ExpectLogLines<Akka.Event.Info>(1, $"lost contact with follower {disconnected.Id}", () =>
+        {
+            Network.Cut(leader.Id, disconnected.Id);
+            return ElapseTime(5 * leader.Settings.HeartbeatTimeout);
+        });
+    }
+
+    [Fact]
     public async Task Membership_changes_and_snapshot_progress_are_reported_on_sender_and_receiver()
     {
         await StartFirst();

@@ -12,9 +12,11 @@ namespace Raft.Collections.Hosting;
 /// <param name="name">The dictionary's name.</param>
 /// <param name="delaysStart">Whether hosted services start only after the callback has run once.</param>
 /// <param name="onChanged">The callback.</param>
+/// <param name="services">The host's container, which the callback uses.</param>
 /// <param name="logger">The logger.</param>
 internal sealed partial class DictionaryWatchService(
-    RaftClient client, string name, bool delaysStart, Func<KeyValueCopy, CancellationToken, Task> onChanged, ILogger logger)
+    RaftClient client, string name, bool delaysStart, Func<KeyValueCopy, CancellationToken, Task> onChanged,
+    IServiceProvider services, ILogger logger)
     : BackgroundService, IHostedLifecycleService
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
@@ -60,6 +62,11 @@ internal sealed partial class DictionaryWatchService(
                     await NotifyAsync(copy, stoppingToken).ConfigureAwait(false);
                 }
             }
+            catch (Exception) when (IsContainerDisposed())
+            {
+                // A host whose start fails or is cancelled disposes of its container without stopping its services.
+                return;
+            }
             catch (RaftRequestException failed)
             {
                 LogReadFailed(logger, name, failed.Message);
@@ -77,13 +84,27 @@ internal sealed partial class DictionaryWatchService(
     [LoggerMessage(LogLevel.Error, "The application rejected the current contents of dictionary '{Name}'; correct them")]
     private static partial void LogRefused(ILogger logger, string name, Exception cause);
 
+    // The container refuses all requests from the moment that it begins to dispose of its services, and offers no other sign.
+    private bool IsContainerDisposed()
+    {
+        try
+        {
+            _ = services.GetService(typeof(IServiceProvider));
+            return false;
+        }
+        catch (ObjectDisposedException)
+        {
+            return true;
+        }
+    }
+
     private async Task NotifyAsync(KeyValueCopy copy, CancellationToken stopping)
     {
         try
         {
             await onChanged(copy, stopping).ConfigureAwait(false);
         }
-        catch (Exception cause) when (!stopping.IsCancellationRequested)
+        catch (Exception cause) when (!stopping.IsCancellationRequested && !IsContainerDisposed())
         {
             // An invalid value reaches all servers at once. If it crashed them, no server would remain to accept a
             // correction.
