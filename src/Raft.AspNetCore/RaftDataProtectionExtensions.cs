@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.AspNetCore.DataProtection.XmlEncryption;
+using Microsoft.Extensions.Hosting;
 using Raft.AspNetCore.DataProtection;
 using Raft.Collections;
 
@@ -52,7 +53,9 @@ public static class RaftDataProtectionExtensions
         }
 
         services.AddOptions<KeyManagementOptions>().Configure<IServiceProvider>((options, provider) => options.XmlRepository =
-            new DictionaryXmlRepository(provider.GetRequiredKeyedService<IReplicatedDictionary<Guid, string>>(name)));
+            new DictionaryXmlRepository(
+                provider.GetRequiredKeyedService<IReplicatedDictionary<Guid, string>>(name),
+                provider.GetService<IHostApplicationLifetime>()));
         services.AddSingleton<XmlKeyManager>().AddSingleton<RefreshingKeyManager>();
         services.AddSingleton<IKeyManager>(static provider => provider.GetRequiredService<RefreshingKeyManager>());
         DecryptableKeyResolver.AddTo(services);

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Event;
 using Akka.Hosting.Logging;
+using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -115,6 +116,21 @@ public sealed class QuietStartTests : IDisposable
         Assert.True(watch.ExecuteTask!.IsCompletedSuccessfully);
 
         static bool IsError(Entry entry) => entry.Level >= LogLevel.Error;
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Stop_during_the_start_ends_the_wait_for_data_protection_keys()
+    {
+        var servers = $"Servers=n1@127.0.0.1:{HostGroup.FreePorts(1)[0]},n2@127.0.0.1:1";
+        var builder = TestApplication.CreateBuilder("Production", "ServerId=n1", servers, $"Storage:Directory={_directory.Path}");
+        builder.Services.AddDataProtection().PersistKeysToRaft();
+        await using var app = builder.Build();
+        var keys = app.Services.GetRequiredService<IKeyManager>();
+
+        app.Lifetime.StopApplication();
+
+        Assert.ThrowsAny<OperationCanceledException>(keys.GetAllKeys);
     }
 
     [Fact]
