@@ -55,6 +55,16 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
     private GroupHealth? Troubled => Groups.Where(static group => group.Problem is not null)
         .MinBy(static group => (group.Tolerance >= 0, group.OtherHistory is null, group.Dispute is null, group.Tolerance));
 
+    /// <summary>Returns the groups for whose sake a server must not be stopped yet.</summary>
+    public IEnumerable<GroupHealth> FindGroupsThatNeed(ServerId server)
+    {
+        // A server whose release cannot read the state still votes, so the quorum alone would not stop a rolling deploy. That
+        // server must be restarted, even if it is the only one that can read another group.
+        var needsRollback = Groups.SelectMany(static group => group.Members)
+            .Any(member => member.Server.Id == server && member.Status?.ReleaseConflict is not null);
+        return Groups.Where(group => group.Needs(server) || (!needsRollback && group.NeedsReleaseOf(server)));
+    }
+
     /// <summary>Asks every member of a group and of its partitions for its status. It needs no quorum.</summary>
     /// <param name="system">The actor system of this process's server.</param>
     /// <param name="group">The group's name.</param>

@@ -245,8 +245,17 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     /// <summary>Returns whether stopping a server could cost the quorum, although waiting could avoid that.</summary>
     public bool Needs(ServerId server) => HasQuorum
         ? Needs(server, failedFrom: MemberState.Full) || Needs(server, failedFrom: MemberState.Lagging)
-            || (server == Leader!.ServerId && LacksLinksForElection) || NeedsReleaseOf(server)
+            || (server == Leader!.ServerId && LacksLinksForElection)
         : MayNeedAfterStall(server);
+
+    /// <summary>Returns whether less than a majority could read the state if a server got the release that cannot.</summary>
+    public bool NeedsReleaseOf(ServerId server)
+    {
+        var readers = Members.RemoveAll(static one => !one.CountsTowardQuorum || one.Status!.ReleaseConflict is not null);
+        return ReleaseConflict is not null
+            && readers.Length <= Quorum.SizeOf(Voters)
+            && readers.Any(member => member.Server.Id == server);
+    }
 
     // During an election, or while another voter stalls for a moment, it is unknown which voters the next quorum has.
     private bool MayNeedAfterStall(ServerId server)
@@ -260,15 +269,6 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         var hasStopped = own.State == MemberState.Faulted && Leader?.NotServing is not null;
         var mayReturn = CountVoters(static state => state != MemberState.Empty) >= Quorum.SizeOf(Voters);
         return mayReturn && !hasStopped && own.State != MemberState.Empty;
-    }
-
-    // A server whose release cannot read the state still votes, so a rolling deploy would carry that release to all of them.
-    private bool NeedsReleaseOf(ServerId server)
-    {
-        var readers = Members.RemoveAll(static one => !one.CountsTowardQuorum || one.Status!.ReleaseConflict is not null);
-        return ReleaseConflict is not null
-            && readers.Length <= Quorum.SizeOf(Voters)
-            && readers.Any(member => member.Server.Id == server);
     }
 
     private int CountVoters(Func<MemberState, bool> isCounted) =>

@@ -62,7 +62,7 @@ internal static class ClusterEndpoints
             cluster.Weakest.Tolerance,
             LimitedBy = cluster.Weakest.Name,
             Server = self.Value,
-            NeededBy = cluster.Groups.Where(group => group.Needs(self)).Select(static group => group.Name),
+            NeededBy = cluster.FindGroupsThatNeed(self).Select(static group => group.Name),
             Groups = cluster.Groups.Select(Show),
         });
     }

@@ -77,7 +77,7 @@ internal static class VerdictInputs
         yield return (clock.Name, Warns(leader, clock));
 
         var deployed = Change(health, followers, static status => status with { ReleaseConflict = Reason });
-        yield return ("the last release that reads the state", deployed.Needs(leader) && !deployed.Needs(follower));
+        yield return ("the last usable release", deployed.NeedsReleaseOf(leader) && !deployed.NeedsReleaseOf(follower));
 
         var stopped = Change(health, [leader], static status => status with { NotServing = Reason });
         yield return ("that the leader does not serve", stopped.Tolerance < 0);

@@ -63,18 +63,18 @@ public sealed class VerdictTests
     [InlineData(5, 2, "n3 n4 n5")]
     public void Release_that_cannot_read_the_state_may_leave_but_replaces_no_quorum(int voters, int replaced, string needed)
     {
-        Server[] all = [.. Enumerable.Range(1, voters).Select(static n => new Server(new($"n{n}"), $"akka.tcp://raft@n{n}:1"))];
-        var members = all.Select((server, position) => new MemberHealth(
-            server,
-            server == all[^1] ? MemberState.Leader : MemberState.Follower,
-            Statuses.Of(server.Id.Value, server == all[^1] ? RaftRole.Leader : RaftRole.Follower, 2, all) with
-            {
-                ReleaseConflict = position < replaced ? "it cannot read a row" : null,
-            })).ToImmutableArray();
+        var cluster = new ClusterHealth([WithReleaseConflicts("a", voters, number => number <= replaced)]);
 
-        var health = new GroupHealth("a", members[^1].Status, members);
+        Assert.Equal(needed, ListNeeded(cluster));
+    }
 
-        Assert.Equal(needed, string.Join(' ', all.Select(static server => server.Id).Where(health.Needs)));
+    [Fact]
+    public void Servers_that_each_cannot_read_another_group_do_not_wait_for_one_another()
+    {
+        var first = WithReleaseConflicts("a", voters: 3, static number => number == 1);
+        var second = WithReleaseConflicts("b", voters: 3, static number => number == 2);
+
+        Assert.Equal("n3", ListNeeded(new ClusterHealth([first, second])));
     }
 
     [Fact]
@@ -118,6 +118,22 @@ public sealed class VerdictTests
         var problem = (health with { Leader = health.Leader! with { Followers = [third] } }).Problem;
 
         Assert.EndsWith(". n3 has received 10 MiB, 25 %, 5.0 MiB/s, 6 s left", problem, StringComparison.Ordinal);
+    }
+
+    private static string ListNeeded(ClusterHealth cluster) => string.Join(
+        ' ', cluster.Groups[0].Members.Select(static one => one.Server.Id).Where(id => cluster.FindGroupsThatNeed(id).Any()));
+
+    private static GroupHealth WithReleaseConflicts(string group, int voters, Func<int, bool> hasConflict)
+    {
+        Server[] all = [.. Enumerable.Range(1, voters).Select(static n => new Server(new($"n{n}"), $"akka.tcp://raft@n{n}:1"))];
+        var members = all.Select((server, position) => new MemberHealth(
+            server,
+            server == all[^1] ? MemberState.Leader : MemberState.Follower,
+            Statuses.Of(server.Id.Value, server == all[^1] ? RaftRole.Leader : RaftRole.Follower, 2, all) with
+            {
+                ReleaseConflict = hasConflict(position + 1) ? "it cannot read a row" : null,
+            })).ToImmutableArray();
+        return new GroupHealth(group, members[^1].Status, members);
     }
 
     private static GroupHealth WithoutThird(string group, ConsistencyCheck? lastCheck)
