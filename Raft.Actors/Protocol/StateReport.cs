@@ -10,6 +10,9 @@ internal sealed record StateReport(long LastApplied, long StoppedAt)
     /// <summary>The reason why the follower does not keep up; null if it does.</summary>
     public string? Lagging { get; init; }
 
+    /// <summary>Whether the follower's release cannot read some of the stored rows, timers or messages.</summary>
+    public bool HasReleaseConflict { get; init; }
+
     /// <summary>The follower's <c>raft.leader-priority</c>.</summary>
     public int LeaderPriority { get; init; }
 

@@ -236,6 +236,7 @@ internal sealed class AppendEntriesHandler(
             State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0)
             {
                 Lagging = serving.LagReason ?? machine.StallReason,
+                HasReleaseConflict = state.Metrics.ReleaseConflict is not null,
                 LeaderPriority = state.Settings.LeaderPriority,
                 UnreachablePeers = countUnreachablePeers(),
                 WallClock = state.WallClock().ToUnixTimeMilliseconds(),

@@ -9,7 +9,8 @@ namespace Raft.Actors.Node.Leader;
 /// <summary>
 /// Selects the target of a leadership transfer, and sends it <see cref="TimeoutNow"/> (dissertation 3.10). A transfer happens
 /// at an operator's request, on graceful shutdown, after the leader has demoted or removed itself, when the leader has no
-/// usable state or lags while another voter is healthy, and when a healthy voter has a higher priority or is much faster.
+/// usable state, cannot read it or lags while another voter is healthy, and when a healthy voter has a higher priority or is
+/// much faster.
 /// </summary>
 internal sealed class LeadershipTransferInitiator(
     NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
@@ -26,7 +27,7 @@ internal sealed class LeadershipTransferInitiator(
     /// <summary>Whether a later tick may start a transfer although no request arrives, so the group must not quiesce.</summary>
     public bool MayTransferSoon =>
         drain.IsActive || machine.QueryDuration > state.Settings.HeartbeatInterval || followers.Members.Any(IsPreferred)
-        || _slowSince is not null;
+        || _slowSince is not null || followers.Members.Any(HasBetterRelease);
 
     /// <summary>Describes this leader if it has been much slower than a healthy voter for a while; otherwise null.</summary>
     public string? SlowReason => state.Now - _slowSince > state.Settings.MaxLag
@@ -86,6 +87,11 @@ internal sealed class LeadershipTransferInitiator(
             return $"server {to} is isolated: {followers.Find(to)!.NotServing}";
         }
 
+        if (followers.Find(to) is { } follower && HasWorseRelease(follower))
+        {
+            return $"the release of server {to} cannot read the state; see 'raftctl status', and roll it back";
+        }
+
         return null;
     }
 
@@ -94,13 +100,22 @@ internal sealed class LeadershipTransferInitiator(
 
     private static bool IsUndamaged(FollowerActors follower) => follower.Report?.IsDamaged != true;
 
+    private static bool HasReleaseConflict(FollowerActors follower) => follower.State?.HasReleaseConflict == true;
+
+    private bool HasWorseRelease(FollowerActors follower) =>
+        HasReleaseConflict(follower) && state.Metrics.ReleaseConflict is null;
+
+    private bool HasBetterRelease(FollowerActors follower) =>
+        state.Metrics.ReleaseConflict is not null && !HasReleaseConflict(follower) && IsHealthy(follower);
+
     // The first of equally good candidates wins.
     private ServerId SelectTargetFrom(IEnumerable<FollowerActors> candidates) =>
         candidates.Where(IsCandidate).MaxBy(RankOf)?.Server.Id ?? default;
 
     // The most important criterion comes first. A follower that has stored everything may still need minutes to apply it.
-    private (bool, bool, bool, bool, bool, bool, int, long, long) RankOf(FollowerActors follower) => (
+    private (bool, bool, bool, bool, bool, bool, bool, int, long, long) RankOf(FollowerActors follower) => (
         IsHealthy(follower),
+        !HasReleaseConflict(follower),
         IsUndamaged(follower),
         follower.State?.Lagging is null,
         follower.Progress?.State == ProgressState.Replicate,
@@ -117,7 +132,8 @@ internal sealed class LeadershipTransferInitiator(
             follower.Server.Id, hasAcknowledged: follower.Progress?.MatchIndex > 0, state.Now, state.Settings.LeaderLeaseTimeout);
 
     private bool IsHealthy(FollowerActors follower) => IsCandidate(follower) && monitor.FindProblem(follower) is null
-        && IsUndamaged(follower) && follower.LowDisk is null && ReachesQuorum(follower, isLeaderStaying: true);
+        && IsUndamaged(follower) && follower.LowDisk is null && ReachesQuorum(follower, isLeaderStaying: true)
+        && !HasWorseRelease(follower);
 
     private bool IsPreferred(FollowerActors follower) =>
         follower.HealthySince is not null && follower.State?.LeaderPriority > state.Settings.LeaderPriority
@@ -231,7 +247,10 @@ internal sealed class LeadershipTransferInitiator(
         return SelectTargetFrom(replicating.Where(IsUndamaged));
     }
 
-    /// <summary>Transfers leadership to a healthy voter if this leader lags, or if that voter has a higher priority.</summary>
+    /// <summary>
+    /// Transfers leadership to a healthy voter if this leader lags or cannot read the state, or if that voter has a higher
+    /// priority.
+    /// </summary>
     private void TransferToHealthyIfDue()
     {
         foreach (var follower in followers.Members)
@@ -253,6 +272,16 @@ internal sealed class LeadershipTransferInitiator(
                     + "(docs/operations/troubleshooting.md, Slow or blocked server)",
                 state.Name, machine.LastApplied, healthy);
             Attempt(healthy);
+            return;
+        }
+
+        // A follower learns of a conflict only when it applies the rows, and reports it with its next heartbeat response.
+        var readers = followers.Members.Where(
+            follower => HasBetterRelease(follower) && state.Now - follower.HealthySince >= state.Settings.HeartbeatTimeout);
+        if (SelectTargetFrom(readers) is { IsNone: false } reader)
+        {
+            effects.Logger.Warning("{Server} yielded to {Target}: {Conflict}", state.Name, reader, state.Metrics.ReleaseConflict);
+            Attempt(reader);
             return;
         }
 

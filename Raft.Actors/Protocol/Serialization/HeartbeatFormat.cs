@@ -42,6 +42,7 @@ internal static class HeartbeatFormat
             writer.Index(state.LastApplied);
             writer.Index(state.StoppedAt);
             writer.OptionalText(state.Lagging);
+            writer.Bool(state.HasReleaseConflict);
             writer.Index(state.LeaderPriority);
             writer.Index(state.UnreachablePeers);
             writer.Signed(state.WallClock);
@@ -101,6 +102,7 @@ internal static class HeartbeatFormat
     private static StateReport ReadState(ref WireReader reader) => new(reader.Index(), reader.Index())
     {
         Lagging = reader.OptionalText(),
+        HasReleaseConflict = reader.Bool(),
         LeaderPriority = reader.Int(),
         UnreachablePeers = reader.Int(),
         WallClock = reader.Signed(),

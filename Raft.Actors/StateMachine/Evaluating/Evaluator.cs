@@ -274,6 +274,7 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
             MaxOutboxBytes = proposal.IsFromOutbox ? 2 * settings.Outbox.MaxBytes : 0,
             MaxTimerAttempts = settings.Timers.MaxAttempts,
             TraceParent = proposal.TraceParent,
+            SchemaConflict = replica.Metrics.SchemaConflict,
         };
     }
 

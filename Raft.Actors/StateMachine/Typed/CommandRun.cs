@@ -87,6 +87,7 @@ internal sealed class CommandRun
                 IsBackfill = _isBackfill,
                 Timestamp = _input.Timestamp,
             };
+            RefuseLayoutOfConflictingRelease(evaluation.Writes);
         }
         catch (Exception exception)
         {
@@ -103,6 +104,15 @@ internal sealed class CommandRun
         }
 
         return _isBookkeeping ? evaluation : ApplyLimits(evaluation);
+    }
+
+    // A slot without rows accepts any layout. Rows in the layout of a release that must be rolled back would prevent that.
+    private void RefuseLayoutOfConflictingRelease(StoredRow[] writes)
+    {
+        if (_input.SchemaConflict is { } conflict && writes.Any(static row => RowKeys.KindOf(row.KeySpan) == RowKind.Layout))
+        {
+            throw new NotSupportedException(conflict);
+        }
     }
 
     private string FindName()

@@ -47,4 +47,7 @@ internal readonly record struct TransactionInput(
 
     /// <summary>The request's W3C <c>traceparent</c>; null if it is not traced.</summary>
     public string? TraceParent { get; init; }
+
+    /// <summary>Why this release cannot use some rows of the replica, in any of its slots; null if it can use all.</summary>
+    public string? SchemaConflict { get; init; }
 }

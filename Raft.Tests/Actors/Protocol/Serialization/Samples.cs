@@ -323,6 +323,7 @@ internal static class Samples
             Capabilities = new Capabilities("1.2.3", 10, [5]),
             State = new StateReport(300, 301)
             {
+                HasReleaseConflict = true,
                 Lagging = "it is slow",
                 LeaderPriority = 2,
                 UnreachablePeers = 1,

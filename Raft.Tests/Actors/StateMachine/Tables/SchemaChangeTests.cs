@@ -126,8 +126,8 @@ public sealed class SchemaChangeTests
     {
         var group = Start(servers: 1, rows: 1);
 
-        group.Deploy(static () => new Depot());
-        group.Do(static (Depot depot) => depot.Data.Total++);
+        group.Deploy(static () => new Scripted<WithoutTables>());
+        group.Do(static (Scripted<WithoutTables> release) => release.Data.Total++);
         group.Ask(new TakeSnapshot());
         group.Deploy(static () => new Scripted<Books<string, Euros>>());
         var failure = group.Fail(static (Scripted<Books<string, Euros>> other) => other.Data.Prices.ContainsKey("0"));
@@ -424,6 +424,11 @@ public sealed class SchemaChangeTests
 
         public void Add(int count, Func<int, TRow> create) =>
             Enumerable.Range(0, count).ToList().ForEach(key => Prices.Add(key, create(key)));
+    }
+
+    private sealed class WithoutTables
+    {
+        public long Total { get; set; }
     }
 
     private class Indexed : Release<Euros>

@@ -53,7 +53,9 @@ internal sealed class LeaderPlan
         return plan._steps;
     }
 
-    private bool IsDraining(string server) => _map.FindServer(server) is not { IsMember: true, Use: ServerUse.Full };
+    // A release that cannot read one partition must not lead another, which may only lack such rows so far.
+    private bool IsDraining(string server) =>
+        _map.FindServer(server) is not { IsMember: true, Use: ServerUse.Full } || _survey.HasReleaseConflict(server);
 
     private IEnumerable<string> TransferTargetsOf(Leadership leader) =>
         _survey.Now - leader.Since < _minLeadership && !IsDraining(leader.Server)

@@ -17,6 +17,7 @@ internal sealed class Survey(TimeSpan startedAt)
     private Dictionary<(int Partition, string Server), RaftStatus> _lastRound = [];
     private Dictionary<string, int> _slowRounds = [];
     private Dictionary<int, Leadership> _leaders = [];
+    private HashSet<string> _releaseConflicts = [];
     private TimeSpan? _now;
 
     /// <summary>The time at which the last polling round ended.</summary>
@@ -39,6 +40,8 @@ internal sealed class Survey(TimeSpan startedAt)
             .Select(static report => report.Key.Server)
             .Distinct()
             .ToDictionary(static server => server, server => _slowRounds.GetValueOrDefault(server) + 1);
+        _releaseConflicts =
+            [.. _currentRound.Where(static one => one.Value.ReleaseConflict is not null).Select(static one => one.Key.Server)];
         _lastRound = _currentRound;
         _currentRound = [];
         _now = now;
@@ -61,6 +64,9 @@ internal sealed class Survey(TimeSpan startedAt)
     /// Whether a server's disk or one of its state machines lagged by a full polling round, several rounds in a row.
     /// </summary>
     public bool IsSlow(string server) => _slowRounds.GetValueOrDefault(server) >= RoundsUntilSlow;
+
+    /// <summary>Whether a server's release cannot read the state of one of its replicas.</summary>
+    public bool HasReleaseConflict(string server) => _releaseConflicts.Contains(server);
 
     /// <summary>Returns a partition's leader; null if no leader responded in the last round.</summary>
     public Leadership? LeaderOf(int partition) =>
