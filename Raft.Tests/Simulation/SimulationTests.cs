@@ -47,6 +47,16 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", LongTest.Category)]
+    public void Quarantine_continues_after_a_crash_although_the_remaining_segments_are_intact()
+    {
+        var result = Run.Run(947912439, new SimulationOptions { Kind = SimulationKind.Storage });
+
+        AssertNoViolation(result);
+        Assert.Contains("quarantine retried", result.Faults.Keys);
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Fixed_storage_seeds_violate_no_invariant_and_are_reproducible()
     {
         var options = new SimulationOptions { Kind = SimulationKind.Storage };

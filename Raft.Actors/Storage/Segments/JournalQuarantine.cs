@@ -54,6 +54,33 @@ internal static class JournalQuarantine
     }
 
     /// <summary>
+    /// Refuses the segments that an interrupted move has left without their snapshots. Once the damaged segment is gone, they
+    /// may look like a compacted journal.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The move must be continued.</exception>
+    public static void RequireSnapshotsNotMoved(IFileSystem fileSystem, string directory)
+    {
+        var quarantine = Path.Combine(directory, Folder);
+        if (!fileSystem.DirectoryExists(quarantine) || fileSystem.GetLinkTarget(quarantine) is not null)
+        {
+            return;
+        }
+
+        var target = TargetsIn(quarantine)
+            .FirstOrDefault(path => !fileSystem.DirectoryExists(path) && HasSnapshots(path + PartialSuffix));
+        if (target is not null && !HasSnapshots(directory) && fileSystem.GetFiles(directory, Segment.Pattern).Length > 0)
+        {
+            throw JournalDamage.Error($"the damaged journal in {directory} was partly moved to {target}{PartialSuffix}");
+        }
+
+        bool HasSnapshots(string parent)
+        {
+            var snapshots = Path.Combine(parent, ChunkFiles.Folder);
+            return fileSystem.DirectoryExists(snapshots) && fileSystem.GetFiles(snapshots, "*.chunk").Length > 0;
+        }
+    }
+
+    /// <summary>
     /// Completes a move that was interrupted after its last segment. Call it when the journal is empty: that is no damage, so
     /// nothing else would continue the move, and the next damaged journal would collide with its files.
     /// </summary>
