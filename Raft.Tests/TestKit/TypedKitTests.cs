@@ -1,4 +1,5 @@
 using Raft.TestKit;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.TestKit;
 
@@ -14,6 +15,7 @@ public sealed class TypedKitTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Simulation_accepts_random_and_throwing_handlers()
     {
         var result = new RaftSimulation(static () => new Raffle()) { Queries = [new CountTickets()] }.Run(1, AnyDraw);

@@ -89,6 +89,7 @@ public sealed class LostPartitionTests
         });
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Recovery_waits_while_the_chosen_survivor_has_an_older_disk() =>
         Run("sharded", 1, async (cluster, service) =>
         {

@@ -136,6 +136,7 @@ public sealed class CarryOverTests
     /// <summary>The oracle is an object of the new release that receives the same edits, and is never serialized.</summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
+    [Trait("Category", LongTest.Category)]
     public void Random_edits_by_two_releases_yield_what_the_new_release_alone_would()
     {
         var random = new Random(TestSeed.Value);

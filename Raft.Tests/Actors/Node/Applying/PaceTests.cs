@@ -1,8 +1,10 @@
+using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
 
 namespace Raft.Tests.Actors.Node.Applying;
 
 /// <summary>Tests servers that keep up, but are slow, under the simulation's workload.</summary>
+[Trait("Category", LongTest.Category)]
 public sealed class PaceTests
 {
     private static readonly TimeSpan SlowCommand = TimeSpan.FromMilliseconds(200);

@@ -67,6 +67,7 @@ public sealed class ReturnedMajorityTests
     });
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Server_stops_its_partitions_when_discovery_finds_a_recovery_of_their_map() =>
         Run("sharded", 2, async (cluster, service) =>
         {

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Simulation.Product;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Rows;
 
@@ -45,6 +46,7 @@ public sealed class RowStoreTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Category", LongTest.Category)]
     public async Task Views_and_returned_rows_stay_as_they_were_while_the_store_grows_and_empties(int seed)
     {
         var random = new Random(seed);
