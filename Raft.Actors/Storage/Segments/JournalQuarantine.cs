@@ -60,24 +60,20 @@ internal static class JournalQuarantine
     /// <exception cref="InvalidDataException">The move must be continued.</exception>
     public static void RequireSnapshotsNotMoved(IFileSystem fileSystem, string directory)
     {
-        var quarantine = Path.Combine(directory, Folder);
-        if (!fileSystem.DirectoryExists(quarantine) || fileSystem.GetLinkTarget(quarantine) is not null)
+        if (FindQuarantine(fileSystem, directory) is not { } quarantine)
         {
             return;
         }
 
-        var target = TargetsIn(quarantine)
-            .FirstOrDefault(path => !fileSystem.DirectoryExists(path) && HasSnapshots(path + PartialSuffix));
+        // An operator who copies the files back also restores the snapshots.
+        var target = InterruptedTargetsIn(fileSystem, quarantine).FirstOrDefault(path => HasSnapshots(path + PartialSuffix));
         if (target is not null && !HasSnapshots(directory) && fileSystem.GetFiles(directory, Segment.Pattern).Length > 0)
         {
             throw JournalDamage.Error($"the damaged journal in {directory} was partly moved to {target}{PartialSuffix}");
         }
 
-        bool HasSnapshots(string parent)
-        {
-            var snapshots = Path.Combine(parent, ChunkFiles.Folder);
-            return fileSystem.DirectoryExists(snapshots) && fileSystem.GetFiles(snapshots, "*.chunk").Length > 0;
-        }
+        bool HasSnapshots(string parent) => ChunkFiles.ExistIn(fileSystem, parent)
+            && new ChunkFolder(fileSystem, Path.Combine(parent, ChunkFiles.Folder)).SequenceNrs().Any();
     }
 
     /// <summary>
@@ -86,24 +82,30 @@ internal static class JournalQuarantine
     /// </summary>
     public static void CompleteInterruptedMove(IFileSystem fileSystem, string directory)
     {
-        var quarantine = Path.Combine(directory, Folder);
-        if (!fileSystem.DirectoryExists(quarantine) || fileSystem.GetLinkTarget(quarantine) is not null)
+        if (FindQuarantine(fileSystem, directory) is not { } quarantine)
         {
             return;
         }
 
         // If a power loss undid the last move, its file would begin another quarantine.
         fileSystem.SyncDirectory(directory);
-        foreach (var target in TargetsIn(quarantine))
+        foreach (var target in InterruptedTargetsIn(fileSystem, quarantine))
         {
-            if (fileSystem.DirectoryExists(target + PartialSuffix) && !fileSystem.DirectoryExists(target))
-            {
-                fileSystem.Move(target + PartialSuffix, target);
-            }
+            fileSystem.Move(target + PartialSuffix, target);
         }
 
         fileSystem.SyncDirectory(quarantine);
     }
+
+    // Move refuses a link, so no move of this server was interrupted behind one.
+    private static string? FindQuarantine(IFileSystem fileSystem, string directory)
+    {
+        var quarantine = Path.Combine(directory, Folder);
+        return fileSystem.DirectoryExists(quarantine) && fileSystem.GetLinkTarget(quarantine) is null ? quarantine : null;
+    }
+
+    private static IEnumerable<string> InterruptedTargetsIn(IFileSystem fileSystem, string quarantine) => TargetsIn(quarantine)
+        .Where(target => fileSystem.DirectoryExists(target + PartialSuffix) && !fileSystem.DirectoryExists(target));
 
     private static IEnumerable<string> TargetsIn(string quarantine) =>
         Enumerable.Range(1, MaxKept).Select(number => Path.Combine(quarantine, $"journal-{number}"));

@@ -51,7 +51,6 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
 
     private SegmentedLog Open()
     {
-        JournalQuarantine.RequireSnapshotsNotMoved(_fileSystem, _directory);
         var confirmed = ConfirmedMark.Read(_fileSystem, _directory, _persistenceId);
         var log = SegmentedLog.Open(_fileSystem, _directory, _persistenceId, _segmentSize, confirmed);
         try

@@ -79,6 +79,7 @@ internal sealed class SegmentedLog : IDisposable
     {
         try
         {
+            JournalQuarantine.RequireSnapshotsNotMoved(log._fileSystem, log._directory);
             var files = log._fileSystem.GetFiles(log._directory, Segment.Pattern).Order(StringComparer.Ordinal).ToList();
             var unfinished = files is [.., var last] && Segment.IsUnfinished(log._fileSystem, last, log._persistenceId)
                 ? last

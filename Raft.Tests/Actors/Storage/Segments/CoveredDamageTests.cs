@@ -125,6 +125,36 @@ public sealed class CoveredDamageTests : IDisposable
         Assert.Throws<IOException>(() => JournalQuarantine.Move(LocalFileSystem.Instance, _directory.Path));
     }
 
+    [Fact]
+    public void Offline_reader_refuses_a_partly_quarantined_journal_until_its_files_are_copied_back()
+    {
+        Write(segmentSize: 1);
+        var partial = _directory["quarantine", "journal-1.partial"];
+        StateFiles.Write(Path.Combine(partial, "snapshots"), new Dictionary<string, byte[]> { ["1.chunk"] = [1] });
+        File.Move(_directory[Segment.NameOf(1)], Path.Combine(partial, Segment.NameOf(1)));
+        using var journal = new SegmentFiles(_directory.Path, Id, segmentSize: 1);
+
+        var error = Assert.Throws<InvalidDataException>(() => journal.Read().Count());
+
+        Assert.Contains($"partly moved to {partial}", error.Message, StringComparison.Ordinal);
+        StateFiles.Write(_directory.Path, StateFiles.Read(partial));
+        Assert.Equal(LastEvent, journal.Read().Count());
+    }
+
+    [UnixFact(SkipReason.SymbolicLinks)]
+    public void Quarantine_moves_nothing_through_a_link()
+    {
+        Write(segmentSize: 1);
+        Directory.CreateDirectory(_directory["snapshots"]);
+        var elsewhere = Directory.CreateDirectory(_directory["elsewhere"]);
+        Directory.CreateSymbolicLink(_directory["quarantine"], elsewhere.FullName);
+
+        Assert.Throws<IOException>(() => JournalQuarantine.Move(LocalFileSystem.Instance, _directory.Path));
+
+        Assert.Empty(elsewhere.GetFileSystemInfos());
+        Assert.Equal(LastEvent, TryRead()!.Length);
+    }
+
     public void Dispose() => _directory.Dispose();
 
     private static EntriesAppended EntryAt(long index) =>
