@@ -4,7 +4,6 @@ using static Raft.Tests.Infrastructure.ScriptedCluster;
 namespace Raft.Tests.Actors.Node.Applying;
 
 /// <summary>Tests servers that keep up, but are slow, under the simulation's workload.</summary>
-[Trait("Category", LongTest.Category)]
 public sealed class PaceTests
 {
     private static readonly TimeSpan SlowCommand = TimeSpan.FromMilliseconds(200);
@@ -12,6 +11,7 @@ public sealed class PaceTests
     [Theory]
     [InlineData("ledger")]
     [InlineData("typed")]
+    [Trait("Category", LongTest.Category)]
     public void Leader_that_alone_is_slow_is_named_and_hands_over_once(string feature) =>
         Run(feature, 0, seconds: 80, script: async (cluster, service) =>
         {
@@ -35,6 +35,7 @@ public sealed class PaceTests
     [Theory]
     [InlineData("ledger", 0)]
     [InlineData("typed", 2)]
+    [Trait("Category", LongTest.Category)]
     public void Commands_that_are_slow_everywhere_cost_at_most_one_try_per_voter(string feature, int tries) =>
         Run(feature, 0, seconds: 140, script: async (cluster, service) =>
         {
