@@ -101,6 +101,13 @@ internal sealed class DirectoryStorage : GroupStorage
         OpenChecked(settings, group, server, () =>
         {
             var directory = Path.Combine(Root(settings), group, server.Value);
+            if (JournalDirectory.HasLostJournal(directory))
+            {
+                throw new RaftConfigurationException(
+                    $"server {server} of group {group} has lost its journal in {directory}, or has moved it to the quarantine "
+                    + $"there: {JournalDamage.Remedy}");
+            }
+
             if (JournalDirectory.Detect(directory) is null)
             {
                 throw new RaftConfigurationException(

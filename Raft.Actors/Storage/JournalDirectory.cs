@@ -41,6 +41,12 @@ internal static class JournalDirectory
         return StorageProvider.Sqlite;
     }
 
+    /// <summary>Returns whether a directory has had a journal, whose files are now missing or in quarantine.</summary>
+    /// <inheritdoc cref="Detect" path="/exception"/>
+    public static bool HasLostJournal(string directory) => Detect(directory) is null
+        && (File.Exists(Path.Combine(directory, ConfirmedMark.FileName))
+            || JournalQuarantine.HasJournal(LocalFileSystem.Instance, directory));
+
     /// <summary>
     /// Refuses a directory of another provider. The server would start an empty journal, and lose its votes and entries.
     /// </summary>

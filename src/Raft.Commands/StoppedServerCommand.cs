@@ -45,13 +45,13 @@ internal static class StoppedServerCommand
     public static StoppedServer OpenReadOnly(Config config) =>
         StoppedServer.OpenReadOnly(RaftStorageSettings.Create(config), Server(config), Group(config));
 
-    /// <summary>Returns a configuration for each group that has a journal of this server, except partitions.</summary>
+    /// <summary>Returns a configuration for each group that has had a journal of this server, except partitions.</summary>
     /// <exception cref="RaftConfigurationException">There is none.</exception>
     public static Config[] AllGroups(Config config)
     {
         var root = RaftStorageSettings.Create(config).Directory;
         var groups = Directory.GetDirectories(root)
-            .Where(directory => JournalDirectory.Detect(Path.Combine(directory, Server(config).Value)) is not null)
+            .Where(directory => HasHadJournal(Path.Combine(directory, Server(config).Value)))
             .Select(static directory => Path.GetFileName(directory))
             .Order(StringComparer.Ordinal)
             .ToList();
@@ -59,6 +59,9 @@ internal static class StoppedServerCommand
         return [.. groups.Where(group => !groups.Contains(Partition.ParentOf(group) ?? "")).Select(group =>
             Select(config, group))];
     }
+
+    private static bool HasHadJournal(string directory) =>
+        JournalDirectory.Detect(directory) is not null || JournalDirectory.HasLostJournal(directory);
 
     // An application declares its groups in code, so the chosen one may have no section.
     private static Config Select(Config config, string group) =>

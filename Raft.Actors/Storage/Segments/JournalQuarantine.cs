@@ -24,12 +24,12 @@ internal static class JournalQuarantine
         }
 
         var quarantine = Path.Combine(directory, Folder);
-        var target = TargetsIn(quarantine)
-            .FirstOrDefault(path => !fileSystem.DirectoryExists(path) && !fileSystem.FileExists(path))
-            ?? throw new IOException($"{quarantine} already has {MaxKept} damaged journals; check the disk, and move them away");
         var snapshots = Path.Combine(directory, ChunkFiles.Folder);
         var chunks = fileSystem.GetFiles(snapshots, "*");
         var segments = fileSystem.GetFiles(directory, Segment.Pattern).Order(StringComparer.Ordinal).ToArray();
+        var mark = fileSystem.GetFiles(directory, ConfirmedMark.FileName);
+        var names = chunks.Concat(segments).Concat(mark).Select(file => Path.GetRelativePath(directory, file));
+        var target = ChooseTarget(fileSystem, quarantine, names);
         RequireRoom(fileSystem, directory, chunks.Concat(segments).Sum(fileSystem.GetSize));
 
         var partial = target + PartialSuffix;
@@ -43,7 +43,7 @@ internal static class JournalQuarantine
         // A crash must not leave a shorter journal that looks intact, because it would vote with its old identity. So the oldest
         // segment goes first, and the file that proves the loss goes last. The next attempt then continues.
         MoveDurably(fileSystem, chunks, snapshots, keptSnapshots);
-        foreach (var file in segments.Concat(fileSystem.GetFiles(directory, ConfirmedMark.FileName)))
+        foreach (var file in segments.Concat(mark))
         {
             MoveDurably(fileSystem, [file], directory, partial);
         }
@@ -96,6 +96,26 @@ internal static class JournalQuarantine
 
         fileSystem.SyncDirectory(quarantine);
     }
+
+    /// <summary>Returns whether a server's directory has a journal in quarantine, or a part of one.</summary>
+    public static bool HasJournal(IFileSystem fileSystem, string directory) =>
+        TargetsIn(Path.Combine(directory, Folder)).Any(target => IsUsed(fileSystem, target));
+
+    // An interrupted move continues, unless an operator has copied its files back. They may have changed since, so both stay.
+    private static string ChooseTarget(IFileSystem fileSystem, string quarantine, IEnumerable<string> names)
+    {
+        if (InterruptedTargetsIn(fileSystem, quarantine).LastOrDefault() is { } interrupted
+            && !names.Any(name => fileSystem.FileExists(Path.Combine(interrupted + PartialSuffix, name))))
+        {
+            return interrupted;
+        }
+
+        return TargetsIn(quarantine).FirstOrDefault(target => !IsUsed(fileSystem, target) && !fileSystem.FileExists(target))
+            ?? throw new IOException($"{quarantine} already has {MaxKept} damaged journals; check the disk, and move them away");
+    }
+
+    private static bool IsUsed(IFileSystem fileSystem, string target) =>
+        fileSystem.DirectoryExists(target) || fileSystem.DirectoryExists(target + PartialSuffix);
 
     // Move refuses a link, so no move of this server was interrupted behind one.
     private static string? FindQuarantine(IFileSystem fileSystem, string directory)

@@ -71,6 +71,23 @@ public sealed class SqliteStoppedServerTests : IDisposable
         Assert.Contains("nothing to readmit", error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("confirmed")]
+    [InlineData("quarantine/journal-1.partial/confirmed")]
+    public async Task Recover_of_all_groups_fails_for_one_whose_journal_is_gone(string remains)
+    {
+        await SeedAsync(Settings, "kv");
+        var file = Path.Combine(Settings.Directory, "lost", "n1", remains);
+        Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+        await File.WriteAllBytesAsync(file, []);
+
+        var (code, _, error) = await RunAsync(
+            Settings, "kv", "offline", "recover", "--all-groups", "--servers", "n1@127.0.0.1:4053", "--yes");
+
+        Assert.Equal(ExitCode.Failure, code);
+        Assert.Contains("of group lost has lost its journal", error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Recover_replaces_an_out_of_range_term()
     {

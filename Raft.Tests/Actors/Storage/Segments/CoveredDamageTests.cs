@@ -141,6 +141,22 @@ public sealed class CoveredDamageTests : IDisposable
         Assert.Equal(LastEvent, journal.Read().Count());
     }
 
+    [Fact]
+    public void Quarantine_keeps_both_copies_of_files_that_were_copied_back_from_an_interrupted_one()
+    {
+        Write(segmentSize: 1);
+        var snapshot = new Dictionary<string, byte[]> { [Path.Combine("snapshots", "1.chunk")] = [1] };
+        StateFiles.Write(_directory.Path, snapshot);
+        var files = StateFiles.Read(_directory.Path);
+        StateFiles.Write(_directory["quarantine", "journal-1.partial"], snapshot);
+
+        var target = JournalQuarantine.Move(LocalFileSystem.Instance, _directory.Path);
+        JournalQuarantine.CompleteInterruptedMove(LocalFileSystem.Instance, _directory.Path);
+
+        Assert.Equal(files, StateFiles.Read(target));
+        Assert.Equal(snapshot, StateFiles.Read(_directory["quarantine", "journal-1"]));
+    }
+
     [UnixFact(SkipReason.SymbolicLinks)]
     public void Quarantine_moves_nothing_through_a_link()
     {
