@@ -13,6 +13,9 @@ internal sealed record StateReport(long LastApplied, long StoppedAt)
     /// <summary>Whether the follower's release cannot read some of the stored rows, timers or messages.</summary>
     public bool HasReleaseConflict { get; init; }
 
+    /// <summary>Whether the follower has yet to catch up, and to find that it can read all timers and messages.</summary>
+    public bool IsEffectCheckDue { get; init; }
+
     /// <summary>The follower's <c>raft.leader-priority</c>.</summary>
     public int LeaderPriority { get; init; }
 

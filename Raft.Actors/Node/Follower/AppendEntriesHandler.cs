@@ -237,6 +237,7 @@ internal sealed class AppendEntriesHandler(
             {
                 Lagging = serving.LagReason ?? machine.StallReason,
                 HasReleaseConflict = state.Metrics.ReleaseConflict is not null,
+                IsEffectCheckDue = state.Metrics.IsEffectCheckDue,
                 LeaderPriority = state.Settings.LeaderPriority,
                 UnreachablePeers = countUnreachablePeers(),
                 WallClock = state.WallClock().ToUnixTimeMilliseconds(),

@@ -12,16 +12,18 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, StateMachineProxy machine, Followers followers)
 {
+    /// <summary>Whether every member supports a higher version, which has not been appended yet.</summary>
+    public bool IsRaiseDue => FindCommonVersion() > state.Configuration.StateMachineVersion;
+
     /// <summary>
     /// Returns a configuration with the highest version that every member has recently announced, or null if that is not
-    /// above the current version.
+    /// above the current version, or if a member may still have to be rolled back.
     /// </summary>
     public Configuration? NextConfiguration()
     {
         var configuration = state.Configuration;
-        var supported = configuration.Servers.Min(server => SupportedBy(server.Id) ?? 0);
-        var next = Math.Min(supported, state.Settings.StateMachineMaxVersion ?? supported);
-        if (next <= configuration.StateMachineVersion)
+        var next = FindCommonVersion();
+        if (next <= configuration.StateMachineVersion || FindUnconfirmedRelease() is not null)
         {
             return null;
         }
@@ -48,6 +50,13 @@ internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, S
                 + $"at {configuration.StateMachineVersion}; raise or remove that setting";
         }
 
+        if (IsRaiseDue && FindUnconfirmedRelease() is { } unconfirmed)
+        {
+            return $"the command requires state machine version {required}, but the group stays at "
+                + $"{configuration.StateMachineVersion} until {unconfirmed.Id} has found that its release can read the state; "
+                + "check that server's readiness";
+        }
+
         var behind = configuration.Servers
             .Select(server => (server.Id, Supported: SupportedBy(server.Id)))
             .Where(server => !(server.Supported >= required))
@@ -61,6 +70,18 @@ internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, S
                 ? "it is about to be raised; try again in a moment"
                 : $"{string.Join(", ", behind)}; upgrade it, or remove it from the group");
     }
+
+    private int FindCommonVersion()
+    {
+        var configuration = state.Configuration;
+        var supported = configuration.Servers.Min(server => SupportedBy(server.Id) ?? 0);
+        return Math.Min(supported, state.Settings.StateMachineMaxVersion ?? supported);
+    }
+
+    // A release that cannot read the state must be rolled back, and the earlier one would not support a higher version.
+    private Server? FindUnconfirmedRelease() => state.Configuration.Servers.FirstOrDefault(server => server.Id == state.Self
+        ? state.Metrics is { IsEffectCheckDue: true } or { ReleaseConflict: not null }
+        : followers.Find(server.Id)?.State is { IsEffectCheckDue: true } or { HasReleaseConflict: true });
 
     /// <summary>
     /// Returns the version that a member's state machine supports, or null if it has not announced one recently.

@@ -387,7 +387,7 @@ internal sealed class LeaderRole
             TransferInitiator.OnTick();
             Checks.OnTick();
             Monitor.OnTick();
-            if (!TransferInitiator.MayTransferSoon)
+            if (!TransferInitiator.MayTransferSoon && !_versionGate.IsRaiseDue)
             {
                 Quiescence.QuiesceIfIdle();
             }

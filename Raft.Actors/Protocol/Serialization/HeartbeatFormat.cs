@@ -43,6 +43,7 @@ internal static class HeartbeatFormat
             writer.Index(state.StoppedAt);
             writer.OptionalText(state.Lagging);
             writer.Bool(state.HasReleaseConflict);
+            writer.Bool(state.IsEffectCheckDue);
             writer.Index(state.LeaderPriority);
             writer.Index(state.UnreachablePeers);
             writer.Signed(state.WallClock);
@@ -103,6 +104,7 @@ internal static class HeartbeatFormat
     {
         Lagging = reader.OptionalText(),
         HasReleaseConflict = reader.Bool(),
+        IsEffectCheckDue = reader.Bool(),
         LeaderPriority = reader.Int(),
         UnreachablePeers = reader.Int(),
         WallClock = reader.Signed(),

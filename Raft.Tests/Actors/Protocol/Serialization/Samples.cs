@@ -324,6 +324,7 @@ internal static class Samples
             State = new StateReport(300, 301)
             {
                 HasReleaseConflict = true,
+                IsEffectCheckDue = true,
                 Lagging = "it is slow",
                 LeaderPriority = 2,
                 UnreachablePeers = 1,

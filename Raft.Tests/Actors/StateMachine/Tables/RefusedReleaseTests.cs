@@ -91,6 +91,46 @@ public sealed class RefusedReleaseTests
         Assert.Equal(transfers, string.Join(", ", plan.Select(static step => $"{step.Partition} to {step.To}")));
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    public void Refused_release_on_all_servers_begins_no_migration(int servers, bool canQuiesce)
+    {
+        var group = new ScriptedGroup(servers, static () => new Reminding(), canQuiesce: canQuiesce);
+        group.Do<Reminding>(static release => release.Data.Rows[0] = new Row<int>(5));
+
+        group.Deploy(static () => new Migrating<string>());
+        group.Advance(seconds: 30);
+
+        Assert.Equal(0, group.Status.Configuration.StateMachineVersion);
+        group.Deploy(static () => new Reminding());
+        Assert.Equal(5, group.Get(static (Reminding release) => release.Data.Rows[0].Value));
+        group.Deploy(static () => new Migrating<int>());
+        group.Advance(seconds: 30);
+        Assert.Equal(1, group.Status.Configuration.StateMachineVersion);
+    }
+
+    [Fact]
+    public void Migration_waits_for_the_release_check_of_the_last_server()
+    {
+        var group = new ScriptedGroup(3, static () => new Reminding());
+        var last = group.Leader;
+        var others = group.Group.Servers.Where(server => server != last).ToArray();
+        group.Deploy(static () => new Migrating<int>(), others);
+        group.MakeLeader(last);
+        group.Do<Reminding>(static (_, context) => context.Schedule("late", TimeSpan.FromDays(1), new Reminder()));
+        group.MakeLeader(others[0]);
+
+        group.Deploy(static () => new Migrating<int>(), last);
+        group.Advance(seconds: 30);
+
+        Assert.Equal(0, group.Status.Configuration.StateMachineVersion);
+        group.Do<Migrating<int>>(static (_, context) => context.Cancel("late"));
+        group.Advance(seconds: 5);
+        Assert.Equal(1, group.Status.Configuration.StateMachineVersion);
+    }
+
     private static ScriptedGroup Start(bool canQuiesce = false)
     {
         var group = new ScriptedGroup(3, static () => new Release<int>(), canQuiesce: canQuiesce);
@@ -113,4 +153,27 @@ public sealed class RefusedReleaseTests
     private sealed record Row<T>(T Value);
 
     private sealed class Release<T> : Scripted<Table<int, Row<T>>>;
+
+    private sealed record Reminder : IRaftCommand<int>;
+
+    private sealed class TwoTables<T>
+    {
+        public Table<int, Row<T>> Rows { get; } = new();
+
+        public Table<int, Row<int>> Migrated { get; } = new();
+    }
+
+    private sealed class Reminding : Scripted<TwoTables<int>>
+    {
+        public Reminding() => Command<Reminder, int>(static _ => 0);
+    }
+
+    private sealed class Migrating<T> : Scripted<TwoTables<T>>
+    {
+        public Migrating() => Migrate(
+            static tables => tables.Migrated,
+            version: 1,
+            up: static (Row<int> old) => new Row<int>(-old.Value),
+            down: static row => new Row<int>(-row.Value));
+    }
 }
