@@ -70,7 +70,7 @@ public sealed class DamagedStorageTests : IDisposable
     [InlineData("the last file is gone", "acknowledged event")]
     [InlineData("the first file is gone", "is missing events 1 to")]
     [InlineData("a file between is gone", "is missing journal-")]
-    [InlineData("all files but the mark are gone", "has no journal there")]
+    [InlineData("all files but the mark are gone", "has lost its journal")]
     [InlineData("another server's file", "belongs to")]
     [InlineData("a copy", "is a copy")]
     [Trait("Category", LongTest.Category)]
@@ -257,7 +257,7 @@ public sealed class DamagedStorageTests : IDisposable
         var refusal = TryStart(stored);
         Assert.NotNull(refusal);
         Assert.DoesNotContain('\n', refusal);
-        if (!reason.StartsWith("has no journal", StringComparison.Ordinal))
+        if (!reason.StartsWith("has lost its journal", StringComparison.Ordinal))
         {
             Assert.Contains(reason, refusal, StringComparison.Ordinal);
         }
