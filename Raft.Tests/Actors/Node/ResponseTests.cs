@@ -50,20 +50,21 @@ public sealed class ResponseTests(ITestOutputHelper output) : GroupTest(output, 
     {
         StartGroup(1);
         var leader = await Leader();
-        var requests = await FloodWith(
-            leader, () => Send(leader, "throw", new Apply(Bytes("throw")) { EnqueueTimeout = WaitTimeout }));
+        var term = (await StatusOf(leader)).Term;
+        TrackedRequest? poison = null;
+        var flood = await FloodWith(
+            leader, () => poison = Send(leader, "throw", new Apply(Bytes("throw")) { EnqueueTimeout = WaitTimeout }));
+        Assert.NotNull(poison);
+        var requests = flood.Add(poison);
         await WaitForAllResponses(requests);
 
-        // Wait until the restarted node has written its vote for itself (its state machine then throws again). By then, the
-        // previous incarnation has sent all its responses.
-        var writes = leader.Journal.Writes;
-        await Eventually(() =>
-        {
-            Assert.True(leader.Journal.Writes > writes, "the node has not restarted");
-            return Task.CompletedTask;
-        });
+        // Once the restarted node has begun a new term, the previous incarnation has sent all its responses.
+        await Eventually(async () =>
+            Assert.True(Assert.IsType<RaftStatus>(await Ask<object>(leader, new GetStatus())).Term > term));
         Assert.DoesNotContain(requests, static request => request.Responses.Length != 1);
-        Assert.Contains(requests, static request => request.Response.Result is StateMachineFailed);
+
+        // Whether other commands fail with it depends on how many were in the log by then.
+        Assert.IsType<StateMachineFailed>(await ResponseTo(poison));
     }
 
     [Fact]
