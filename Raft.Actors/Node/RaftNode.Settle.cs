@@ -70,6 +70,7 @@ internal sealed partial class RaftNode
 
             // 4. New entries. TimeoutNow is sent last, because the transfer target needs all of them.
             _leader?.Admission.AcceptWaiting();
+            _leader?.Changes.ResumeIfQuorumChecked();
             _leader?.Changes.PromoteIfCaughtUp();
             _leader?.TransferInitiator.SendTimeoutNowIfReady();
 

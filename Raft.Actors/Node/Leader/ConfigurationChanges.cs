@@ -75,13 +75,7 @@ internal sealed class ConfigurationChanges(
         }
 
         CancelIfSupersededBy(request);
-        if ((BlockedReason ?? CheckSoloBootstrap(request) ?? CheckRemoval(request)) is { } reason)
-        {
-            effects.Reply(new ConfigurationRefused(reason));
-            return;
-        }
-
-        Begin(request, effects.Sender, hasResponded: false);
+        Begin(request, effects.Sender, hasWaited: false);
     }
 
     /// <summary>Appends a configuration entry, which takes effect immediately.</summary>
@@ -176,14 +170,9 @@ internal sealed class ConfigurationChanges(
             return;
         }
 
-        _change = null;
-        if (leadershipTransfer.IsInProgress)
+        if (probed.HasResponded)
         {
-            effects.Tell(change.Client, leadershipTransfer.RejectionForNewRequests());
-        }
-        else if (probed.HasResponded)
-        {
-            Begin(change.Request, change.Client, hasResponded: true);
+            Resume(change);
         }
         else
         {
@@ -193,8 +182,7 @@ internal sealed class ConfigurationChanges(
                 "{Server} rejected a configuration change: no response at {Address} from server "
                     + "{Target}", state.Name, address, server);
             var waited = state.Settings.Membership.ResponseTimeout.TotalSeconds;
-            effects.Tell(
-                change.Client,
+            Complete(
                 new ConfigurationRefused(
                     $"no response at {address} from server {server} of group '{state.Settings.Group}' within {waited:0.###} "
                     + "s. Is it running with that id, and can the leader reach it? A server with another group's data does "
@@ -203,14 +191,32 @@ internal sealed class ConfigurationChanges(
     }
 
     /// <summary>
+    /// Resumes a removal or demotion once a majority of the remaining voters has responded to a heartbeat sent after the
+    /// request, or once all earlier responses are too old to make a voter count as healthy.
+    /// </summary>
+    public void ResumeIfQuorumChecked()
+    {
+        if (_change is { QuorumCheck: { } check } change
+            && (leadership.Lease.ConfirmedAt(check.Voters, state.Now) >= check.StartedAt
+                || state.Now - check.StartedAt > state.Settings.LeaderLeaseTimeout))
+        {
+            Resume(change);
+        }
+    }
+
+    /// <summary>
     /// Fails the pending change when leadership is lost. A change that has started has an unknown outcome; one that was still
-    /// probing its server was not applied.
+    /// waiting for its server or for the remaining voters was not applied.
     /// </summary>
     public void OnLeadershipLost()
     {
         if (_change is { Probe: not null } probing)
         {
             CancelProbe(probing, new NotLeader(default, null));
+        }
+        else if (_change is { QuorumCheck: not null })
+        {
+            Complete(new NotLeader(default, null));
         }
 
         Complete(new LeadershipLost(Math.Max(_change?.Index ?? 0, state.Configurations.LatestIndex), leadership.Term));
@@ -225,10 +231,15 @@ internal sealed class ConfigurationChanges(
         }
     }
 
-    private static string Describe(PendingChange change) => change.Probe is null
-        ? $"{change.Request.Server} is being promoted to voter and has to "
-            + (change.DelayReason is { } reason ? $"become eligible to vote first: {reason}" : "catch up first")
-        : $"the leader is waiting for a response from {change.Request.Server}, which is being added or moved";
+    private static string Describe(PendingChange change) => change switch
+    {
+        { Probe: not null } =>
+            $"the leader is waiting for a response from {change.Request.Server}, which is being added or moved",
+        { QuorumCheck: not null } => $"{change.Request.Server} is being removed or demoted; try again in a moment",
+        { DelayReason: { } reason } =>
+            $"{change.Request.Server} is being promoted to voter and has to become eligible to vote first: {reason}",
+        _ => $"{change.Request.Server} is being promoted to voter and has to catch up first",
+    };
 
     /// <summary>Cancels the pending change if a new request supersedes it.</summary>
     private void CancelIfSupersededBy(MembershipRequest request)
@@ -254,9 +265,28 @@ internal sealed class ConfigurationChanges(
         }
     }
 
-    /// <summary>Starts a change, first probing its server if necessary.</summary>
-    private void Begin(MembershipRequest request, IActorRef client, bool hasResponded)
+    /// <summary>Repeats all checks of a change that has waited for responses, and starts it if they pass.</summary>
+    private void Resume(PendingChange change)
     {
+        if (leadershipTransfer.IsInProgress)
+        {
+            Complete(leadershipTransfer.RejectionForNewRequests());
+            return;
+        }
+
+        _change = null;
+        Begin(change.Request, change.Client, hasWaited: true);
+    }
+
+    /// <summary>Starts a change. If necessary, it first waits for responses from its server or the remaining voters.</summary>
+    private void Begin(MembershipRequest request, IActorRef client, bool hasWaited)
+    {
+        if ((BlockedReason ?? CheckSoloBootstrap(request) ?? CheckRemoval(request)) is { } reason)
+        {
+            effects.Tell(client, new ConfigurationRefused(reason));
+            return;
+        }
+
         var configuration = state.Configuration;
         var latestIndex = state.Configurations.LatestIndex;
         var step = ConfigurationRules.Step(configuration, latestIndex, request);
@@ -273,9 +303,18 @@ internal sealed class ConfigurationChanges(
             return;
         }
 
-        if (!hasResponded && step.Next?.Find(request.Server) is { } target && RequiresProbe(request, target))
+        if (!hasWaited && step.Next?.Find(request.Server) is { } target && RequiresProbe(request, target))
         {
             Probe(request, client, target);
+            return;
+        }
+
+        // A voter may have lost its disk since its last response. It needs a leader to vote again, so a majority that
+        // depended on it would never recover (simulation seed 391669602).
+        if (!hasWaited && !request.Force && step.Next is { } smaller && RemovesVoter(request, smaller))
+        {
+            _change = new PendingChange(request, client) { QuorumCheck = new QuorumCheck(smaller.Voters, state.Now) };
+            followers.SendHeartbeats();
             return;
         }
 
@@ -343,7 +382,7 @@ internal sealed class ConfigurationChanges(
     private string? CheckLastState(MembershipRequest request, Configuration next)
     {
         var integrity = machine.Integrity;
-        if (request.Force || !state.Configuration.IsVoter(request.Server) || next.IsVoter(request.Server))
+        if (request.Force || !RemovesVoter(request, next))
         {
             return null;
         }
@@ -357,6 +396,9 @@ internal sealed class ConfigurationChanges(
             (voter == state.Self ? integrity.Report : followers.Find(voter)?.Report)?.IsolatedAt is null
             && integrity.LastCheck?.Replicas.Any(one => one.ServerId == voter && one.Outcome == ReplicaOutcome.Outvoted) != true;
     }
+
+    private bool RemovesVoter(MembershipRequest request, Configuration next) =>
+        state.Configuration.IsVoter(request.Server) && !next.IsVoter(request.Server);
 
     // During a dispute, a voter that lags may be denied the snapshot that it needs. A quorum that depended on it could commit
     // nothing, not even the check that ends the dispute.

@@ -223,7 +223,13 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
     public void BeginRound(long round)
     {
         _round = round;
-        var begin = new BeginRound(round);
+        SendHeartbeats();
+    }
+
+    /// <summary>Sends an immediate heartbeat of the current round to every follower.</summary>
+    public void SendHeartbeats()
+    {
+        var begin = new BeginRound(_round);
         foreach (var follower in Members)
         {
             effects.Tell(follower.Heartbeat, begin);

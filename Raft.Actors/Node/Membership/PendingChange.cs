@@ -19,6 +19,9 @@ internal sealed class PendingChange(MembershipRequest request, IActorRef client)
     /// </summary>
     public IActorRef? Probe { get; init; }
 
+    /// <summary>The responses that a removal or demotion waits for; null once the change has started.</summary>
+    public QuorumCheck? QuorumCheck { get; init; }
+
     /// <summary>The progress of a new voter; null unless it is catching up.</summary>
     public CatchUp? CatchUp { get; set; }
 
@@ -31,6 +34,11 @@ internal sealed class PendingChange(MembershipRequest request, IActorRef client)
     /// <summary>The progress of checking that the server can deserialize the types in the log.</summary>
     public CheckedTypes? Types { get; set; }
 }
+
+/// <summary>A check that a majority of the voters that remain after a change still follows the leader.</summary>
+/// <param name="Voters">The remaining voters.</param>
+/// <param name="StartedAt">The time of the request. Responses to earlier heartbeats do not count.</param>
+internal sealed record QuorumCheck(ImmutableArray<ServerId> Voters, TimeSpan StartedAt);
 
 /// <summary>The leader's progress in checking that a server can deserialize the types in the log.</summary>
 /// <param name="Digest">The digest of the capabilities that the server announced.</param>

@@ -234,6 +234,8 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "        CheckJournalIdentity(installed.Journal);\n", string.Empty),
         new("regression: a server is promoted with a journal that it has lost", "Node/Leader/ConfigurationChanges.cs",
             "(follower.Journal != follower.Progress?.Journal)", "(follower.Journal.IsNone)"),
+        new("regression: a voter is removed on outdated heartbeat responses", "Node/Leader/ConfigurationChanges.cs",
+            "state.Now) >= check.StartedAt", "state.Now) is not null"),
         new("voter removed although the quorum needs it", "Node/Leader/ConfigurationChanges.cs",
             "request.Force ? null : QuorumHealth.GetRejectionReason(state.Configuration, next, CanStoreEntries)", "null"),
         new("foreign disk: messages from another group accepted", "Node/PeerFilter.cs",

@@ -136,9 +136,37 @@ public sealed class LeaderComponentTests
     }
 
     [Fact]
+    public void Removal_is_appended_once_a_majority_of_the_remaining_voters_has_responded_since_the_request()
+    {
+        _fixture.Now += TimeSpan.FromMilliseconds(1);
+        _leader.Handle(new RemoveServer(Server2));
+        AcknowledgeHeartbeat(Server2);
+        _leader.Changes.ResumeIfQuorumChecked();
+        Assert.True(State.Configuration.IsVoter(Server2));
+        _leader.Handle(new RemoveServer(Server3));
+        Assert.Matches("n2 is being removed", Effects.TakeSingle<ConfigurationRefused>().Reason);
+
+        AcknowledgeHeartbeat(Server3);
+        _leader.Changes.ResumeIfQuorumChecked();
+
+        Assert.False(State.Configuration.Contains(Server2));
+    }
+
+    [Fact]
+    public void Removal_that_waits_for_the_remaining_voters_is_not_done_when_leadership_ends()
+    {
+        _leader.Handle(new RemoveServer(Server2));
+
+        _leader.End();
+
+        Assert.Equal(RaftOutcome.NotDone, Effects.TakeSingle<NotLeader>().Outcome);
+    }
+
+    [Fact]
     public void Leader_that_removes_itself_steps_down_once_the_change_is_committed()
     {
         _leader.Handle(new RemoveServer(Server1));
+        _leader.Changes.ResumeIfQuorumChecked();
         _leader.StepDownIfRemoved();
         Assert.Null(_leader.StepDownTerm);
         CommitAll();
