@@ -115,7 +115,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         {
             throw new CommandRefusedException(new CommandNotSupported(
                 $"a row of {owner} cannot be stored until migration {_migrations[stage].Version} has begun, because converting "
-                + $"it down and up again changes '{lost}'; upgrade all servers, and raise "
+                + $"it down and up again changes '{lost}'; upgrade all servers, check their readiness, and raise "
                 + "raft.state-machine.max-version if set"));
         }
 

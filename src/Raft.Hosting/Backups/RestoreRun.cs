@@ -156,7 +156,7 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
             await RequestAsync<ConfigurationInfo>(client, new GetConfiguration()).ConfigureAwait(false)
                 is { Configuration.StateMachineVersion: var current } && current < version
                 ? $"the restore needs state machine version {version}, but '{client.Settings.Group}' is at version {current}. "
-                    + "Start all of its servers, with software that supports it"
+                    + "Start all of its servers, with software that supports it, and check their readiness"
                 : null;
     }
 

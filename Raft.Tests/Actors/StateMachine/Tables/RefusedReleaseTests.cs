@@ -126,6 +126,9 @@ public sealed class RefusedReleaseTests
         group.Advance(seconds: 30);
 
         Assert.Equal(0, group.Status.Configuration.StateMachineVersion);
+        var early = new Apply(Scripts.Command<Migrating<int>>(static (_, _) => "")) { MinimumVersion = 1 };
+        var refused = Assert.IsType<CommandNotSupported>(group.Ask(early));
+        Assert.Contains($"until {last.Id} has found", refused.Message, StringComparison.Ordinal);
         group.Do<Migrating<int>>(static (_, context) => context.Cancel("late"));
         group.Advance(seconds: 5);
         Assert.Equal(1, group.Status.Configuration.StateMachineVersion);
