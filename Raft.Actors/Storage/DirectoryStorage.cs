@@ -190,6 +190,9 @@ internal sealed class DirectoryStorage : GroupStorage
     public override IEnumerable<JournalRow> ReadJournal() => _journal.Read();
 
     /// <inheritdoc />
+    public override bool CanReadChunks => _snapshots is ChunkFiles;
+
+    /// <inheritdoc />
     public override ReadOnlyMemory<byte> ReadChunk(long sequenceNr) =>
         _snapshots is ChunkFiles files ? files.Read(sequenceNr).Bytes : base.ReadChunk(sequenceNr);
 

@@ -54,6 +54,9 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     /// <summary>Lazily reads the journal's rows in order, without modifying the journal.</summary>
     public abstract IEnumerable<JournalRow> ReadJournal();
 
+    /// <summary>Whether <see cref="ReadChunk"/> is supported.</summary>
+    public virtual bool CanReadChunks => false;
+
     /// <summary>Reads the bytes of a snapshot's chunk, without an actor system.</summary>
     /// <exception cref="NotSupportedException">The snapshots are in a database.</exception>
     public virtual ReadOnlyMemory<byte> ReadChunk(long sequenceNr) =>

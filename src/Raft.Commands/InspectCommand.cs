@@ -72,6 +72,12 @@ internal static class InspectCommand
             return ExitCode.Failure;
         }
 
+        if (server.FindSnapshotDamage(report) is { } damage)
+        {
+            await error.WriteLineAsync(OneLine.Of(damage));
+            return ExitCode.Failure;
+        }
+
         return ExitCode.Success;
     }
 

@@ -30,6 +30,14 @@ internal static class ReadmitCommand
     {
         using var server = StoppedServerCommand.Open(config);
         var report = server.Read();
+        if (report.Problems is [var problem, ..])
+        {
+            await error.WriteLineAsync(
+                $"the journal of {server.Server} is damaged ({OneLine.Of(problem.Description)}), so it cannot be readmitted; "
+                + "see docs/operations/troubleshooting.md, Corrupt journal or lost disk");
+            return ExitCode.Failure;
+        }
+
         if (report.BrokenSafety is not { } violation)
         {
             await error.WriteLineAsync(

@@ -57,28 +57,16 @@ internal static class RecoverCommand
                     + "group (Raft__Group=NAME) on the survivor that 'status' names for it");
             }
 
-            var exit = ExitCode.Success;
-            foreach (var group in parsed.GetValue(allGroups) ? StoppedServerCommand.AllGroups(config) : [config])
-            {
-                exit = await RunAsync(group, next, parsed.GetValue(yes), parsed.Output(), parsed.Error());
-            }
-
-            if (exit == ExitCode.Success)
-            {
-                await parsed.Output().WriteLineAsync($"done; you may start {config.GetString("raft.server-id")} now");
-            }
-
-            return exit;
+            var groups = parsed.GetValue(allGroups) ? StoppedServerCommand.AllGroups(config) : [config];
+            return await RunAsync(groups, next, parsed.GetValue(yes), parsed.Output(), parsed.Error());
         });
     }
 
     private static async Task<int> RunAsync(
-        Config config, Configuration next, bool isConfirmed, TextWriter output, TextWriter error)
+        Config[] groups, Configuration next, bool isConfirmed, TextWriter output, TextWriter error)
     {
-        using var server = StoppedServerCommand.Open(config);
-        var report = server.Read();
-        var plan = RecoveryPlan.Create(server.Server, report, next);
-        await output.WriteLineAsync(FormatPlan(server, report, plan));
+        // Plan for all groups first, so that a refusal leaves every one unchanged.
+        var plans = Array.ConvertAll(groups, group => Plan(group, next, output));
         if (!isConfirmed)
         {
             await output.WriteLineAsync(Warning);
@@ -86,8 +74,28 @@ internal static class RecoverCommand
             return ExitCode.Failure;
         }
 
-        await server.RecoverAsync(plan, TimeProvider.System);
+        foreach (var (group, plan) in groups.Zip(plans))
+        {
+            using var server = StoppedServerCommand.Open(group);
+            await server.RecoverAsync(plan, TimeProvider.System);
+        }
+
+        await output.WriteLineAsync($"done; you may start {plans[0].Server} now");
         return ExitCode.Success;
+    }
+
+    private static RecoveryPlan Plan(Config group, Configuration next, TextWriter output)
+    {
+        using var server = StoppedServerCommand.Open(group);
+        var report = server.Read();
+        var plan = RecoveryPlan.Create(server.Server, report, next);
+        if (server.FindSnapshotDamage(report) is { } damage)
+        {
+            throw new RecoveryRefusedException(damage);
+        }
+
+        output.WriteLine(FormatPlan(server, report, plan));
+        return plan;
     }
 
     /// <summary>

@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage;
+using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;
 
 namespace Raft.Actors.Servers.Maintenance;
@@ -112,6 +113,29 @@ internal sealed class StoppedServer : IDisposable
     }
 
     /// <summary>
+    /// Verifies that the server has an intact snapshot from which its log continues. Without one, it cannot lead. Snapshots in
+    /// a database and the files of a durable state machine are not verified.
+    /// </summary>
+    /// <param name="journal">The content of the server's journal, from <see cref="Read"/>.</param>
+    /// <returns>The damage and its remedy; <see langword="null"/> if none was found.</returns>
+    public string? FindSnapshotDamage(JournalReport journal)
+    {
+        if (!_journal.CanReadChunks || journal.Snapshots.IsEmpty || Verify(journal.Snapshots[0]) is not { } damage)
+        {
+            return null;
+        }
+
+        var baseIndex = journal.LastIndex - journal.Entries.Length;
+        if (journal.Snapshots.Skip(1).Any(older => older.Index >= baseIndex && Verify(older) is null))
+        {
+            return null;
+        }
+
+        return $"server {Server} of group {Group} has no usable snapshot ({damage}), so it cannot lead. A leader repairs it; "
+            + "if the quorum is lost, put the files back, recover another server, or restore a backup";
+    }
+
+    /// <summary>
     /// Appends a new configuration through the server's own journal plugin. When the task completes, the change is durable
     /// and the server can be started.
     /// </summary>
@@ -146,6 +170,29 @@ internal sealed class StoppedServer : IDisposable
             ? AppendAsync(journal.LastSequenceNr, [new SafetyRestored()])
             : throw new InvalidOperationException(
                 $"server {Server} of group {Group} has no recorded safety violation, so it does not need to be readmitted");
+    }
+
+    private string? Verify(StoredSnapshot snapshot)
+    {
+        if (Checkpoint.Is(snapshot.Content))
+        {
+            return null;
+        }
+
+        try
+        {
+            var checksum = 0u;
+            for (var chunk = 1; chunk <= snapshot.Chunks; chunk++)
+            {
+                checksum = Crc32C.Continue(checksum, ReadChunk(SnapshotKeys.SequenceNr(snapshot.Number, chunk)).Span);
+            }
+
+            return checksum == snapshot.Content.Checksum ? null : $"the one at index {snapshot.Index} has a wrong checksum";
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or MalformedMessageException)
+        {
+            return failure.Message;
+        }
     }
 
     private void RequireWritable()

@@ -2,8 +2,10 @@ using System.Text.Json;
 using Microsoft.Data.Sqlite;
 using Raft.Actors.Servers.Maintenance;
 using Raft.Commands;
+using Raft.Hosting;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
 using static Raft.Tests.Actors.Servers.Maintenance.StoppedServerContract;
 
 namespace Raft.Tests.Actors.Servers.Maintenance;
@@ -86,6 +88,59 @@ public sealed class SqliteStoppedServerTests : IDisposable
 
         Assert.Equal(ExitCode.Failure, code);
         Assert.Contains("of group lost has lost its journal", error, StringComparison.Ordinal);
+        using var intact = StoppedServer.Open(Settings, new ServerId("n1"), "kv");
+        Assert.Equal(3, intact.Read().LastIndex);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Readmit_refuses_a_damaged_journal(bool hasViolation)
+    {
+        IJournalEvent[] violation = hasViolation ? [new SafetyBroken(2, "two leaders")] : [];
+        await SeedAsync(Settings, "kv", [new HardStateChanged(1, default), .. violation]);
+
+        var (code, _, error) = await RunAsync(Settings, "kv", "offline", "readmit", "--yes");
+
+        Assert.Equal(ExitCode.Failure, code);
+        Assert.Contains("the term decreases", error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("deleted")]
+    [InlineData("truncated")]
+    [InlineData("swapped")]
+    [Trait("Category", LongTest.Category)]
+    public async Task Inspect_and_recover_fail_once_no_snapshot_is_usable(string damage)
+    {
+        var settings = Settings with { Provider = StorageProvider.Files };
+        await WriteTwoSnapshotsAsync();
+        var chunks = Directory.GetFiles(_directory["data", "kv", "n1", "snapshots"]).Order(StringComparer.Ordinal).ToArray();
+        var contents = Array.ConvertAll(chunks, File.ReadAllBytes);
+        string[] recover = ["offline", "recover", "--servers", "n1@127.0.0.1:4053", "--yes"];
+
+        Damage(1);
+        Assert.Equal(ExitCode.Success, (await RunAsync(settings, "kv", "offline", "inspect")).Code);
+        Damage(0);
+
+        foreach (var command in (string[][])[["offline", "inspect"], recover])
+        {
+            var (code, _, error) = await RunAsync(settings, "kv", command);
+            Assert.Equal(ExitCode.Failure, code);
+            Assert.Contains("has no usable snapshot", error, StringComparison.Ordinal);
+        }
+
+        await File.WriteAllBytesAsync(chunks[1], contents[1]);
+        Assert.Equal(ExitCode.Success, (await RunAsync(settings, "kv", recover)).Code);
+
+        void Damage(int snapshot)
+        {
+            File.Delete(chunks[snapshot]);
+            if (damage != "deleted")
+            {
+                File.WriteAllBytes(chunks[snapshot], damage == "swapped" ? contents[1 - snapshot] : contents[snapshot][..^1]);
+            }
+        }
     }
 
     [Fact]
@@ -247,5 +302,23 @@ public sealed class SqliteStoppedServerTests : IDisposable
 
         Assert.Equal(1, code);
         Assert.Contains(reason, Assert.Single(error.TrimEnd().Split('\n')), StringComparison.Ordinal);
+    }
+
+    private async Task WriteTwoSnapshotsAsync()
+    {
+        var hocon = $$"""
+            akka { loglevel = OFF, stdout-loglevel = OFF }
+            raft {
+              server-id = n1
+              servers = [{ id = n1, address = "akka.tcp://raft@127.0.0.1:{{HostGroup.FreePorts(1)[0]}}" }]
+              storage { provider = files, directory = {{HoconText.Quote(Settings.Directory)}} }
+            }
+            """;
+        await using var server = RaftRuntime.Start(raft => raft.AddHocon(hocon).AddDictionary<int, string>("d", "kv"));
+        foreach (var value in (string[])["older", "newer"])
+        {
+            await server.GetDictionary<int, string>("d").SetAsync(1, value);
+            await server.GetClient("kv").RequestAsync<SnapshotTaken>(new TakeSnapshot());
+        }
     }
 }
