@@ -118,8 +118,10 @@ internal sealed partial class RaftNode
             // Becoming a follower also ends any earlier campaign, even if responses to it are still arriving.
             BecomeFollower(default);
         }
-        else if (_state.Settings.PreVote)
+        else if (_state.Settings.PreVote || !_state.IsVoter)
         {
+            // Voters that know of this server's removal or demotion ignore its term. Without a pre-vote, it would take the other
+            // votes of that term, and their next election would fail too (simulation seed 510001469).
             BecomePreCandidate();
         }
         else
