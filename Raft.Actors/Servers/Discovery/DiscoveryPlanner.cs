@@ -47,6 +47,13 @@ internal sealed record DiscoveredServer(ServerId Id, string Address, TimeSpan Se
         configuration.Recoveries.Abandons(Configuration.Recoveries, LastEntry.Term, LastEntry.Index);
 
     /// <summary>
+    /// Returns whether this server's log belongs to the history of a configuration. It may be too old to list any current member.
+    /// </summary>
+    public bool SharesHistoryWith(Configuration configuration) =>
+        !Configuration.Identity.IsNone && Configuration.Identity == configuration.Identity
+        && Configuration.Recoveries.Term <= configuration.Recoveries.Term && !IsAbandonedBy(configuration);
+
+    /// <summary>
     /// Returns whether this is a non-empty member of a configuration, found at a different address. The group identity is
     /// compared too, because another group may have the same name and server ids.
     /// </summary>
@@ -108,13 +115,14 @@ internal static class DiscoveryPlanner
     }
 
     /// <summary>
-    /// Returns a server of another group with the same name, or null if there is none. While one is visible, neither group
-    /// adds servers, because two leaders that replicate to the same empty server would mix their logs.
+    /// Returns a server of another group with the same name, or of another history; null if there is none. While one is visible,
+    /// neither group adds servers, because two leaders that replicate to the same empty server would mix their logs.
     /// </summary>
     public static DiscoveredServer? FindForeignServer(Configuration configuration, ImmutableArray<DiscoveredServer> discovered) =>
         discovered.FirstOrDefault(server => !configuration.Contains(server.Id)
             && !server.Configuration.IsEmpty
-            && server.Configuration.Servers.All(other => !configuration.Contains(other.Id)));
+            && server.Configuration.Servers.All(other => !configuration.Contains(other.Id))
+            && !server.SharesHistoryWith(configuration));
 
     /// <summary>
     /// Plans an address update for a member that is found with its state at a single new address. It keeps its suffrage. An

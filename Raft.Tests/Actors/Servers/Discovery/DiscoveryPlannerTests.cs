@@ -98,6 +98,30 @@ public sealed class DiscoveryPlannerTests
         Assert.Null(DiscoveryPlanner.FindForeignServer(Voters(1, 2, 3), [Discovered(4), WithState(Discovered(5), 1, 2, 5)]));
     }
 
+    /// <summary>Simulation seed 510001174.</summary>
+    [Theory]
+    [InlineData("outdated", true)]
+    [InlineData("another group", false)]
+    [InlineData("abandoned entries", false)]
+    [InlineData("recovered later", false)]
+    public void Server_that_knows_no_current_member_blocks_joins_only_if_it_has_another_history(string history, bool joins)
+    {
+        var own = new Configuration(Voters(1).Servers, new GroupIdentity(1), 0) { Recoveries = new([new(100, 2, 50)]) };
+        var other = new Configuration(Voters(7, 8, 9).Servers, new GroupIdentity(history == "another group" ? 2u : 1u), 0)
+        {
+            Recoveries = new(history == "recovered later" ? [new(200, 2, 40)] : []),
+        };
+        var lastEntry = history switch
+        {
+            "abandoned entries" => (2, 51),
+            "recovered later" => (200, 41),
+            _ => (2, 40),
+        };
+        var former = Discovered(7) with { IsEmpty = false, Configuration = other, LastEntry = lastEntry };
+
+        Assert.Equal(joins, Next(own, [Discovered(4), former], LastContacts((1, 0))) is AddVoter);
+    }
+
     [Fact]
     public void Demoted_server_is_not_promoted_again()
     {
