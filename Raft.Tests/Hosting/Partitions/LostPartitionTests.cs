@@ -1,5 +1,7 @@
+using Raft.Partitions;
 using Raft.Partitions.Planning;
 using Raft.Simulation.Product;
+using Raft.Tests.Actors.Client;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
 
@@ -147,4 +149,21 @@ public sealed class LostPartitionTests
                 return LostPartition.Find(map, survey, 1, out var _);
             }
         });
+
+    [Theory]
+    [InlineData(10, "n2")]
+    [InlineData(11, "n1")]
+    public void Survivor_that_cannot_serve_is_chosen_only_if_its_log_is_newer(long lastIndex, string chosen)
+    {
+        ImmutableArray<string> ids = ["n1", "n2", "n3", "n4", "n5"];
+        Server[] servers = [.. ids.Select(static id => new Server(new(id), $"akka.tcp://raft@{id}:1"))];
+        var map = new PartitionMap { Partitions = [new Partition(1) { Replicas = ids, IsBootstrapped = true }], Owners = [1] };
+        var status = Statuses.Of("n1", RaftRole.Follower, 2, servers);
+        var survey = new Survey(TimeSpan.Zero);
+        survey.Record(1, status with { LastLogIndex = lastIndex, NotServing = "it has no state" });
+        survey.Record(1, status with { LastLogIndex = 10, ServerId = N2 });
+        survey.EndRound(map, TimeSpan.Zero);
+
+        Assert.Equal(chosen, LostPartition.Find(map, survey, 1, out _)!.Survivors[0].ServerId.Value);
+    }
 }

@@ -107,7 +107,8 @@ internal sealed class PartitionEndpoints(PartitionClient client)
         {
             lost.Slots,
             lost.Partition.Replicas,
-            Survivors = lost.Survivors.Select(static one => new { Id = one.ServerId.Value, one.LastLogIndex, one.LastLogTerm }),
+            Survivors = lost.Survivors.Select(
+                static one => new { Id = one.ServerId.Value, one.LastLogIndex, one.LastLogTerm, one.NotServing }),
         });
     }
 

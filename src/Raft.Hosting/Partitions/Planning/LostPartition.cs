@@ -34,7 +34,8 @@ internal sealed record LostPartition(Partition Partition, int Slots, ImmutableAr
         [
             .. partition.Replicas.Select(server => survey.StatusOf(id, server)).OfType<RaftStatus>()
                 .Where(static status => !status.Configuration.Servers.IsEmpty)
-                .OrderByDescending(static status => (status.LastLogTerm, status.LastLogIndex)),
+                .OrderByDescending(static status => (status.LastLogTerm, status.LastLogIndex))
+                .ThenByDescending(static status => status.NotServing is null),
         ];
 
         // A majority without a leader may be electing one right now. A recovery that is stuck has a majority of one. A replica
