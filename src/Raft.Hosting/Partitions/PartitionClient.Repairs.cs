@@ -23,7 +23,8 @@ public sealed partial class PartitionClient
     /// <returns>The updated map. The recovery has finished when <see cref="Partition.IsRecovering"/> is false.</returns>
     /// <remarks>
     /// The servers of the lost replicas must be stopped, and not merely cut off. They may be started again later. The other
-    /// replicas are deleted once the recovered one serves. A split or merge of this partition is cancelled.
+    /// replicas are deleted once the recovered one serves. A split or merge of this partition is cancelled. The replica's
+    /// uncommitted entries become committed, even a write whose retry the lost replicas refused.
     /// </remarks>
     /// <exception cref="RaftRequestException">
     /// The partition has a leader or a majority, no replica survives, or the request's outcome is unknown.
