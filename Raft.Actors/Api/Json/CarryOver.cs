@@ -47,10 +47,6 @@ internal static class CarryOver
         return RowNode.ToBytes(written.Json!.Root);
     }
 
-    /// <summary>Returns the properties of one object that hold data although this release lacks them.</summary>
-    public static IEnumerable<JsonMember> ListUnknown(RowNode node) =>
-        FindUnknown(node).Where(static one => one.HoldsData).Select(one => new JsonMember(node.Shape.Type, one.Name));
-
     private static IEnumerable<Property> FindUnknown(RowNode node)
     {
         var shape = node.Shape;

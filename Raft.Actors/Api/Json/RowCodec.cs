@@ -82,6 +82,9 @@ internal sealed class RowCodec
     /// <exception cref="RoundTripException">It does not. The message names the member, and the remedy.</exception>
     public byte[] Write(object value) => Verify(value, _contract.Write(value, _type));
 
+    /// <summary>Encodes a value for a comparison or a copy. The result must not be stored.</summary>
+    public byte[] WriteUnverified(object value) => _contract.Write(value, _type);
+
     /// <summary>Encodes a value that replaces a row, and keeps the row's properties that this release lacks.</summary>
     /// <returns>The new row, or null if the value is what this release reads from the stored one.</returns>
     /// <exception cref="RoundTripException">The value cannot be stored, or an unknown property cannot be kept.</exception>
@@ -135,19 +138,6 @@ internal sealed class RowCodec
 
     /// <summary>Returns a property that holds data although this release lacks it, as <c>Type.Name</c>, or null.</summary>
     public string? FindUnknown(ReadOnlySpan<byte> stored) => JsonUsage.FindLost(stored, Shape)?.ToString();
-
-    /// <summary>Returns all properties that <see cref="FindUnknown"/> could return. It is much slower.</summary>
-    public IEnumerable<JsonMember> ListUnknown(ReadOnlySpan<byte> stored) =>
-        RowNode.Parse(stored, Shape, _contract).SelfAndDescendants().SelectMany(CarryOver.ListUnknown);
-
-    /// <summary>Counts a row's objects of an unknown property's type, by whether that property holds data in them.</summary>
-    public (int With, int Without) CountOwners(ReadOnlySpan<byte> stored, JsonMember unknown)
-    {
-        var nodes = RowNode.Parse(stored, Shape, _contract).SelfAndDescendants();
-        var owners = nodes.Where(node => node.Json is not null && node.Shape.Type == unknown.Owner).ToList();
-        var with = owners.Count(owner => CarryOver.ListUnknown(owner).Contains(unknown));
-        return (with, owners.Count - with);
-    }
 
     private static RowCodec Create((Type Type, bool IsRoot) key) => new(key.Type, key.IsRoot);
 

@@ -191,7 +191,7 @@ internal sealed class ValueModel
     }
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = nameof(MemberwiseClone))]
-    private static extern object CloneMembers(object instance);
+    public static extern object CloneMembers(object instance);
 
     private static bool IsIgnoredElsewhere(MemberInfo? member) => member?.GetCustomAttributes().Any(static attribute =>
         attribute is JsonIgnoreAttribute { Condition: JsonIgnoreCondition.Always }

@@ -16,6 +16,9 @@ internal sealed record KeyRange(byte[] From, byte[]? Before, bool IsDescending =
     public KeyRange WithPrefix(byte[] prefix) =>
         EndOf(prefix) is { } end ? StartingAt(prefix).EndingBefore(end) : StartingAt(prefix);
 
+    public bool Contains(ReadOnlySpan<byte> key) =>
+        key.SequenceCompareTo(From) >= 0 && (Before is null || key.SequenceCompareTo(Before) < 0);
+
     /// <summary>Returns the part that is read after a key.</summary>
     public KeyRange ResumingAfter(byte[] key) => IsDescending ? EndingBefore(key) : StartingAt([.. key, 0]);
 

@@ -1,10 +1,27 @@
 namespace Raft.Actors.StateMachine.Rows;
 
 /// <summary>Reads rows as they will be after some writes that are not applied yet.</summary>
-/// <param name="writes">The new rows, and tombstones for the deleted ones.</param>
-/// <param name="below">The rows before the writes.</param>
-internal sealed class RowOverlay(IRowReader writes, IRowReader below) : IRowReader
+/// <param name="writes">The new rows, and tombstones for the deleted ones. Add further ones with <see cref="Put"/>.</param>
+/// <param name="below">The rows before the writes. If there are tombstones, these rows must not change.</param>
+internal sealed class RowOverlay(RowTree writes, IRowReader below) : IRowReader
 {
+    // Stepping over this many tombstones is cheaper than remembering them.
+    private const int MaxSteps = 2;
+
+    // A handler that keeps removing the first row would otherwise step over all its earlier tombstones each time.
+    private TombstoneRuns? _runs;
+
+    /// <summary>Adds a row or a tombstone to the writes, and returns the write that it replaces.</summary>
+    public StoredRow? Put(StoredRow row)
+    {
+        if (!row.IsTombstone)
+        {
+            _runs?.SplitAt(row.KeySpan, writes);
+        }
+
+        return writes.Put(row);
+    }
+
     public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
     {
         var written = writes.Seek(key, mode);
@@ -15,28 +32,32 @@ internal sealed class RowOverlay(IRowReader writes, IRowReader below) : IRowRead
 
         var onward = mode == SeekMode.Before ? SeekMode.Before : SeekMode.After;
         var stored = below.Seek(key, mode);
-        while (written is { } write)
+        TombstoneRun? crossed = null;
+        for (var steps = 0; written is { IsTombstone: true } tombstone && !IsNearer(stored, tombstone, mode); steps++)
         {
-            var order = stored?.KeySpan.SequenceCompareTo(write.KeySpan);
-            var isStoredNearer = mode == SeekMode.Before ? order > 0 : order < 0;
-            if (isStoredNearer)
+            var last = tombstone.Key;
+            if (steps >= MaxSteps)
             {
-                break;
+                _runs ??= new TombstoneRuns();
+                crossed = _runs.Take(tombstone.Key).Join(crossed);
+                last = mode == SeekMode.Before ? crossed.Value.Low : crossed.Value.High;
             }
 
-            if (!write.IsTombstone)
-            {
-                return write;
-            }
-
-            if (order == 0)
-            {
-                stored = below.Seek(write.KeySpan, onward);
-            }
-
-            written = writes.Seek(write.KeySpan, onward);
+            stored = below.Seek(last.Span, onward);
+            written = writes.Seek(last.Span, onward);
         }
 
-        return stored;
+        if (crossed is { } run)
+        {
+            _runs!.Add(run);
+        }
+
+        return written is { } write && !IsNearer(stored, write, mode) ? write : stored;
+    }
+
+    private static bool IsNearer(StoredRow? stored, StoredRow written, SeekMode mode)
+    {
+        var order = stored?.KeySpan.SequenceCompareTo(written.KeySpan);
+        return mode == SeekMode.Before ? order > 0 : order < 0;
     }
 }

@@ -22,6 +22,7 @@ internal sealed partial class IndexDefinition
         TableDefinition table, string name, Type keyType, Func<object, object?> keyOf, string source, bool isUnique)
     {
         _keyOf = keyOf;
+        SourceHash = Capabilities.Hash(Encoding.UTF8.GetBytes(Normalize(source)));
         Name = name;
         IsUnique = isUnique;
         Keys = KeyCodec.Of(Nullable.GetUnderlyingType(keyType) ?? keyType);
@@ -32,6 +33,9 @@ internal sealed partial class IndexDefinition
     }
 
     public string Name { get; }
+
+    /// <summary>Identifies the text of the function, for <see cref="PageCursor"/>.</summary>
+    public ulong SourceHash { get; }
 
     public bool IsUnique { get; }
 

@@ -9,6 +9,7 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
     /// <summary>Up to this size, a table is scanned in place of an index that is still being built.</summary>
     public const int MaxScannedRows = 10_000;
 
+    private List<IndexScan>? _loops;
     private List<(IndexDefinition Index, byte[] Key)>? _toCheck;
     private Dictionary<IndexDefinition, RowTree>? _scanned;
 
@@ -20,19 +21,36 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
     /// <summary>Lazily reads an index: each entry's key after the index's prefix, and its row.</summary>
     public IEnumerable<(ReadOnlyMemory<byte> Position, StoredRow Row)> Read(IndexDefinition index, KeyRange range)
     {
-        table.Save(onlyFor: index);
-
-        // A handler may move a row ahead in the index that it is reading, and must not meet it again (the Halloween problem).
-        var seen = transaction.IsReadOnly ? null : new HashSet<string>(StringComparer.Ordinal);
-        foreach (var entry in range.Read(GetEntries(index), index.Prefix))
+        table.SaveMoved(index);
+        var entries = transaction.IsReadOnly ? range.Read(GetEntries(index), index.Prefix) : ReadWhileChanging(index, range);
+        foreach (var entry in entries)
         {
-            byte[] key = [.. Definition.Prefix, .. IndexDefinition.RowKeyOf(entry)];
-            var row = transaction.Seek(key, SeekMode.At)
+            var row = transaction.Seek(RowKeyOf(entry), SeekMode.At)
                 ?? throw new InvalidOperationException($"the index {index.Name} lists a row that {Definition.Name} lacks");
-            if (seen?.Add(Convert.ToBase64String(key)) != false)
-            {
-                yield return (entry.Key[index.Prefix.Length..], row);
-            }
+            yield return (entry.Key[index.Prefix.Length..], row);
+        }
+    }
+
+    public byte[] RowKeyOf(StoredRow entry) => [.. Definition.Prefix, .. IndexDefinition.RowKeyOf(entry)];
+
+    /// <summary>Returns the start of the key of a saved row's entry; null if it has none.</summary>
+    public byte[]? FindSavedKey(IndexDefinition index, RowValue row)
+    {
+        if (!table.IsComplete(index))
+        {
+            return ComputeKey(index, row);
+        }
+
+        var key = Array.Find(row.IndexKeys, one => one.Span.StartsWith(index.Prefix));
+        return key.IsEmpty ? null : key.ToArray();
+    }
+
+    /// <summary>Notifies the running loops that a row is about to be saved.</summary>
+    public void OnSaving(TrackedRow row)
+    {
+        for (var i = 0; i < _loops?.Count; i++)
+        {
+            _loops[i].OnSaving(row);
         }
     }
 
@@ -76,7 +94,7 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
         {
             // The backfill has not reached this row, but its value stays the same, so it need not wait for the index.
             var isUnchanged = before is { } old && !table.IsComplete(index)
-                && index.FindKey(Definition.Rows.Read(old)).AsSpan().SequenceEqual(key);
+                && ComputeKey(index, old).AsSpan().SequenceEqual(key);
             if (!isUnchanged)
             {
                 (_toCheck ??= []).Add((index, key));
@@ -101,6 +119,37 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
         foreach (var (index, key) in FindNewUniqueKeys(before: null, row))
         {
             OldDuplicate ??= FindDuplicate(transaction, index, key);
+        }
+    }
+
+    private IEnumerable<StoredRow> ReadWhileChanging(IndexDefinition index, KeyRange range)
+    {
+        var loop = new IndexScan(table, index, GetEntries(index));
+        _loops ??= [];
+        _loops.Add(loop);
+        try
+        {
+            foreach (var entry in loop.Read(range))
+            {
+                yield return entry;
+            }
+        }
+        finally
+        {
+            _loops.Remove(loop);
+        }
+    }
+
+    private byte[]? ComputeKey(IndexDefinition index, RowValue row)
+    {
+        try
+        {
+            return index.FindKey(Definition.Rows.Read(row));
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            // A row that cannot be read or indexed has no entry. Its error must not fail the command that replaces it.
+            return null;
         }
     }
 

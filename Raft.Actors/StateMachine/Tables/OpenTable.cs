@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Diagnostics;
 using Raft.Actors.StateMachine.Rows;
 
 namespace Raft.Actors.StateMachine.Tables;
@@ -14,8 +15,8 @@ internal sealed class OpenTable
     private readonly Transaction _transaction;
     private readonly Dictionary<ReadOnlyMemory<byte>, TrackedRow> _tracked = new(BytesComparer.Instance);
 
-    // The rows whose objects may differ from what is stored.
-    private readonly List<TrackedRow> _unsaved = [];
+    // Null until the handler reads an index.
+    private ChangeTracker? _changes;
     private CatalogEntry? _catalog;
 
     /// <exception cref="NotSupportedException">This release would misread the stored table.</exception>
@@ -49,6 +50,9 @@ internal sealed class OpenTable
         ? BinaryPrimitives.ReadInt32LittleEndian(row.Value.Span)
         : 0;
 
+    /// <summary>The number of times that the transaction has added a row.</summary>
+    public int Additions { get; private set; }
+
     private CatalogEntry Target => Definition.GetTarget(_transaction.Level);
 
     public bool IsComplete(IndexDefinition index) => _catalog?.CompleteIndexes.Contains(index.Id) != false;
@@ -57,6 +61,19 @@ internal sealed class OpenTable
 
     public IEnumerable<StoredRow> Read(KeyRange range) => range.Read(_transaction, Definition.Prefix);
 
+    /// <summary>Reads rows for a handler's loop, which does not meet those that are added from now on.</summary>
+    public IEnumerable<StoredRow> Scan(KeyRange range)
+    {
+        var additions = Additions;
+        return Read(range).Where(row => Additions == additions || (FindTracked(row.Key)?.Addition ?? 0) <= additions);
+    }
+
+    public TrackedRow? FindTracked(ReadOnlyMemory<byte> key) => _tracked.GetValueOrDefault(key);
+
+    /// <summary>Returns a row as it was last saved; null if it never was.</summary>
+    public RowValue? FindSaved(byte[] key) =>
+        _transaction.Seek(key, SeekMode.At) is { Value.IsEmpty: false } row ? RowValue.Decode(row.Value) : null;
+
     public object? Find(byte[] key) => _transaction.Seek(key, SeekMode.At) is { } row ? Load(row) : null;
 
     /// <summary>Returns the object of a row for the handler.</summary>
@@ -64,20 +81,18 @@ internal sealed class OpenTable
     {
         if (_tracked.TryGetValue(row.Key, out var tracked))
         {
+            _changes?.OnLoaded(tracked);
             return tracked.Value;
         }
 
         var value = Decode(row);
         if (!_transaction.IsReadOnly)
         {
-            tracked = new TrackedRow(row.Key, value) { Stored = RowValue.Decode(row.Value), WasLoaded = true };
+            tracked = new TrackedRow(row.Key, value, RowState.Loaded) { Stored = RowValue.Decode(row.Value) };
             tracked.AsLoaded = Definition.Rows.Codec.Remember(value);
             _transaction.OnLoaded(value, Definition.Rows, tracked.Stored.Value);
             _tracked.Add(row.Key, tracked);
-            if (!Definition.Rows.Codec.IsImmutable)
-            {
-                MarkUnsaved(tracked);
-            }
+            _changes?.OnLoaded(tracked);
         }
 
         return value;
@@ -101,24 +116,12 @@ internal sealed class OpenTable
         _transaction.RequireWritable();
         if (!_tracked.TryGetValue(key, out var tracked))
         {
-            tracked = new TrackedRow(key, value);
-            if (_transaction.Seek(key, SeekMode.At) is { } row)
-            {
-                tracked.Stored = RowValue.Decode(row.Value);
-            }
-            else
-            {
-                // The handler may still change the object, so an empty row holds its place in ranges until it is saved.
-                _transaction.Put(key, []);
-                AddToCount(1);
-            }
-
+            tracked = FindSaved(key) is { } stored ? new(key, value, RowState.Replaced) { Stored = stored } : Add(key, value);
             _tracked.Add(key, tracked);
         }
 
-        tracked.Value = value;
-        tracked.Origin = _transaction.FindOrigin(value, Definition.Rows);
-        MarkUnsaved(tracked);
+        tracked.OnAssigned(value, _transaction.FindOrigin(value, Definition.Rows));
+        _changes?.OnChanged(tracked);
     }
 
     public bool Remove(ReadOnlyMemory<byte> key)
@@ -129,16 +132,16 @@ internal sealed class OpenTable
             return false;
         }
 
-        _tracked.Remove(key, out var tracked);
-        tracked?.IsUnsaved = false;
+        if (_tracked.Remove(key, out var tracked))
+        {
+            tracked.OnRemoved();
+            _changes?.OnRemoved(tracked);
+        }
+
         if (!row.Value.IsEmpty)
         {
             var stored = RowValue.Decode(row.Value);
             Indexes.Update(key.Span, stored, after: null);
-            if (tracked is { WasLoaded: true })
-            {
-                _transaction.UnknownData.Add(Definition.Rows, stored, after: null);
-            }
         }
 
         AdoptPlan();
@@ -148,29 +151,39 @@ internal sealed class OpenTable
     }
 
     /// <summary>Writes the rows and index entries of the objects that have changed.</summary>
-    /// <param name="onlyFor">
-    /// An index that is about to be read, so that only rows which have moved in it matter; null at the transaction's end.
-    /// </param>
-    public void Save(IndexDefinition? onlyFor = null)
+    public void Save()
     {
-        // Immutable objects are compared only at the end, or each read of an index would visit them all.
-        if (onlyFor is null && Definition.Rows.Codec.MayChangeInPlace)
+        foreach (var row in _tracked.Values)
         {
-            foreach (var tracked in _tracked.Values)
+            if (row.IsAssigned || Definition.Rows.Codec.MayChangeInPlace)
             {
-                MarkUnsaved(tracked);
+                Save(row);
             }
         }
+    }
 
-        for (var i = 0; i < _unsaved.Count; i++)
+    /// <summary>Saves the rows that have moved in an index which is about to be read.</summary>
+    public void SaveMoved(IndexDefinition index)
+    {
+        if (_tracked.Count == 0)
         {
-            if (_unsaved[i].IsUnsaved && (onlyFor is null || !KeepsItsPlace(_unsaved[i], onlyFor)))
-            {
-                Save(_unsaved[i]);
-            }
+            return;
         }
 
-        _unsaved.RemoveAll(static row => !row.IsUnsaved);
+        _changes ??= new ChangeTracker(_tracked.Values, Definition.Rows.Codec.IsImmutable);
+        foreach (var row in _changes.TakeCandidates(index))
+        {
+            SaveIfMoved(row, index);
+        }
+    }
+
+    /// <summary>Saves a row only if an index needs that, because the handler may be halfway through changing it.</summary>
+    public void SaveIfMoved(TrackedRow row, IndexDefinition index)
+    {
+        if (MayHaveMoved(row, index))
+        {
+            Save(row);
+        }
     }
 
     /// <summary>Migrates and indexes the next rows that an earlier release has written.</summary>
@@ -198,9 +211,6 @@ internal sealed class OpenTable
         SetCatalog(Target);
     }
 
-    private static bool KeepsItsPlace(TrackedRow row, IndexDefinition index) =>
-        row.Stored is { } stored && index.FindKey(row.Value) is { } key && stored.HasIndexKey(key);
-
     private void Backfill(StoredRow row)
     {
         var stored = RowValue.Decode(row.Value);
@@ -227,30 +237,38 @@ internal sealed class OpenTable
         }
     }
 
+    private TrackedRow Add(byte[] key, object value)
+    {
+        // The handler may still change the object, so an empty row holds its position in ranges until it is saved.
+        _transaction.Put(key, []);
+        AddToCount(1);
+        Additions++;
+        return new TrackedRow(key, value, RowState.Added) { Addition = Additions };
+    }
+
+    private bool MayHaveMoved(TrackedRow row, IndexDefinition index)
+    {
+        try
+        {
+            return row.Stored is not { } stored
+                || (Definition.Rows.CopyIfChanged(row.Value, stored) is { } copy
+                    && !index.FindKey(copy).AsSpan().SequenceEqual(Indexes.FindSavedKey(index, stored)));
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            // Saving reports the error with the row's key, unless the row turns out to be unchanged.
+            return true;
+        }
+    }
+
     private void Save(TrackedRow row)
     {
         try
         {
-            var version = _transaction.Level.Version;
-            var isOwnRow = row.Origin?.Json.Equals(row.Stored?.Json) == true;
-            var moved = isOwnRow ? null : row.Origin;
-            var updated = moved is null ? Definition.Rows.TryUpdate(row.Value, row.AsLoaded, row.Stored) : null;
-            if ((updated ?? Definition.Rows.Write(row.Value, moved ?? row.Stored, version) ?? moved) is { } changed)
+            if (Serialize(row) is { } changed)
             {
-                var next = changed with { IndexKeys = Indexes.GetKeys(row.Value) };
-                AdoptPlan();
-                Definition.Layouts.Record(_transaction, next);
-                Indexes.Update(row.Key.Span, row.Stored, next);
-                Indexes.CheckLater(row.Stored, next);
-                _transaction.Put(row.Key.Span, next.Encode());
-                var before = row.WasLoaded || moved is null ? row.Stored : null;
-                _transaction.UnknownData.Add(Definition.Rows, before, next, mayHaveUnknown: updated is null);
-                row.Stored = next;
-                row.Origin = null;
-                row.AsLoaded = null;
+                Write(row, changed);
             }
-
-            row.IsUnsaved = !Definition.Rows.Codec.IsImmutable;
         }
         catch (Exception cause)
         {
@@ -259,18 +277,38 @@ internal sealed class OpenTable
         }
     }
 
+    /// <summary>Returns the new value of a row, without its index keys; null if the row is unchanged.</summary>
+    private RowValue? Serialize(TrackedRow row)
+    {
+        var type = Definition.Rows;
+        var version = _transaction.Level.Version;
+        return row.State switch
+        {
+            RowState.Added => type.Write(row.Value, replaced: null, version),
+            RowState.Loaded => type.TryUpdate(row.Value, row.AsLoaded, row.Stored) ?? type.Write(row.Value, row.Stored, version),
+            RowState.Replaced => type.Replace(row.Value, row.Stored!.Value, version),
+            RowState.Moved => type.Write(row.Value, row.Origin, version) ?? row.Origin,
+            _ => throw new UnreachableException(),
+        };
+    }
+
+    private void Write(TrackedRow row, RowValue changed)
+    {
+        // An index's function may fill a lazy property, so it never gets an object that the handler can still use.
+        var needsCopy = Definition.Indexes.Count > 0 && !Definition.Rows.Codec.IsImmutable;
+        var next = changed with { IndexKeys = Indexes.GetKeys(needsCopy ? Definition.Rows.Read(changed) : row.Value) };
+        Indexes.OnSaving(row);
+        AdoptPlan();
+        Definition.Layouts.Record(_transaction, next);
+        Indexes.Update(row.Key.Span, row.Stored, next);
+        Indexes.CheckLater(row.Stored, next);
+        _transaction.Put(row.Key.Span, next.Encode());
+        row.OnSaved(next);
+    }
+
     private Exception Unstorable(ReadOnlySpan<byte> key, Exception cause) => cause is CommandRefusedException
         ? cause
         : new NotSupportedException($"{Definition.DescribeRow(key)} cannot be stored: {cause.Message}", cause);
-
-    private void MarkUnsaved(TrackedRow row)
-    {
-        if (!row.IsUnsaved)
-        {
-            row.IsUnsaved = true;
-            _unsaved.Add(row);
-        }
-    }
 
     private void AddToCount(int change)
     {
@@ -297,27 +335,6 @@ internal sealed class OpenTable
     {
         _transaction.Put(Definition.CatalogKey, entry.Encode());
         _catalog = entry;
-    }
-
-    private sealed class TrackedRow(ReadOnlyMemory<byte> key, object value)
-    {
-        public ReadOnlyMemory<byte> Key => key;
-
-        public object Value { get; set; } = value;
-
-        /// <summary>The row as it was last saved; null if it is new.</summary>
-        public RowValue? Stored { get; set; }
-
-        /// <summary>The object as it was read from <see cref="Stored"/>; null if that is not known.</summary>
-        public object? AsLoaded { get; set; }
-
-        /// <summary>The row from which an assigned object was read. Its unknown properties follow the object.</summary>
-        public RowValue? Origin { get; set; }
-
-        /// <summary>Whether the handler has read the row, and so may have moved a part of it elsewhere.</summary>
-        public bool WasLoaded { get; init; }
-
-        public bool IsUnsaved { get; set; }
     }
 
     private sealed class BytesComparer : IEqualityComparer<ReadOnlyMemory<byte>>

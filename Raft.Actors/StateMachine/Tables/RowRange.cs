@@ -7,7 +7,8 @@ namespace Raft;
 
 /// <summary>
 /// Rows in the order of a table's keys, or of an index. The methods narrow the range without reading a row, and can be chained.
-/// Enumerating reads one row at a time, and the handler may change the table meanwhile.
+/// A loop meets the rows that were in the range when it began, with their current values. It skips those that the handler has
+/// since removed or moved to another position, and meets none that were added.
 /// </summary>
 /// <typeparam name="TOrder">The type that orders the rows: the table's key, or the indexed value.</typeparam>
 /// <typeparam name="TKey">The type of the table's keys.</typeparam>
@@ -103,19 +104,23 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
     /// </summary>
     /// <param name="cursor">The previous page's <see cref="RowPage{TKey, TRow}.Next"/>; null or empty for the first page.</param>
     /// <param name="limit">The maximum number of rows. Must be positive.</param>
-    /// <exception cref="ArgumentException">The cursor is malformed, or the limit is not positive.</exception>
+    /// <exception cref="ArgumentException">
+    /// The limit is not positive, or the cursor is malformed or belongs to another range. Only the bound at which the range ends
+    /// may differ between pages. A release that changes an index's function, or migrates its table, ends that index's cursors.
+    /// </exception>
     public RowPage<TKey, TRow> Page(string? cursor, int limit)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
-        var range = string.IsNullOrEmpty(cursor) ? _range : _range.ResumingAfter(PageCursor.Decode(cursor));
         var table = Handle.Open();
+        var cursors = new PageCursor(table, _index, _range);
+        var range = string.IsNullOrEmpty(cursor) ? _range : cursors.Resume(cursor);
         var rows = new List<KeyValuePair<TKey, TRow>>();
         var last = ReadOnlyMemory<byte>.Empty;
         foreach (var (position, row) in Read(table, range))
         {
             if (rows.Count == limit)
             {
-                return new RowPage<TKey, TRow>(rows, PageCursor.Encode(last.Span));
+                return new RowPage<TKey, TRow>(rows, cursors.Encode(last.Span, position.Span, row));
             }
 
             rows.Add(new(KeyOf(row), (TRow)table.Load(row)));
@@ -160,7 +165,7 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
     private TKey KeyOf(StoredRow row) => (TKey)Handle.Definition.Keys.Decode(row.KeySpan[Handle.Definition.Prefix.Length..]);
 
     private IEnumerable<(ReadOnlyMemory<byte> Position, StoredRow Row)> Read(OpenTable table, KeyRange range) => _index is null
-        ? table.Read(range).Select(row => (row.Key[table.Definition.Prefix.Length..], row))
+        ? table.Scan(range).Select(row => (row.Key[table.Definition.Prefix.Length..], row))
         : table.Indexes.Read(_index, range);
 }
 
@@ -168,5 +173,5 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
 /// <typeparam name="TKey">The type of the table's keys.</typeparam>
 /// <typeparam name="TRow">The type of the rows.</typeparam>
 /// <param name="Rows">The rows with their keys, in the range's order.</param>
-/// <param name="Next">The cursor for the next page; null on the last. It is safe in a URL, and reveals the last key.</param>
+/// <param name="Next">The cursor for the next page; null on the last. It is safe in a URL, but not encrypted.</param>
 public sealed record RowPage<TKey, TRow>(IReadOnlyList<KeyValuePair<TKey, TRow>> Rows, string? Next);

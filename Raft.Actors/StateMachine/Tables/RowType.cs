@@ -91,6 +91,36 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         return Convert(value, replaced, groupVersion);
     }
 
+    /// <summary>Serializes an object like <see cref="Write"/>, even if the replaced row cannot be read or converted.</summary>
+    public RowValue? Replace(object value, RowValue replaced, int groupVersion)
+    {
+        try
+        {
+            return Write(value, replaced, groupVersion);
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            if (CanConvert(replaced, groupVersion))
+            {
+                throw;
+            }
+
+            return Write(value, replaced: null, groupVersion);
+        }
+    }
+
+    /// <summary>Returns an equal object whose use cannot change the original; null if a row is known to hold it.</summary>
+    public object? CopyIfChanged(object value, RowValue row)
+    {
+        if (Codec.IsImmutable)
+        {
+            return value;
+        }
+
+        var json = Codec.WriteUnverified(value);
+        return row.Version == LatestVersion && row.Json.Span.SequenceEqual(json) ? null : Codec.Read(json);
+    }
+
     /// <summary>Serializes an object like <see cref="Write"/>; null unless <see cref="RowCodec.TryUpdate"/> can.</summary>
     public RowValue? TryUpdate(object value, object? original, RowValue? replaced) =>
         original is not null && replaced is { } old && old.Version == LatestVersion
@@ -195,6 +225,19 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         }
 
         return CodecAt(stage).Write(value);
+    }
+
+    private bool CanConvert(RowValue row, int groupVersion)
+    {
+        try
+        {
+            Convert(Read(row), row, groupVersion);
+            return true;
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            return false;
+        }
     }
 
     private bool ReadsAs(RowValue row, object value) => Codec.Rewrite(value, Codec.Write(Read(row))) is null;

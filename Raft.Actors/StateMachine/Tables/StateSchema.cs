@@ -143,8 +143,6 @@ internal sealed class StateSchema
                 WriteRoot(transaction, state);
             }
         }
-
-        transaction.UnknownData.RequireNoneDropped();
     }
 
     private void RequireSameTables(object state)
@@ -243,7 +241,6 @@ internal sealed class StateSchema
             if ((updated ?? Root?.Write(state, stored, transaction.Level.Version)) is { } changed)
             {
                 transaction.Put(RowKeys.Root, changed.Encode());
-                transaction.UnknownData.Add(Root!, stored, changed, mayHaveUnknown: updated is null);
                 _rootLayouts!.Record(transaction, changed);
             }
         }

@@ -51,8 +51,6 @@ internal sealed class Transaction : IRowReader
     /// <summary>The state as it was read, for <see cref="RowType.TryUpdate"/>; null if that is not known.</summary>
     public object? RootAsLoaded { get; set; }
 
-    public UnknownDataGuard UnknownData { get; } = new();
-
     public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
     {
         RequireActive();
@@ -74,7 +72,7 @@ internal sealed class Transaction : IRowReader
     public void Write(StoredRow row)
     {
         RequireWritable();
-        var replaced = _writes.Put(row);
+        var replaced = _rows.Put(row);
         AddBytes(row.Bytes.Length - (replaced?.Bytes.Length ?? 0));
     }
 

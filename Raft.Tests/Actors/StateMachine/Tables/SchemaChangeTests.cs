@@ -23,7 +23,7 @@ public sealed class SchemaChangeTests
     }
 
     [Fact]
-    public void Rolled_back_release_carries_over_what_it_does_not_know_or_names_it()
+    public void Rolled_back_release_keeps_unknown_properties_with_their_key_or_object_but_a_new_row_has_none()
     {
         var group = new ScriptedGroup(1, static () => new Release<Noted>());
         group.Do(static (Release<Noted> release) => release.Add(3, static key => new Noted(key, $"note {key}")));
@@ -35,19 +35,18 @@ public sealed class SchemaChangeTests
             old.Prices.Remove(1, out var moved);
             old.Prices.Add(11, moved!);
         });
-        var failure = group.Fail(static (Release<Euros> old) =>
+        group.Do(static (Release<Euros> old) =>
         {
-            old.Prices.Remove(2, out var copied);
-            old.Prices.Add(12, copied! with { Amount = 1 });
+            old.Prices.Remove(2, out var removed);
+            old.Prices.Add(12, new Euros(removed!.Amount));
         });
         group.Deploy(static () => new Release<Noted>());
 
-        Assert.Contains("Note", failure.Reason);
-        Assert.Equal([new(50, "note 0"), new(2, "note 2"), new(1, "note 1")], ValuesOf<Noted>(group));
+        Assert.Equal([new(50, "note 0"), new(1, "note 1"), new(2, null)], ValuesOf<Noted>(group));
     }
 
     [Fact]
-    public void Unknown_property_follows_its_object_between_rows_or_fails_the_command()
+    public void Unknown_property_follows_its_object_between_rows()
     {
         var group = new ScriptedGroup(1, static () => new Release<Noted>());
         group.Do(static (Release<Noted> release) => release.Add(6, static key => new Noted(key, $"note {key}")));
@@ -62,14 +61,8 @@ public sealed class SchemaChangeTests
             old.Prices.Remove(2);
             old.Prices.Remove(4);
         });
-        var nested = group.Fail(static (Indexed old) =>
-        {
-            old.Data.Archive[5] = [old.Prices[5]];
-            old.Prices.Remove(5);
-        });
         group.Deploy(static () => new Release<Noted>());
 
-        Assert.Contains("Euros.Note", nested.Reason);
         Assert.Equal(new[] { 1, 0, 2, 5, 4 }.Select(static key => new Noted(key, $"note {key}")), ValuesOf<Noted>(group));
     }
 
