@@ -27,7 +27,7 @@ internal sealed class WatchedTable<TKey, TRow>
             throw new RaftRequestException(new InvalidRequest($"the state has no table '{name}' to watch; it has {known}"));
         }
 
-        if (layout != _keys.Layout)
+        if (layout != _keys.Signature)
         {
             throw new RaftRequestException(new WrongResultType(typeof(TKey).ToString(), $"{layout}key", RaftOutcome.NotDone));
         }

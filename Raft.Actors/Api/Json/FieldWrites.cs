@@ -71,10 +71,10 @@ internal static class FieldWrites
         method is MethodInfo { IsStatic: false } && method.DeclaringType == receiver
         && (receiver.IsDefined(typeof(IsReadOnlyAttribute)) || method.IsDefined(typeof(IsReadOnlyAttribute)));
 
-    private static MemberInfo Resolve(MethodBase method, int token) => method.Module.ResolveMember(
+    public static MemberInfo Resolve(MethodBase method, int token) => method.Module.ResolveMember(
         token, method.DeclaringType!.GetGenericArguments(), method.IsGenericMethod ? method.GetGenericArguments() : null)!;
 
-    private static IEnumerable<(OpCode Code, int Token)> InstructionsOf(byte[] body)
+    public static IEnumerable<(OpCode Code, int Token)> InstructionsOf(byte[] body)
     {
         for (var offset = 0; offset < body.Length;)
         {

@@ -110,7 +110,7 @@ internal static class MissingProperties
         IsMissing(value) && !MayBeNull(property) ? GetEmptyValue(property.PropertyType, property.Options) : value;
 
     /// <summary>Only the application's converter knows whether its type has an empty value.</summary>
-    private static bool MayBeNull(JsonPropertyInfo property)
+    public static bool MayBeNull(JsonPropertyInfo property)
     {
         var type = property.PropertyType;
         if (type.IsValueType)

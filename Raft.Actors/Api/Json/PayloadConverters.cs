@@ -35,7 +35,7 @@ internal sealed class PayloadConverters : JsonConverterFactory
         ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GenericTypeArguments.Select(SourceNameOf))}>"
         : type.Name;
 
-    private static JsonConverter? Find(Type type)
+    public static JsonConverter? Find(Type type)
     {
         JsonConverter[] found =
         [

@@ -38,6 +38,10 @@ internal sealed class RowCodec
     /// <summary>Whether a value may change in place. Even a record may, because object mappers call its init accessors.</summary>
     public bool MayChangeInPlace => !ValueModel.Of(_type).IsPrimitiveValue;
 
+    public Type Type => _type;
+
+    public JsonContract Contract => _contract;
+
     public JsonShape Shape => _contract.ShapeOf(_type);
 
     /// <summary>Returns the codec of a table's rows.</summary>

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Raft.Actors.Api.Json;
+using Raft.Actors.Api.Schemas;
 
 namespace Raft.Actors.Protocol.Serialization;
 
@@ -76,6 +77,9 @@ internal sealed class JsonFormat : IObjectFormat
 
     /// <summary>Returns whether the instances of a class are written as one of the listed types.</summary>
     public bool IsListed(Type actual) => FindListed(actual) is not null;
+
+    /// <inheritdoc cref="PayloadCodec.FindSchema"/>
+    public TypeSchema? FindSchema(string name) => (_byName.TryGetValue(name, out var type) ? type : FindComposite(name))?.Schema;
 
     /// <inheritdoc />
     public byte[] Write(object value, int maxBytes)
@@ -327,6 +331,9 @@ internal sealed class JsonFormat : IObjectFormat
         public byte[] Prefix => field ??= [.. Encoding.UTF8.GetBytes(Name), NameSeparator];
 
         public JsonShape Shape => Contract.ShapeOf(Type);
+
+        public TypeSchema Schema =>
+            field ??= new TypeSchema(SchemaKind.Exact, Name).AddPart(string.Empty, JsonSchemas.Of(Contract, Type));
 
         public byte[] ToPayload(byte[] json, int maxBytes)
         {

@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Raft.Actors.Api.Json;
+using Raft.Actors.Api.Schemas;
 using Raft.Actors.Common.Dispatch;
 using Raft.Settings;
 
@@ -137,6 +138,9 @@ internal sealed class PayloadCodec
 
     /// <summary>Returns whether JSON is the preferred format, and can write the instances of a class.</summary>
     public bool IsListed(Type actual) => _formats[0].Format is JsonFormat json && json.IsListed(actual);
+
+    /// <summary>Returns the schema of the JSON type with a stored name; null if this codec lacks it.</summary>
+    public TypeSchema? FindSchema(string name) => (Find(PayloadFormat.Json) as JsonFormat)?.FindSchema(name);
 
     /// <summary>Encodes a command, a query or a result, without verifying that it is read back as it was written.</summary>
     /// <param name="value">

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Raft.Actors.Api.Schemas;
 
 namespace Raft.Actors.Protocol.Serialization;
 
@@ -25,12 +26,15 @@ internal static class TypedPayloads
 
     /// <summary>Serializes a copy of a value by the rules for results.</summary>
     /// <exception cref="PayloadException">The value's data would not be read back.</exception>
-    public static EncodedPayload Encode<T>(T value)
+    public static EncodedPayload Encode<T>(T value) => EncodeWithSchema(value).Payload;
+
+    /// <inheritdoc cref="Encode"/>
+    public static (EncodedPayload Payload, TypeSchema? Schema) EncodeWithSchema<T>(T value)
     {
         var owned = OwnedBytes.TryCopy(value) ?? value!;
         if (!PayloadCodec.IsLiveObject(owned))
         {
-            return Cache<T>.Codec.EncodeRequest(owned);
+            return (Cache<T>.Codec.EncodeRequest(owned), null);
         }
 
         // The declared type may be object, or a base type that does not stand for this class.
@@ -38,8 +42,11 @@ internal static class TypedPayloads
         var codec = Cache<T>.Codec.IsListed(actual)
             ? Cache<T>.Codec
             : CodecsByClass.GetOrAdd(actual, static type => CodecOf([CompositeTypes.StoredTypeOf(type) ?? type]));
-        return codec.EncodeResult(owned).Payload;
+        return WithSchema(codec, codec.EncodeResult(owned).Payload);
     }
+
+    public static (EncodedPayload Payload, TypeSchema? Schema) WithSchema(PayloadCodec codec, EncodedPayload payload) =>
+        (payload, codec.FindSchema(TypeNameIn(payload)));
 
     /// <summary>Returns the stored name of a payload's type, or its format if it has none.</summary>
     public static string TypeNameIn(EncodedPayload payload) =>

@@ -50,6 +50,7 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes)
         candidate.Recalling = new CancellationTokenSource();
         var delivery = new OutboxDelivery(message.FormatId(candidate.Key.Slot), message.Payload, candidate.Attempt)
         {
+            Schema = message.Schema,
             TraceParent = message.TraceParent,
             Timeout = candidate.Bulkhead.Policy.Timeout,
             Recalled = candidate.Recalling.Token,

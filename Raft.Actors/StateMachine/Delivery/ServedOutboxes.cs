@@ -65,7 +65,7 @@ internal sealed class ServedOutboxes
 
     /// <exception cref="StateDamagedException">The row is damaged.</exception>
     public PendingMessage Read(OutboxId id) => _bySlot[id.Slot].Rows.Seek(EffectRows.MessageKey(id), SeekMode.At) is { } row
-        ? EffectRows.ReadMessage(row)
+        ? EffectRows.ReadMessage(row, _bySlot[id.Slot].Rows)
         : throw new StateDamagedException("the row of an outbox message is missing");
 
     private Served Watch(int slot, AppliedRows rows, bool isPaused, bool isNewcomer)

@@ -9,7 +9,7 @@ namespace Raft.Actors.StateMachine.Inspection;
 /// <summary>Makes stored rows readable without the application's code, from the catalog rows that it has seen.</summary>
 internal sealed class RowText
 {
-    private readonly Dictionary<string, string> _keyTypes = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, KeyFormat> _keyTypes = new(StringComparer.Ordinal);
 
     public static RawJson ValueOf(ReadOnlyMemory<byte> stored) => RawJson.Of(RowValue.Decode(stored).Json.Span);
 
@@ -26,7 +26,7 @@ internal sealed class RowText
     public static DateTimeOffset TimeOf(long timestamp) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(
         timestamp, DateTimeOffset.MinValue.ToUnixTimeMilliseconds(), DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 
-    public string? FindKeyType(string table) => _keyTypes.GetValueOrDefault(table);
+    public KeyFormat? FindKeyType(string table) => _keyTypes.GetValueOrDefault(table);
 
     /// <summary>Records a table's key type if the row is of the catalog, which sorts before the tables.</summary>
     public void Observe(RowWrite row)

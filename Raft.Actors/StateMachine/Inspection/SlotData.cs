@@ -24,8 +24,9 @@ internal sealed class SlotData(TransactionTarget target, ReadOnlyMemory<byte> ex
     public DataSummary Summarize(RaftSettings settings)
     {
         var stored = Rows.Sizes.All
-            .Select(size => new TableSummary(size.Name, Text.FindKeyType(size.Name), size.Rows, size.Bytes));
-        var declared = target.Machine.Schema.Tables.Select(static table => new TableSummary(table.Name, table.KeyType, 0, 0));
+            .Select(size => new TableSummary(size.Name, Text.FindKeyType(size.Name)?.ToString(), size.Rows, size.Bytes));
+        var declared = target.Machine.Schema.Tables
+            .Select(static table => new TableSummary(table.Name, table.Keys.Signature, 0, 0));
         return new DataSummary(
             [.. stored, .. declared, new TableSummary(RowKeys.RootTable, null, 0, 0)],
             Rows.Store.Bytes,

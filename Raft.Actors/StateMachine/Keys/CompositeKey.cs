@@ -1,5 +1,8 @@
+using System.CodeDom.Compiler;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using Raft.Actors.Api.Json;
+using Raft.Actors.Api.Schemas;
 
 namespace Raft.Actors.StateMachine.Keys;
 
@@ -10,77 +13,108 @@ namespace Raft.Actors.StateMachine.Keys;
 internal sealed class CompositeKey : KeyCodec
 {
     private const BindingFlags PublicMember = BindingFlags.Instance | BindingFlags.Public | BindingFlags.IgnoreCase;
+    private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+    private const int MaxSamplesPerPart = 24;
 
-    private readonly Type _type;
     private readonly ConstructorInvoker _constructor;
-    private readonly (string Name, Func<object, object?> Get, KeyCodec Codec)[] _parts;
+    private readonly Part[] _parts;
 
-    private CompositeKey(Type type, ConstructorInfo constructor, Func<Type, KeyCodec> codecOf)
+    private CompositeKey(Type type, ConstructorInfo constructor, Part[] parts)
+        : base(type, FormatOf(type, parts))
     {
-        _type = type;
         _constructor = ConstructorInvoker.Create(constructor);
-        _parts = Array.ConvertAll(
-            constructor.GetParameters(), part => (part.Name!, FindGetter(type, part)!, codecOf(part.ParameterType)));
-        Layout = string.Concat(_parts.Select(static part => part.Codec.Layout));
+        _parts = parts;
+        IsTuple = IsTupleType(type);
+        HasEnum = Array.Exists(parts, static part => part.Codec.HasEnum);
     }
 
-    public override string Layout { get; }
+    public bool IsTuple { get; }
 
-    public override string Signature
-    {
-        get
-        {
-            if (_parts is [var only])
-            {
-                return only.Codec.Signature;
-            }
+    public override bool HasEnum { get; }
 
-            // The names show when a release swaps two parts of the same type.
-            var isTuple = _type.IsAssignableTo(typeof(ITuple));
-            var parts = _parts.Select(part => isTuple ? part.Codec.Signature : $"{part.Codec.Signature} {part.Name}");
-            return $"({string.Join(", ", parts)})";
-        }
-    }
+    public KeyCodec[] Parts => field ??= Array.ConvertAll(_parts, static part => part.Codec);
+
+    /// <summary>Whether this is a source generator's typed ID, whose other fields only record that it was validated.</summary>
+    public bool IsGeneratedId => _parts.Length == 1 && Type.GetConstructors(Instance).Append<MemberInfo>(Type)
+        .Any(static one => one.IsDefined(typeof(GeneratedCodeAttribute)));
 
     /// <summary>Returns the codec of a type; null if it has no such constructor, or no equality of its own.</summary>
+    /// <exception cref="NotSupportedException">The type's equality or order may differ from that of its parts.</exception>
     public static CompositeKey? Find(Type type, Func<Type, KeyCodec> codecOf)
     {
-        if (type.IsAbstract || type.GetMethod(nameof(Equals), [typeof(object)])?.DeclaringType == typeof(object))
+        var constructor = type.GetConstructors(Instance)
+            .Where(candidate => candidate.GetParameters() is [_, ..] parts
+                && Array.TrueForAll(parts, part => FindMember(type, part) is not null))
+            .MaxBy(static candidate => candidate.GetParameters().Length);
+        if (constructor is null || type.IsAbstract || !KeySemantics.HasValueEquality(type))
         {
             return null;
         }
 
-        var constructor = type.GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
-            .Where(candidate => candidate.GetParameters() is [_, ..] parts
-                && Array.TrueForAll(parts, part => FindGetter(type, part) is not null))
-            .MaxBy(static candidate => candidate.GetParameters().Length);
-        return constructor is null ? null : new CompositeKey(type, constructor, codecOf);
+        var parts = Array.ConvertAll(
+            constructor.GetParameters(), part => new Part(FindMember(type, part)!, codecOf(part.ParameterType)));
+        var codec = new CompositeKey(type, constructor, parts);
+        var problem = codec.IsTuple ? null : codec.FindOtherData() ?? KeySemantics.FindProblem(codec);
+        return problem is null ? codec : throw new NotSupportedException(
+            $"{type} cannot be a key or a part of one, because {problem}; use a plain sealed record, or {ConverterAdvice}");
+    }
+
+    public override TypeSchema CreateSchema()
+    {
+        if (_parts is [var only] && !IsTuple && ScalarSchemas.TupleNamesOf(only.Member).IsEmpty)
+        {
+            var wrapper = new TypeSchema(SchemaKind.KeyWrapper, ScalarSchemas.NameOf(Type));
+            return wrapper.AddPart(string.Empty, only.Codec.CreateSchema());
+        }
+
+        // The names show when a release swaps two parts of the same type.
+        var schema = new TypeSchema(SchemaKind.Exact, $"({string.Join(", ", _parts.Select(static part => part.Name))})");
+        foreach (var part in _parts)
+        {
+            var member = new SchemaMember(MemberRole.Part, $".{part.Name}", part.Codec.CreateSchema());
+            schema.Add(member with { TupleNames = ScalarSchemas.TupleNamesOf(part.Member) });
+        }
+
+        return schema;
+    }
+
+    /// <summary>Varies one part at a time, which also shows the part by which two keys sort first.</summary>
+    public override IEnumerable<object?> CreateSamples()
+    {
+        var samples = Array.ConvertAll(_parts, static part => part.Codec.CreateSamples().Take(MaxSamplesPerPart).ToList());
+        if (Array.Exists(samples, static values => values.Count == 0))
+        {
+            return [];
+        }
+
+        var combinations = samples.Index().SelectMany(
+            static varied => varied.Item,
+            (varied, value) => samples.Select((values, position) => position == varied.Index ? value : values[0]).ToArray());
+        return KeySemantics.CreateValid(combinations, values => _constructor.Invoke(values.AsSpan()));
     }
 
     public override void Write(List<byte> bytes, object? key)
     {
-        if (key is null)
-        {
-            throw new ArgumentException($"a {_type.Name} in a key is null; only strings and nullable value types may be");
-        }
-
+        RequireNotNull(key);
+        using var culture = IsTuple ? default : InvariantCultureScope.Enter();
         var values = Array.ConvertAll(_parts, part => part.Get(key));
         for (var i = 0; i < _parts.Length; i++)
         {
             _parts[i].Codec.Write(bytes, values[i]);
         }
 
-        // Two keys that differ only outside of these parts would overwrite each other's row.
-        if (key is not ITuple && !key.Equals(_constructor.Invoke(values.AsSpan())))
+        // Such a key would be listed as another, which does not find its row.
+        if (!IsTuple && (key.GetType() != Type || !key.Equals(_constructor.Invoke(values.AsSpan()))))
         {
             throw new ArgumentException(
-                $"the key '{key}' differs from the {_type.Name} that its constructor creates from "
-                + $"{string.Join(", ", _parts.Select(static part => part.Name))}; make each of its members a parameter");
+                $"the key '{key}' differs from the {Type.Name} that its constructor creates from "
+                + $"{string.Join(", ", _parts.Select(static part => part.Name))}; let the constructor keep these values");
         }
     }
 
     public override object? Read(ref ReadOnlySpan<byte> bytes)
     {
+        using var culture = IsTuple ? default : InvariantCultureScope.Enter();
         var values = new object?[_parts.Length];
         for (var i = 0; i < values.Length; i++)
         {
@@ -90,19 +124,38 @@ internal sealed class CompositeKey : KeyCodec
         return _constructor.Invoke(values.AsSpan());
     }
 
-    private static Func<object, object?>? FindGetter(Type type, ParameterInfo part)
+    private static bool IsTupleType(Type type) => type.IsAssignableTo(typeof(ITuple)) && JsonContract.IsFrameworkType(type);
+
+    private static KeyFormat FormatOf(Type type, Part[] parts) => parts is [var only]
+        ? only.Codec.Format
+        : new(KeyFormat.Composite, [.. parts.Select(part => (IsTupleType(type) ? string.Empty : part.Name, part.Codec.Format))]);
+
+    private static MemberInfo? FindMember(Type type, ParameterInfo part) => Array.Find(
+        type.GetMember(part.Name ?? string.Empty, PublicMember),
+        member => ((member as PropertyInfo)?.GetMethod?.ReturnType ?? (member as FieldInfo)?.FieldType) == part.ParameterType);
+
+    /// <summary>Describes data that the parts lack, so that two keys could share a row; null if there is none.</summary>
+    private string? FindOtherData()
     {
-        foreach (var member in type.GetMember(part.Name ?? string.Empty, PublicMember))
+        var fields = ValueModel.LevelsOf(Type).SelectMany(static level => level.GetFields(Instance | BindingFlags.DeclaredOnly));
+        var names = fields.Select(ValueModel.NameOf).ToList();
+        if (names.Count > _parts.Length && !IsGeneratedId)
         {
-            switch (member)
-            {
-                case PropertyInfo { GetMethod: { } getter } when getter.ReturnType == part.ParameterType:
-                    return MethodInvoker.Create(getter).Invoke;
-                case FieldInfo field when field.FieldType == part.ParameterType:
-                    return field.GetValue;
-            }
+            var others = names.Except(_parts.Select(static part => part.Member.Name)).DefaultIfEmpty(names[^1]);
+            return $"its member '{others.First()}' is not a parameter of its constructor";
         }
 
-        return null;
+        var candidates = Type.IsSealed ? [] : ValueModel.LoadableTypesOf(Type.Assembly);
+        return candidates.FirstOrDefault(candidate => candidate.IsSubclassOf(Type)) is { } derived
+            ? $"a {derived.Name} would be listed as a {Type.Name}"
+            : null;
+    }
+
+    private sealed record Part(MemberInfo Member, KeyCodec Codec)
+    {
+        public string Name { get; } = JsonRules.FindPayloadName(Member, Member.ReflectedType!) ?? Member.Name;
+
+        public Func<object, object?> Get { get; } =
+            Member is PropertyInfo property ? MethodInvoker.Create(property.GetMethod!).Invoke : ((FieldInfo)Member).GetValue;
     }
 }

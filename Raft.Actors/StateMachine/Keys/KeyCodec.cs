@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using Raft.Actors.Api.Schemas;
 
 namespace Raft.Actors.StateMachine.Keys;
 
@@ -7,17 +9,27 @@ namespace Raft.Actors.StateMachine.Keys;
 /// Converts keys to bytes that sort as the keys do, like FoundationDB's tuple layer. No key's bytes begin with those of another
 /// key of its type, so the parts of a composite key are simply concatenated.
 /// </summary>
-internal abstract class KeyCodec
+internal abstract class KeyCodec(Type type, KeyFormat format)
 {
+    protected const string ConverterAdvice =
+        "implement IKeyConverter<TKey, TStored>, and register it with [assembly: KeyConverter(typeof(MyConverter))]";
+
     private const int MaxDepth = 8;
 
     private static readonly ConcurrentDictionary<Type, KeyCodec> Codecs = new();
 
-    /// <summary>The kinds of the simple parts, each followed by a space. Types with equal layouts have the same bytes.</summary>
-    public abstract string Layout { get; }
+    public Type Type => type;
 
-    /// <summary>The type as the catalog stores it. It differs between types that would misread each other's keys.</summary>
-    public virtual string Signature => Layout.TrimEnd();
+    public KeyFormat Format => format;
+
+    /// <summary>Identifies the structure of the bytes. It is the same in every process, and after each allowed change.</summary>
+    public string Signature => format.ToString();
+
+    /// <summary>The declared type, by which releases are compared.</summary>
+    public TypeSchema Schema => field ??= CreateSchema();
+
+    /// <summary>Whether a part is an enum. A value without a member can bound a range, but cannot be decoded.</summary>
+    public virtual bool HasEnum => false;
 
     /// <exception cref="NotSupportedException">The type cannot be a key.</exception>
     public static KeyCodec Of(Type type) => Codecs.GetOrAdd(type, static type => Create(type, depth: 0));
@@ -33,7 +45,32 @@ internal abstract class KeyCodec
 
     public object Decode(ReadOnlySpan<byte> bytes) => Read(ref bytes)!;
 
-    public string Describe(ReadOnlySpan<byte> bytes) => string.Create(CultureInfo.InvariantCulture, $"'{Decode(bytes)}'");
+    /// <exception cref="ArgumentException">A row with this key could not be listed.</exception>
+    public void RequireDecodable(ReadOnlySpan<byte> bytes)
+    {
+        if (HasEnum)
+        {
+            _ = Decode(bytes);
+        }
+    }
+
+    /// <summary>Names a key in a message, also one that this release cannot decode.</summary>
+    public string Describe(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"'{Decode(bytes)}'");
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            return $"'{KeyText.Format(format, bytes)}'";
+        }
+    }
+
+    public virtual TypeSchema CreateSchema() => ScalarSchemas.Of(type);
+
+    /// <summary>Returns keys with which to test a type's equality and order. The first is the most likely to be valid.</summary>
+    public abstract IEnumerable<object?> CreateSamples();
 
     public abstract void Write(List<byte> bytes, object? key);
 
@@ -47,11 +84,19 @@ internal abstract class KeyCodec
         return taken;
     }
 
+    protected void RequireNotNull([NotNull] object? key)
+    {
+        if (key is null)
+        {
+            throw new ArgumentException($"a {type.Name} in a key is null; only strings and nullable value types may be");
+        }
+    }
+
     private static KeyCodec Create(Type type, int depth)
     {
         if (Nullable.GetUnderlyingType(type) is { } underlying)
         {
-            return new NullableKey(Create(underlying, depth));
+            return new NullableKey(type, Create(underlying, depth));
         }
 
         if (SimpleKeys.Find(type) is { } simple)
@@ -59,18 +104,26 @@ internal abstract class KeyCodec
             return simple;
         }
 
-        var composite = depth < MaxDepth ? CompositeKey.Find(type, part => Create(part, depth + 1)) : null;
-        return composite ?? throw new NotSupportedException(
+        var codec = depth < MaxDepth
+            ? ConvertedKey.Find(type, CreatePart) ?? (KeyCodec?)CompositeKey.Find(type, CreatePart)
+            : null;
+        return codec ?? throw new NotSupportedException(
             $"{type} cannot be a key or a part of one; use a string, a number, an enum, a Guid, a date or time, or a tuple or "
-            + "record of these, such as 'record struct OrderId(Guid Value)'");
+            + $"record of these, such as 'record struct OrderId(Guid Value)', or {ConverterAdvice}");
+
+        KeyCodec CreatePart(Type part) => Create(part, depth + 1);
     }
 
     /// <summary>Null sorts first.</summary>
-    private sealed class NullableKey(KeyCodec value) : KeyCodec
+    private sealed class NullableKey(Type type, KeyCodec value)
+        : KeyCodec(type, new KeyFormat(KeyFormat.Nullable, [(string.Empty, value.Format)]))
     {
-        public override string Layout => $"nullable {value.Layout}";
+        public override bool HasEnum => value.HasEnum;
 
-        public override string Signature => $"{value.Signature}?";
+        public override TypeSchema CreateSchema() =>
+            new TypeSchema(SchemaKind.Exact, "a nullable value").AddPart(string.Empty, value.CreateSchema());
+
+        public override IEnumerable<object?> CreateSamples() => value.CreateSamples().Append(null);
 
         public override void Write(List<byte> bytes, object? key)
         {

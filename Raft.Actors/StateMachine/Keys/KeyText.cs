@@ -6,7 +6,7 @@ using Raft.Actors.Protocol.Serialization;
 namespace Raft.Actors.StateMachine.Keys;
 
 /// <summary>
-/// Converts keys to the text that an operator reads and types, and back, from their <see cref="KeyCodec.Signature"/> alone.
+/// Converts keys to the text that an operator reads and types, and back, from their <see cref="KeyFormat"/> alone.
 /// Commas separate the parts, as in <c>ann,(2026-01-31,7)</c>. A string that would be ambiguous is quoted as in JSON.
 /// </summary>
 internal static class KeyText
@@ -35,7 +35,7 @@ internal static class KeyText
     };
 
     /// <exception cref="InvalidDataException">The bytes are not a key of that type.</exception>
-    public static string Format(string keyType, ReadOnlySpan<byte> key)
+    public static string Format(KeyFormat keyType, ReadOnlySpan<byte> key)
     {
         try
         {
@@ -49,7 +49,7 @@ internal static class KeyText
     }
 
     /// <exception cref="FormatException">The text is not a key of that type.</exception>
-    public static byte[] Parse(string keyType, string text)
+    public static byte[] Parse(KeyFormat keyType, string text)
     {
         try
         {
@@ -66,24 +66,26 @@ internal static class KeyText
     private static bool IsMismatch(Exception cause) =>
         cause is FormatException or OverflowException or ArgumentException or JsonException or KeyNotFoundException;
 
+    private static bool IsComposite(KeyFormat type) => type.Kind == KeyFormat.Composite;
+
     private static bool IsComposite(string text) => text is ['(', .., ')'];
 
     private static SimplePart Part<T>(string? format = null)
         where T : IParsable<T> => new(KeyCodec.Of(typeof(T)), static text => T.Parse(text, Invariant), format);
 
-    private static string Read(string type, ref ReadOnlySpan<byte> bytes)
+    private static string Read(KeyFormat type, ref ReadOnlySpan<byte> bytes)
     {
-        if (type.EndsWith('?'))
+        if (type is { Kind: KeyFormat.Nullable, Parts: [var nullable] })
         {
             var isNull = bytes is [0, ..];
             bytes = bytes[1..];
-            return isNull ? Null : Read(type[..^1], ref bytes);
+            return isNull ? Null : Read(nullable.Format, ref bytes);
         }
 
         if (IsComposite(type))
         {
             var texts = new List<string>();
-            foreach (var part in SplitType(type))
+            foreach (var (_, part) in type.Parts)
             {
                 texts.Add(Read(part, ref bytes));
             }
@@ -91,37 +93,37 @@ internal static class KeyText
             return $"({string.Join(',', texts)})";
         }
 
-        return Parts[type].Codec.Read(ref bytes) switch
+        return Parts[type.Kind].Codec.Read(ref bytes) switch
         {
             null => Null,
-            IFormattable value => Quote(value.ToString(Parts[type].Format, Invariant)),
+            IFormattable value => Quote(value.ToString(Parts[type.Kind].Format, Invariant)),
             var value => Quote(value.ToString()!),
         };
     }
 
-    private static void Write(string type, string text, List<byte> bytes)
+    private static void Write(KeyFormat type, string text, List<byte> bytes)
     {
-        if (text == Null && (type.EndsWith('?') || type == "string"))
+        if (text == Null && type.Kind is KeyFormat.Nullable or SimpleKeys.Text)
         {
             bytes.Add(0);
         }
-        else if (type.EndsWith('?'))
+        else if (type is { Kind: KeyFormat.Nullable, Parts: [var nullable] })
         {
             bytes.Add(1);
-            Write(type[..^1], text, bytes);
+            Write(nullable.Format, text, bytes);
         }
         else if (IsComposite(type))
         {
-            WriteParts(SplitType(type), IsComposite(text) ? Split(text) : [], bytes);
+            WriteParts([.. type.Parts.Select(static part => part.Format)], IsComposite(text) ? Split(text) : [], bytes);
         }
         else
         {
             var plain = text.StartsWith('"') ? JsonSerializer.Deserialize<string>(text)! : text;
-            Parts[type].Codec.Write(bytes, Parts[type].Parse(plain));
+            Parts[type.Kind].Codec.Write(bytes, Parts[type.Kind].Parse(plain));
         }
     }
 
-    private static void WriteParts(List<string> types, List<string> texts, List<byte> bytes)
+    private static void WriteParts(List<KeyFormat> types, List<string> texts, List<byte> bytes)
     {
         if (types.Count != texts.Count)
         {
@@ -139,10 +141,6 @@ internal static class KeyText
         var isAmbiguous = text is "" or Null || text != text.Trim() || text.AsSpan().ContainsAny(",()\"");
         return isAmbiguous || text.Any(char.IsControl) ? JsonSerializer.Serialize(text, DataFormat.Options) : text;
     }
-
-    /// <summary>Returns the types of a composite's parts, without the names that follow them in a record.</summary>
-    private static List<string> SplitType(string type) => Split(type)
-        .ConvertAll(static part => part.LastIndexOf(' ') > part.LastIndexOf(')') ? part[..part.LastIndexOf(' ')] : part);
 
     /// <summary>Splits a text in parentheses at the commas that are neither quoted nor nested.</summary>
     private static List<string> Split(string text)

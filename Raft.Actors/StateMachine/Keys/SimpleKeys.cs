@@ -3,12 +3,15 @@ using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Text;
 using Raft.Actors.Api.Json;
+using Raft.Actors.Api.Schemas;
 
 namespace Raft.Actors.StateMachine.Keys;
 
 /// <summary>The codecs of strings, numbers, times and GUIDs. Values that .NET finds equal have the same bytes.</summary>
 internal static class SimpleKeys
 {
+    public const string Text = "string";
+
     private const int MaxDecimalScale = 28;
 
     private static readonly Dictionary<Type, KeyCodec> Codecs = new()
@@ -49,11 +52,12 @@ internal static class SimpleKeys
             return Codecs.GetValueOrDefault(type);
         }
 
-        var underlying = Enum.GetUnderlyingType(type);
+        var members = ScalarSchemas.HasOwnMembers(type) ? new EnumShape(type) : null;
         return new NumberKey(
+            type,
             "integer",
             static key => (BigInteger)Convert.ToDecimal(key, CultureInfo.InvariantCulture),
-            number => Enum.ToObject(type, Convert.ChangeType((decimal)number, underlying, CultureInfo.InvariantCulture)));
+            number => ToEnum(number, type, members));
     }
 
     /// <summary>Returns the start of the bytes of all strings that start with a text.</summary>
@@ -63,7 +67,18 @@ internal static class SimpleKeys
         where T : IBinaryInteger<T> => Number<T>("integer", BigInteger.CreateChecked, T.CreateChecked);
 
     private static NumberKey Number<T>(string name, Func<T, BigInteger> encode, Func<BigInteger, T> decode)
-        where T : notnull => new(name, key => encode((T)key), number => decode(number));
+        where T : notnull => new(typeof(T), name, key => encode((T)key), number => decode(number));
+
+    private static object ToEnum(BigInteger number, Type type, EnumShape? members)
+    {
+        if (members?.PartsOf((Int128)number).All(members.Contains) == false)
+        {
+            throw new ArgumentException($"a key holds {number}, which is not a member of the enum '{type.Name}'; declare it");
+        }
+
+        var underlying = Enum.GetUnderlyingType(type);
+        return Enum.ToObject(type, Convert.ChangeType((decimal)number, underlying, CultureInfo.InvariantCulture));
+    }
 
     private static BigInteger FromDateTime(DateTime key) => key.Kind != DateTimeKind.Local
         ? key.Ticks
@@ -104,11 +119,17 @@ internal static class SimpleKeys
     }
 
     /// <summary>A byte for the sign and the length, then the shortest big-endian two's complement.</summary>
-    private sealed class NumberKey(string name, Func<object, BigInteger> encode, Func<BigInteger, object> decode) : KeyCodec
+    private sealed class NumberKey(Type type, string name, Func<object, BigInteger> encode, Func<BigInteger, object> decode)
+        : KeyCodec(type, new KeyFormat(name, []))
     {
         private const int Middle = 0x80;
 
-        public override string Layout { get; } = name + " ";
+        private static readonly BigInteger[] Samples = [1, 0, 2, 4, 10, 256, 2026, int.MaxValue, -1, -2];
+
+        public override bool HasEnum { get; } = type.IsEnum;
+
+        public override IEnumerable<object?> CreateSamples() =>
+            HasEnum ? Enum.GetValues(Type).Cast<object>() : KeySemantics.CreateValid(Samples, decode);
 
         public override void Write(List<byte> bytes, object? key)
         {
@@ -127,11 +148,12 @@ internal static class SimpleKeys
     }
 
     /// <summary>Big-endian, so that version 7 GUIDs sort by their time.</summary>
-    private sealed class GuidKey : KeyCodec
+    private sealed class GuidKey() : KeyCodec(typeof(Guid), new KeyFormat(nameof(Guid), []))
     {
         private const int Length = 16;
 
-        public override string Layout => "Guid ";
+        public override IEnumerable<object?> CreateSamples() => Enumerable.Range(0, Length + 1)
+            .Select(static set => (object)new Guid([.. Enumerable.Range(0, Length).Select(i => (byte)(i == set ? 0x81 : 0))]));
 
         public override void Write(List<byte> bytes, object? key) => bytes.AddRange(((Guid)key!).ToByteArray(bigEndian: true));
 
@@ -139,13 +161,14 @@ internal static class SimpleKeys
     }
 
     /// <summary>UTF-8 with a terminator, so strings sort by code point, and null before all of them.</summary>
-    private sealed class StringKey : KeyCodec
+    private sealed class StringKey() : KeyCodec(typeof(string), new KeyFormat(Text, []))
     {
         private const byte Null = 0;
         private const byte Terminator = 1;
         private const byte Escape = 2;
 
-        public override string Layout => "string ";
+        public override IEnumerable<object?> CreateSamples() =>
+            ["abc", "ABC", "Bcd", "abc ", "ab", "2", "10", "02", "ann@a.org", "Ann@A.org", "Bob@a.org", "\u00e9", "e\u0301", ""];
 
         public override void Write(List<byte> bytes, object? key)
         {

@@ -4,6 +4,7 @@ using Raft.Actors.Common;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Schemas;
 using Raft.Settings;
 
 namespace Raft;
@@ -93,12 +94,22 @@ public sealed class OutboxHandlers
     /// <summary>Returns these handlers, which are called only while a condition holds.</summary>
     internal OutboxHandlers While(Func<bool> isRunning) => new(_handlers) { Gate = new HandlerGate(isRunning) };
 
-    internal OutboxTarget ForGroup(string group) =>
-        new(group, DeliverOnThreadPoolAsync) { FindRoute = FindRoute, FindProblem = FindProblem, IsRunning = () => Gate.IsOpen };
+    internal OutboxTarget ForGroup(string group) => new(group, DeliverOnThreadPoolAsync)
+    {
+        FindRoute = FindRoute,
+        FindProblem = FindProblem,
+        FindConflict = schema => EffectSchemas.FindConflict(Codec, schema),
+        IsRunning = () => Gate.IsOpen,
+    };
 
     /// <summary>Calls a message's handler, beginning on this thread.</summary>
     internal async Task DeliverAsync(OutboxDelivery delivery, CancellationToken cancellationToken)
     {
+        if (delivery.Schema is { } schema && EffectSchemas.FindConflict(Codec, schema) is { } conflict)
+        {
+            throw new InvalidOperationException(conflict);
+        }
+
         var (handler, body) = Resolve(delivery.Payload);
         OutboxScope.Enter();
         using var span = Traces.Continue("raft.deliver", delivery.TraceParent);

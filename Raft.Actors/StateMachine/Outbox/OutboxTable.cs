@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Raft.Actors.Api.Schemas;
 using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.StateMachine.Outbox;
@@ -10,6 +11,12 @@ namespace Raft.Actors.StateMachine.Outbox;
 /// <param name="Payload">The serialized message.</param>
 internal sealed record PendingMessage(OutboxId Id, string Group, string Key, EncodedPayload Payload)
 {
+    /// <summary>The ID of its schema; null for bytes and plain values.</summary>
+    public ulong? SchemaId { get; init; }
+
+    /// <summary>That schema, once the message was read for its delivery.</summary>
+    public TypeSchema? Schema { get; init; }
+
     /// <summary>Whether the release that sent the message had a handler for it.</summary>
     public bool HadHandler { get; init; }
 
@@ -29,6 +36,9 @@ internal sealed record PendingMessage(OutboxId Id, string Group, string Key, Enc
 /// <param name="Record">Its attempts.</param>
 internal sealed record QueuedMessage(OutboxId Id, string Group, string Key, string Type, long Size, AttemptRecord Record)
 {
+    /// <inheritdoc cref="PendingMessage.SchemaId"/>
+    public ulong? SchemaId { get; init; }
+
     /// <inheritdoc cref="PendingMessage.FormatId"/>
     public string FormatId(int slot) => (Id with { Slot = slot }).Format(Group);
 }
@@ -80,7 +90,10 @@ internal sealed class OutboxTable
 
         var size = OverheadBytes + (sizeof(char) * message.Key.Length) + message.Payload.Length;
         var type = TypedPayloads.TypeNameIn(message.Payload);
-        var queued = new QueuedMessage(message.Id, message.Group, message.Key, type, size, AttemptRecord.None);
+        var queued = new QueuedMessage(message.Id, message.Group, message.Key, type, size, AttemptRecord.None)
+        {
+            SchemaId = message.SchemaId,
+        };
         _byId.Add(message.Id, sequence.AddLast(queued));
         AddUsage(queued, count: 1);
         OnChanged?.Invoke(message.Key);

@@ -1,8 +1,13 @@
+using Raft.Actors.Api.Schemas;
+
 namespace Raft.Actors.StateMachine.Outbox;
 
 /// <summary>One attempt to deliver a serialized outbox message.</summary>
 internal sealed record OutboxDelivery(string Id, EncodedPayload Payload, int Attempt)
 {
+    /// <summary>The schema in which it was sent; null for bytes and plain values.</summary>
+    public TypeSchema? Schema { get; init; }
+
     /// <inheritdoc cref="PendingMessage.TraceParent"/>
     public string? TraceParent { get; init; }
 
@@ -29,6 +34,9 @@ internal sealed record OutboxTarget(string Group, Func<OutboxDelivery, Cancellat
 
     /// <summary>Returns why this release cannot pass a message to a handler; null if it can.</summary>
     public Func<EncodedPayload, string?> FindProblem { get; init; } = static _ => null;
+
+    /// <summary>Returns why the handler would misread the messages of a schema; null if it would not.</summary>
+    public Func<TypeSchema, string?> FindConflict { get; init; } = static _ => null;
 
     /// <summary>Returns whether the application has started, and is not stopping.</summary>
     public Func<bool> IsRunning { get; init; } = static () => true;

@@ -195,7 +195,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
         Quota.SetUsed(router.RowBytes);
         replica.Metrics.Quota = Quota.GetLevel();
-        var conflict = router.FindConflict();
+        var conflict = router.FindConflict(replica.Outbox);
         if (conflict is not null && replica.Metrics.SchemaConflict is null)
         {
             replica.Log.Warning("{Server} became unready: {Conflict}", replica.Settings.PersistenceId, conflict);

@@ -30,8 +30,8 @@ internal enum RowKind : byte
     /// <summary>An index entry, by the index's ID, the indexed value and the row's key.</summary>
     Index = 8,
 
-    /// <summary>The columns of a table's rows or of the root row, by the start of their keys and their version.</summary>
-    Layout = 9,
+    /// <summary>A schema by its ID, or the IDs for a table or the root row by the start of their keys.</summary>
+    Schema = 9,
 
     /// <summary>The attempts to deliver a message, by its ID. They are apart from it, because it may be large.</summary>
     Attempts = 10,

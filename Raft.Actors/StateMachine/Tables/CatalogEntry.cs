@@ -1,23 +1,21 @@
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Keys;
 
 namespace Raft.Actors.StateMachine.Tables;
 
 /// <summary>The stored description of a table. It is a row, so a restore or a slot move takes it along with the others.</summary>
-/// <param name="KeyType">The signature of the keys' type.</param>
+/// <param name="KeyType">The structure of the keys' bytes.</param>
 /// <param name="CompleteIndexes">The IDs of the indexes that have an entry for every row.</param>
 /// <param name="Plan">Identifies the indexes and the version with which rows were last written.</param>
 /// <param name="BackfillFrom">The key from which rows may not follow that plan yet; null if all do.</param>
-internal sealed record CatalogEntry(string KeyType, ImmutableArray<ulong> CompleteIndexes, ulong Plan, byte[]? BackfillFrom)
+internal sealed record CatalogEntry(KeyFormat KeyType, ImmutableArray<ulong> CompleteIndexes, ulong Plan, byte[]? BackfillFrom)
 {
-    /// <summary>The IDs of the tables that were declared together with this one, and so are not its new name.</summary>
-    public ImmutableArray<ulong> Siblings { get; init; } = [];
-
     public static CatalogEntry Decode(ReadOnlyMemory<byte> bytes)
     {
         var reader = new WireReader(bytes);
-        return new CatalogEntry(reader.Text(), reader.Hashes(ushort.MaxValue, "indexes"), reader.Hash(), BackfillFrom: null)
+        var keyType = KeyFormat.Read(ref reader);
+        return new CatalogEntry(keyType, reader.Hashes(ushort.MaxValue, "indexes"), reader.Hash(), BackfillFrom: null)
         {
-            Siblings = reader.Hashes(ushort.MaxValue, "tables"),
             BackfillFrom = reader.Bool() ? reader.Bytes().ToArray() : null,
         };
     }
@@ -29,10 +27,9 @@ internal sealed record CatalogEntry(string KeyType, ImmutableArray<ulong> Comple
     public byte[] Encode()
     {
         var writer = new WireWriter(64);
-        writer.Text(KeyType);
+        KeyType.Write(ref writer);
         writer.Hashes(CompleteIndexes);
         writer.Hash(Plan);
-        writer.Hashes(Siblings);
         writer.Bool(BackfillFrom is not null);
         if (BackfillFrom is not null)
         {

@@ -18,6 +18,7 @@ internal sealed class OpenTable
     // Null until the handler reads an index.
     private ChangeTracker? _changes;
     private CatalogEntry? _catalog;
+    private bool _isHistoryObsolete;
 
     /// <exception cref="NotSupportedException">This release would misread the stored table.</exception>
     public OpenTable(Transaction transaction, TableDefinition definition)
@@ -30,15 +31,9 @@ internal sealed class OpenTable
         {
             definition.RequireNotRenamed(transaction);
         }
-        else if (_catalog.KeyType != Definition.KeyType && Count > 0)
-        {
-            throw new NotSupportedException(
-                $"the table {definition.Name} has keys of type {_catalog.KeyType}, but this release declares "
-                + $"{definition.KeyType}; roll back, or add a table with another name and move the rows with commands");
-        }
         else
         {
-            definition.Layouts.RequireCompatible(transaction);
+            _isHistoryObsolete = definition.Schemas.Check(transaction);
         }
     }
 
@@ -225,7 +220,7 @@ internal sealed class OpenTable
             if (!row.Value.Span.SequenceEqual(bytes))
             {
                 Indexes.Update(row.KeySpan, stored, next);
-                Definition.Layouts.Record(_transaction, next);
+                RecordSchema(next);
                 _transaction.Put(row.KeySpan, bytes);
             }
 
@@ -239,6 +234,8 @@ internal sealed class OpenTable
 
     private TrackedRow Add(byte[] key, object value)
     {
+        Definition.Keys.RequireDecodable(key.AsSpan(Definition.Prefix.Length));
+
         // The handler may still change the object, so an empty row holds its position in ranges until it is saved.
         _transaction.Put(key, []);
         AddToCount(1);
@@ -299,7 +296,7 @@ internal sealed class OpenTable
         var next = changed with { IndexKeys = Indexes.GetKeys(needsCopy ? Definition.Rows.Read(changed) : row.Value) };
         Indexes.OnSaving(row);
         AdoptPlan();
-        Definition.Layouts.Record(_transaction, next);
+        RecordSchema(next);
         Indexes.Update(row.Key.Span, row.Stored, next);
         Indexes.CheckLater(row.Stored, next);
         _transaction.Put(row.Key.Span, next.Encode());
@@ -309,6 +306,12 @@ internal sealed class OpenTable
     private Exception Unstorable(ReadOnlySpan<byte> key, Exception cause) => cause is CommandRefusedException
         ? cause
         : new NotSupportedException($"{Definition.DescribeRow(key)} cannot be stored: {cause.Message}", cause);
+
+    private void RecordSchema(RowValue written)
+    {
+        Definition.Schemas.Record(_transaction, written.Version, _isHistoryObsolete);
+        _isHistoryObsolete = false;
+    }
 
     private void AddToCount(int change)
     {

@@ -77,13 +77,13 @@ internal sealed class PageCursor(OpenTable table, IndexDefinition? index, KeyRan
     {
         var writer = new WireWriter(128);
         writer.Text(table.Definition.Name);
-        writer.Text(table.Definition.Keys.Layout);
+        writer.Text(table.Definition.Keys.Signature);
         writer.Bool(range.IsDescending);
         writer.Bytes(range.IsDescending ? range.Before : range.From);
         if (index is not null)
         {
             writer.Text(index.Name);
-            writer.Text(index.Keys.Layout);
+            writer.Text(index.Keys.Signature);
             writer.Hash(index.SourceHash);
             writer.Index(table.Definition.Rows.LatestVersion);
         }

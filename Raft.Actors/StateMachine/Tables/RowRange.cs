@@ -91,8 +91,9 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
     public RowRange<TOrder, TKey, TRow> StartsWith(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        RequireFirstParts(typeof(string));
-        return With(_range.WithPrefix(SimpleKeys.EncodeStart(text)));
+        return KeyPrefixes.BeginsWithText(Order)
+            ? With(_range.WithPrefix(SimpleKeys.EncodeStart(text)))
+            : throw WrongPrefix(KeyCodec.Of(typeof(string)));
     }
 
     /// <summary>Returns the same rows in the opposite order.</summary>
@@ -152,15 +153,12 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
     private KeyCodec RequireFirstParts(Type parts)
     {
         var codec = KeyCodec.Of(parts);
-        if (!Order.Layout.StartsWith(codec.Layout, StringComparison.Ordinal))
-        {
-            throw new ArgumentException(
-                $"{_index?.Name ?? Handle.Definition.Name} is ordered by {Order.Signature}, which does not begin with "
-                + $"{codec.Signature}; pass its first parts with their declared types, or declare another index");
-        }
-
-        return codec;
+        return KeyPrefixes.BeginsWith(Order, codec) ? codec : throw WrongPrefix(codec);
     }
+
+    private ArgumentException WrongPrefix(KeyCodec prefix) => new(
+        $"{_index?.Name ?? Handle.Definition.Name} is ordered by {KeyPrefixes.Describe(Order)}, which does not begin with "
+        + $"{KeyPrefixes.Describe(prefix)}; pass its first parts with their declared types, or declare another index");
 
     private TKey KeyOf(StoredRow row) => (TKey)Handle.Definition.Keys.Decode(row.KeySpan[Handle.Definition.Prefix.Length..]);
 

@@ -155,25 +155,6 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     /// <summary>Returns the name of a property of a row that holds data, and that this release lacks; null if none.</summary>
     public string? FindUnknown(RowValue row) => CodecOf(row).FindUnknown(row.Json.Span);
 
-    /// <summary>Describes a new property whose initializer gives a row another value at each read; null if none.</summary>
-    public string? FindVaryingDefault(RowValue row)
-    {
-        try
-        {
-            var codec = CodecOf(row);
-            var varying = JsonDifference.Find(codec.Write(codec.Read(row.Json.Span)), codec.Write(codec.Read(row.Json.Span)));
-            return varying is null
-                ? null
-                : $"the initializer of the new property '{varying}' gives a stored row another value at each read; set it in the "
-                    + "handler that creates the row";
-        }
-        catch (Exception cause) when (cause is not OutOfMemoryException)
-        {
-            // The requests that use this row report its error. It says nothing about the other rows.
-            return null;
-        }
-    }
-
     public RowCodec CodecOf(RowValue row) => CodecAt(StageOf(row));
 
     /// <summary>Returns whether another table's stored rows mean the same here.</summary>

@@ -1,7 +1,9 @@
 using System.Collections;
 using System.Reflection;
 using Raft.Actors.Api.Json;
+using Raft.Actors.Api.Schemas;
 using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Schemas;
 
 namespace Raft.Actors.StateMachine.Tables;
 
@@ -17,7 +19,7 @@ internal sealed class StateSchema
     private readonly object _initial;
     private readonly List<TableMember> _members = [];
     private readonly List<string> _knownNames;
-    private readonly StoredLayouts? _rootLayouts;
+    private readonly StoredSchemas? _rootSchemas;
 
     // A state that has nothing but tables is decoded once for each root row.
     private DecodedRoot? _tablesOnlyRoot;
@@ -25,20 +27,21 @@ internal sealed class StateSchema
     /// <param name="type">The state's type.</param>
     /// <param name="initial">The initial state. It is only ever copied.</param>
     /// <param name="current">Returns the running transaction.</param>
+    /// <param name="tupleNames">The names of the tuple elements in that type's declaration.</param>
     /// <exception cref="NotSupportedException">The type cannot be mapped.</exception>
-    public StateSchema(Type type, object initial, Func<Transaction> current)
+    public StateSchema(Type type, object initial, Func<Transaction> current, ImmutableArray<string> tupleNames)
     {
         _initial = initial;
         _knownNames = [.. type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static removed => removed.Name)];
         if (initial is IUntypedTable)
         {
-            AddTable(WholeState, field: null, initial, current);
+            AddTable(WholeState, field: null, initial, current, tupleNames);
             return;
         }
 
         RefuseCollection(type, "the state");
         Root = new RowType("the state", type, RowCodec.OfRoot);
-        _rootLayouts = new StoredLayouts(Root, [.. RowKeys.Root]);
+        _rootSchemas = new StoredSchemas(new DeclaredSchemas(Root, keys: null, tupleNames), [.. RowKeys.Root], siblings: []);
         for (var level = type; level is not null; level = level.BaseType)
         {
             foreach (var field in level.GetFields(Declared))
@@ -46,7 +49,7 @@ internal sealed class StateSchema
                 var name = RowCodec.StoredNameOf(field);
                 if (field.FieldType.IsAssignableTo(typeof(IUntypedTable)))
                 {
-                    AddTable(name, field, field.GetValue(initial), current);
+                    AddTable(name, field, field.GetValue(initial), current, ScalarSchemas.TupleNamesOf(field));
                 }
                 else if (!ValueModel.IsNotStored(field))
                 {
@@ -63,6 +66,14 @@ internal sealed class StateSchema
 
     /// <summary>The number of the last migration; 0 if there is none.</summary>
     public int Version => RowTypes.Max(static type => type.LatestVersion);
+
+    /// <summary>The schemas that this release declares for its tables and the root row, in all versions.</summary>
+    public SchemaCatalog Catalog => field ??= new(
+        Schemas.SelectMany(static schemas => schemas.Declared.Entries),
+        Tables.SelectMany(_ => _knownNames, static (table, sibling) => (table.Name, sibling)));
+
+    private IEnumerable<StoredSchemas> Schemas =>
+        Tables.Select(static table => table.Schemas).Prepend(_rootSchemas).OfType<StoredSchemas>();
 
     private IEnumerable<RowType> RowTypes => Tables.Select(static table => table.Rows).Append(Root).OfType<RowType>();
 
@@ -89,20 +100,27 @@ internal sealed class StateSchema
                 $"its migrations have the versions {string.Join(", ", numbers)}; number them 1, 2, 3 and so on across all "
                 + "tables, and keep the old ones, because a backup may need them");
         }
+
+        _ = Catalog;
     }
 
     /// <summary>Returns why this release cannot use a table or the root row as they are stored; null if it can use all.</summary>
-    public string? FindConflict(Transaction transaction)
+    public string? FindConflict(SchemaCatalog catalog) => Schemas.Select(schemas => schemas.Declared.FindConflict(catalog))
+        .Concat(Tables.Select(table => table.FindRename(catalog)))
+        .FirstOrDefault(static conflict => conflict is not null);
+
+    /// <summary>
+    /// Returns whether the leader has yet to record its release. Even one that only reads gives old rows the defaults of its new
+    /// properties, which later releases must keep.
+    /// </summary>
+    public bool IsUnrecorded(IRowReader rows) =>
+        Schemas.Any(schemas => schemas.IsUnrecorded(rows)) && FindConflict(SchemaRows.ReadTables(rows)) is null;
+
+    public void Record(Transaction transaction)
     {
-        try
+        foreach (var schemas in Schemas.Where(schemas => schemas.IsUnrecorded(transaction)))
         {
-            _rootLayouts?.RequireCompatible(transaction);
-            Tables.ForEach(table => transaction.Open(table));
-            return null;
-        }
-        catch (NotSupportedException conflict)
-        {
-            return conflict.Message;
+            schemas.Record(transaction, version: null);
         }
     }
 
@@ -173,7 +191,8 @@ internal sealed class StateSchema
     private static RowValue? FindRoot(Transaction transaction) =>
         transaction.Seek(RowKeys.Root, SeekMode.At) is { } row ? RowValue.Decode(row.Value) : null;
 
-    private void AddTable(string name, FieldInfo? field, object? initial, Func<Transaction> current)
+    private void AddTable(
+        string name, FieldInfo? field, object? initial, Func<Transaction> current, ImmutableArray<string> tupleNames)
     {
         if (initial is null || _members.Exists(other => other.Initial == initial || other.Table.Handle.Definition.Name == name))
         {
@@ -183,7 +202,8 @@ internal sealed class StateSchema
 
         var types = initial.GetType().GenericTypeArguments;
         var table = (IUntypedTable)Activator.CreateInstance(initial.GetType())!;
-        table.Handle = new TableHandle(new TableDefinition(name, types[0], types[1]) { KnownNames = _knownNames }, current);
+        var definition = new TableDefinition(name, types[0], types[1]) { KnownNames = _knownNames, TupleNames = tupleNames };
+        table.Handle = new TableHandle(definition, current);
         _knownNames.Add(name);
         Tables.Add(table.Handle.Definition);
         _members.Add(new TableMember(field, (IUntypedTable)initial, table));
@@ -191,7 +211,7 @@ internal sealed class StateSchema
 
     private object ReadRoot(Transaction transaction)
     {
-        _rootLayouts!.RequireCompatible(transaction);
+        _rootSchemas!.Check(transaction);
         var row = transaction.Seek(RowKeys.Root, SeekMode.At);
         if (_tablesOnlyRoot is var (decodedRow, decoded) && row?.IsSameInstance(decodedRow) == true)
         {
@@ -236,12 +256,18 @@ internal sealed class StateSchema
     {
         try
         {
+            // A handler may assign the state without reading it.
+            if (transaction.RootAsLoaded is null)
+            {
+                _rootSchemas?.Check(transaction);
+            }
+
             var stored = FindRoot(transaction);
             var updated = Root?.TryUpdate(state, transaction.RootAsLoaded, stored);
             if ((updated ?? Root?.Write(state, stored, transaction.Level.Version)) is { } changed)
             {
                 transaction.Put(RowKeys.Root, changed.Encode());
-                _rootLayouts!.Record(transaction, changed);
+                _rootSchemas!.Record(transaction, changed.Version);
             }
         }
         catch (Exception cause) when (cause is not CommandRefusedException)

@@ -2,6 +2,7 @@ using System.Text;
 using Raft.Actors.Api.Json;
 using Raft.Actors.StateMachine.Keys;
 using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Schemas;
 
 namespace Raft.Actors.StateMachine.Tables;
 
@@ -21,9 +22,12 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
     /// <summary>The names of the state's tables, and those that it declares as removed.</summary>
     public IReadOnlyList<string> KnownNames { get; init; } = [];
 
+    /// <summary>The names of the tuple elements in the declaration of its key and its row.</summary>
+    public ImmutableArray<string> TupleNames { get; init; } = [];
+
     public KeyCodec Keys { get; } = KeyCodec.Of(keyType);
 
-    public string KeyType => field ??= Keys.Signature;
+    public KeyFormat KeyType => Keys.Format;
 
     public RowType Rows { get; } = new(name, rowType, RowCodec.Of);
 
@@ -31,7 +35,7 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
 
     public byte[] Prefix { get; } = RowKeys.TablePrefix(name);
 
-    public StoredLayouts Layouts => field ??= new(Rows, Prefix);
+    public StoredSchemas Schemas => field ??= new(new DeclaredSchemas(Rows, Keys, TupleNames), Prefix, KnownNames);
 
     public byte[] CatalogKey { get; } = RowKeys.Named(RowKind.Catalog, name);
 
@@ -60,22 +64,27 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
     public bool NeedsBackfill(IRowReader rows, SchemaLevel level) => ReadCatalog(rows) is { } entry
         && (entry.BackfillFrom is not null || entry.Plan != GetTarget(level).Plan || entry.KeyType != KeyType);
 
-    /// <summary>
-    /// Refuses a table that has never had a row if it may be another one's new name, because it would look empty.
-    /// </summary>
-    /// <exception cref="NotSupportedException">It may be.</exception>
+    /// <summary>Returns why this table may be a stored one's new name, so that it would look empty; null if it is not.</summary>
+    public string? FindRename(SchemaCatalog catalog)
+    {
+        var stored = catalog.Entries.Where(static entry => entry.Kind == RowKind.Table).Select(static entry => entry.Name);
+        var other = stored.FirstOrDefault(table => !KnownNames.Contains(table)
+            && !catalog.Siblings.Contains((table, name)) && !catalog.Siblings.Contains((name, table)));
+        return other is null
+            ? null
+            : $"the table {name} is new, and this release lacks the stored table {other}. If it was renamed, add "
+                + $"[PayloadName(\"{other}\")] to it; if not, add [RemovedProperty(\"{other}\")] to the state's class";
+    }
+
+    /// <exception cref="NotSupportedException">See <see cref="FindRename"/>.</exception>
     public void RequireNotRenamed(IRowReader rows)
     {
-        foreach (var row in KeyRange.All.Read(rows, [(byte)RowKind.Catalog]))
+        // Each request for a table that has never had a row gets here, and the names are cheaper to read than the schemas.
+        var stored = KeyRange.All.Read(rows, [(byte)RowKind.Catalog]);
+        if (stored.Any(row => !KnownNames.Contains(Encoding.UTF8.GetString(row.KeySpan[1..])))
+            && FindRename(SchemaRows.ReadTables(rows)) is { } conflict)
         {
-            var other = Encoding.UTF8.GetString(row.KeySpan[1..]);
-            if (!KnownNames.Contains(other) && !CatalogEntry.Decode(row.Value).Siblings.Contains(HashOf(name))
-                && KeyRange.All.Read(rows, RowKeys.TablePrefix(other)).Any())
-            {
-                throw new NotSupportedException(
-                    $"the table {name} is new, and this release lacks the stored table {other}. If it was renamed, add "
-                    + $"[PayloadName(\"{other}\")] to it; if not, add [RemovedProperty(\"{other}\")] to the state's class");
-            }
+            throw new NotSupportedException(conflict);
         }
     }
 
@@ -94,10 +103,7 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
         ImmutableArray<ulong> indexes = [.. Indexes.Select(static index => index.Id).Order()];
         var build = indexes.IsEmpty ? null : level.Build;
         var plan = FormattableString.Invariant($"{Rows.GetWrittenVersion(level.Version)} {string.Join(' ', indexes)} {build}");
-        var entry = new CatalogEntry(KeyType, indexes, HashOf(plan), BackfillFrom: null)
-        {
-            Siblings = [.. KnownNames.Select(HashOf).Order()],
-        };
+        var entry = new CatalogEntry(KeyType, indexes, HashOf(plan), BackfillFrom: null);
         return _target = new Target(level, entry);
     }
 

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Schemas;
 using Raft.Actors.StateMachine.Tables;
 
 namespace Raft.Actors.StateMachine.Typed;
@@ -30,8 +31,10 @@ internal sealed class AppliedRows
     /// <summary>The level at which no table was found to need a backfill; null since the catalog last changed.</summary>
     public SchemaLevel? BackfilledFor { get; set; }
 
-    /// <summary>Whether this release was found to fit the catalog and the layouts since they last changed.</summary>
-    public bool IsKnownCompatible { get; set; }
+    public SchemaUsage Schemas { get; private set; } = new();
+
+    /// <inheritdoc cref="SchemaUsage.GetCatalog"/>
+    public SchemaCatalog Catalog => Schemas.GetCatalog(Store);
 
     /// <summary>Applies a write, and returns the new row or a tombstone; null if there was nothing to delete.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -87,7 +90,7 @@ internal sealed class AppliedRows
             Header = loaded.Header;
             Control = loaded.Control;
             BackfilledFor = null;
-            IsKnownCompatible = false;
+            Schemas = loaded.Schemas;
         });
     }
 
@@ -103,10 +106,14 @@ internal sealed class AppliedRows
         switch (RowKeys.KindOf(key))
         {
             case RowKind.Timer:
-                Timers.Remove(EffectRows.TimerNameOf(key));
+                var name = EffectRows.TimerNameOf(key);
+                Schemas.Count(RowKind.Timer, Timers.Find(name)?.SchemaId, change: -1);
+                Timers.Remove(name);
                 break;
             case RowKind.Outbox:
-                Outbox.Remove(EffectRows.MessageIdOf(key));
+                var id = EffectRows.MessageIdOf(key);
+                Schemas.Count(RowKind.Outbox, Outbox.Find(id)?.SchemaId, change: -1);
+                Outbox.Remove(id);
                 break;
         }
 
@@ -126,17 +133,25 @@ internal sealed class AppliedRows
                 // A backup with an unreadable entry is rejected here, before it replaces the state.
                 _ = CatalogEntry.Decode(row.Value);
                 BackfilledFor = null;
-                IsKnownCompatible = false;
                 break;
-            case RowKind.Layout:
-                _ = RowLayout.Decode(row.Value);
-                IsKnownCompatible = false;
+            case RowKind.Schema:
+                SchemaRows.Validate(row);
+                Schemas.OnSchemaStored();
+                BackfilledFor = null;
+                break;
+            case RowKind.Count:
+                Schemas.OnCountStored(row);
                 break;
             case RowKind.Timer:
-                Timers.Set(EffectRows.ReadTimer(row));
+                var timer = EffectRows.ReadTimer(row);
+                Schemas.Count(RowKind.Timer, timer.SchemaId, change: 1);
+                Schemas.Count(RowKind.Timer, Timers.Find(timer.Name)?.SchemaId, change: -1);
+                Timers.Set(timer);
                 break;
             case RowKind.Outbox:
-                Outbox.Add(EffectRows.ReadMessage(row));
+                var message = EffectRows.ReadMessage(row);
+                Schemas.Count(RowKind.Outbox, message.SchemaId, change: 1);
+                Outbox.Add(message);
                 break;
             case RowKind.Attempts:
                 Outbox.SetRecord(EffectRows.MessageIdOf(row.KeySpan), EffectRows.ReadRecord(row));

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.Api.Json;
+using Raft.Actors.Api.Schemas;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Rows;
@@ -129,7 +130,7 @@ public sealed class CommandContext
         if (_transaction.Seek(EffectRows.TimerKey(name), SeekMode.At) is { } row
             && EffectRows.ReadTimer(row) is { Recurrence: { } old } pending && old with { Missed = missed } == recurrence)
         {
-            timer = pending with { Command = timer.Command };
+            timer = pending with { Command = timer.Command, SchemaId = timer.SchemaId };
         }
 
         Write(timer with { Recurrence = recurrence });
@@ -165,11 +166,12 @@ public sealed class CommandContext
         where T : notnull
     {
         ArgumentNullException.ThrowIfNull(message);
-        var payload = Store("message", message, TypedPayloads.Encode);
+        var (payload, schemaId) = Store("message", message, TypedPayloads.EncodeWithSchema);
         var id = new OutboxId(TransactionNumber, _messages++, _input.Timestamp);
         var pending = new PendingMessage(id, _input.Outbox?.Group ?? string.Empty, RequireWellFormed(orderingKey), payload)
         {
             HadHandler = _input.Outbox?.FindRoute(payload) is not null,
+            SchemaId = schemaId,
             TraceParent = TraceParent,
         };
         _transaction.Write(EffectRows.ToRow(pending));
@@ -200,11 +202,18 @@ public sealed class CommandContext
             : throw new ArgumentException("it contains half of a surrogate pair; cut strings only between characters", parameter);
     }
 
-    private static EncodedPayload Store<T>(string kind, T value, Func<T, EncodedPayload> encode)
+    private (EncodedPayload Payload, ulong? SchemaId) Store<T>(
+        string kind, T value, Func<T, (EncodedPayload, TypeSchema?)> encode)
     {
         try
         {
-            return encode(value);
+            var (payload, schema) = encode(value);
+            if (schema is not null)
+            {
+                StoredSchemas.Store(_transaction, schema);
+            }
+
+            return (payload, schema?.Id);
         }
         catch (PayloadException cause)
         {
@@ -215,7 +224,7 @@ public sealed class CommandContext
     private PendingTimer CreateTimer(string name, DateTimeOffset time, IRaftCommand command)
     {
         ArgumentNullException.ThrowIfNull(command);
-        var payload = Store("timer's command", command, _handlers.EncodeTimerCommand);
+        var (payload, schemaId) = Store("timer's command", command, _handlers.EncodeTimerCommand);
         var scheduledAt = time.ToUnixTimeMilliseconds();
         var due = time.UtcTicks % TimeSpan.TicksPerMillisecond == 0 ? scheduledAt : scheduledAt + 1;
 
@@ -224,6 +233,7 @@ public sealed class CommandContext
         return new PendingTimer(TakeTimerId(), RequireWellFormed(name), due, IsWallClock: true, payload)
         {
             ScheduledAt = scheduledAt,
+            SchemaId = schemaId,
             TraceParent = TraceParent,
         };
     }

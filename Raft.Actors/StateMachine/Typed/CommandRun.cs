@@ -1,8 +1,10 @@
 using System.Diagnostics;
+using Raft.Actors.Api.Schemas;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Schemas;
 using Raft.Actors.StateMachine.Tables;
 
 namespace Raft.Actors.StateMachine.Typed;
@@ -53,6 +55,7 @@ internal sealed class CommandRun
         using var span = Traces.Continue(_timer is null ? "raft.handle" : "raft.timer", cause, isLinked: _timer is not null);
         span?.SetTag(Traces.CommandTypeTag, Name);
         _context.TraceParent = span is { Recorded: true } ? span.Id : null;
+        using var culture = InvariantCultureScope.Enter();
         var evaluation = Run();
         if (evaluation.Exception is { } failure)
         {
@@ -87,7 +90,7 @@ internal sealed class CommandRun
                 IsBackfill = _isBackfill,
                 Timestamp = _input.Timestamp,
             };
-            RefuseLayoutOfConflictingRelease(evaluation.Writes);
+            RefuseSchemaOfConflictingRelease(evaluation.Writes);
         }
         catch (Exception exception)
         {
@@ -106,10 +109,10 @@ internal sealed class CommandRun
         return _isBookkeeping ? evaluation : ApplyLimits(evaluation);
     }
 
-    // A slot without rows accepts any layout. Rows in the layout of a release that must be rolled back would prevent that.
-    private void RefuseLayoutOfConflictingRelease(StoredRow[] writes)
+    // A slot without rows accepts any schema. Rows in the schema of a release that must be rolled back would prevent that.
+    private void RefuseSchemaOfConflictingRelease(StoredRow[] writes)
     {
-        if (_input.SchemaConflict is { } conflict && writes.Any(static row => RowKeys.KindOf(row.KeySpan) == RowKind.Layout))
+        if (_input.SchemaConflict is { } conflict && writes.Any(static row => RowKeys.KindOf(row.KeySpan) == RowKind.Schema))
         {
             throw new NotSupportedException(conflict);
         }
@@ -166,6 +169,7 @@ internal sealed class CommandRun
         if (_machine.Schema.Tables.Find(table => table.Name == name) is not { } definition)
         {
             _machine.RunDueEpoch(_transaction, _input);
+            _machine.Schema.Record(_transaction);
             return null;
         }
 
@@ -188,6 +192,11 @@ internal sealed class CommandRun
             var record = timer.Record with { Unfinished = 0 };
             _transaction.Write(EffectRows.ToRow(timer with { Due = timer.ScheduledAt, IsWallClock = true, Record = record }));
             return;
+        }
+
+        if (timer.SchemaId is { } id && _machine.Handlers.FindConflict(SchemaRows.Read(_transaction, id)) is { } conflict)
+        {
+            throw new NotSupportedException(conflict);
         }
 
         _machine.RunDueEpoch(_transaction, _input);
@@ -239,7 +248,7 @@ internal sealed class CommandRun
         foreach (var row in evaluation.Writes)
         {
             // The outbox has its own limit, and a deletion that sends a message must work when the quota is used up.
-            if (RowKeys.KindOf(row.KeySpan) != RowKind.Outbox)
+            if (RowKeys.KindOf(row.KeySpan) is not (RowKind.Outbox or RowKind.Schema))
             {
                 growth += row.IsTombstone ? 0 : row.MemoryBytes;
                 growth -= _input.Rows.Seek(row.KeySpan, SeekMode.At)?.MemoryBytes ?? 0;

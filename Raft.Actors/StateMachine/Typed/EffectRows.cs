@@ -4,6 +4,7 @@ using System.Text.Unicode;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Schemas;
 
 namespace Raft.Actors.StateMachine.Typed;
 
@@ -28,6 +29,7 @@ internal static class EffectRows
         writer.Signed(timer.Due);
         writer.Bool(timer.IsWallClock);
         writer.Payload(timer.Command);
+        WriteSchemaId(ref writer, timer.SchemaId);
         writer.Signed(timer.ScheduledAt);
         writer.OptionalText(timer.TraceParent);
         EffectChangeFormat.Write(ref writer, timer.Record);
@@ -48,6 +50,7 @@ internal static class EffectRows
         var id = new TimerId(reader.Index(), reader.Int());
         return new PendingTimer(id, TimerNameOf(row.KeySpan), reader.Signed(), reader.Bool(), reader.Payload())
         {
+            SchemaId = reader.Bool() ? reader.Hash() : null,
             ScheduledAt = reader.Signed(),
             TraceParent = reader.OptionalText(),
             Record = EffectChangeFormat.ReadRecord(ref reader),
@@ -79,6 +82,7 @@ internal static class EffectRows
         writer.Text(message.Group);
         writer.Text(message.Key);
         writer.Payload(message.Payload);
+        WriteSchemaId(ref writer, message.SchemaId);
         writer.Bool(message.HadHandler);
         writer.OptionalText(message.TraceParent);
         return StoredRow.Of(MessageKey(message.Id), writer.ToArray());
@@ -89,9 +93,17 @@ internal static class EffectRows
         var reader = new WireReader(row.Value);
         return new PendingMessage(MessageIdOf(row.KeySpan), reader.Text(), reader.Text(), reader.Payload())
         {
+            SchemaId = reader.Bool() ? reader.Hash() : null,
             HadHandler = reader.Bool(),
             TraceParent = reader.OptionalText(),
         };
+    }
+
+    /// <summary>Reads a message together with its schema.</summary>
+    public static PendingMessage ReadMessage(StoredRow row, IRowReader rows)
+    {
+        var message = ReadMessage(row);
+        return message.SchemaId is { } id ? message with { Schema = SchemaRows.Read(rows, id) } : message;
     }
 
     public static byte[] RecordKey(OutboxId id) => [(byte)RowKind.Attempts, .. MessageKey(id).AsSpan(1)];
@@ -110,6 +122,15 @@ internal static class EffectRows
     {
         var reader = new WireReader(row.Value);
         return EffectChangeFormat.ReadRecord(ref reader);
+    }
+
+    private static void WriteSchemaId(ref WireWriter writer, ulong? id)
+    {
+        writer.Bool(id is not null);
+        if (id is not null)
+        {
+            writer.Hash(id.Value);
+        }
     }
 
     private static Recurrence ReadRecurrence(ref WireReader reader) =>

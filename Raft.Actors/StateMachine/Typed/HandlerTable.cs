@@ -1,4 +1,6 @@
+using Raft.Actors.Api.Schemas;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Schemas;
 
 namespace Raft.Actors.StateMachine.Typed;
 
@@ -33,9 +35,12 @@ internal sealed class HandlerTable(Type owner)
         + "add one in its constructor, or send it to another group";
 
     /// <exception cref="InvalidOperationException">The command has no handler.</exception>
-    public EncodedPayload EncodeTimerCommand(IRaftCommand command) => FindCommand(command) is null
+    public (EncodedPayload Payload, TypeSchema? Schema) EncodeTimerCommand(IRaftCommand command) => FindCommand(command) is null
         ? throw new InvalidOperationException(DescribeMissing("timer's command", command))
-        : CommandCodec.EncodeReadable(command).Payload;
+        : TypedPayloads.WithSchema(CommandCodec, CommandCodec.EncodeReadable(command).Payload);
+
+    /// <summary>Returns why this release would misread the timers' commands of a schema; null if it would not.</summary>
+    public string? FindConflict(TypeSchema stored) => EffectSchemas.FindConflict(CommandCodec, stored);
 
     /// <exception cref="PayloadException">This release cannot read the command, or has no handler for it.</exception>
     public object DecodeTimerCommand(PendingTimer timer)

@@ -1,3 +1,4 @@
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Rows;
 
 namespace Raft.Actors.StateMachine.Typed;
@@ -51,7 +52,8 @@ internal interface ITransactionRouter
     IEnumerable<Apply> GetUpkeep(Tables.SchemaLevel level);
 
     /// <summary>Returns why this release cannot use the rows as they are stored; null if it can.</summary>
-    string? FindConflict();
+    /// <param name="outbox">This release's handlers of messages. It must be the same in each call.</param>
+    string? FindConflict(OutboxTarget? outbox);
 
     static ITransactionRouter? Of(IStateMachine? machine) =>
         machine is ITransactionRouter { HasTransactions: true } router ? router : null;

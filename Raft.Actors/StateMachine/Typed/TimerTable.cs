@@ -13,6 +13,9 @@ internal sealed record PendingTimer(TimerId Id, string Name, long Due, bool IsWa
     /// <summary>The wall time for which it was scheduled. Failures postpone only <see cref="Due"/>.</summary>
     public long ScheduledAt { get; init; }
 
+    /// <summary>The ID of its command's schema.</summary>
+    public ulong? SchemaId { get; init; }
+
     public AttemptRecord Record { get; init; } = AttemptRecord.None;
 
     /// <summary>The schedule of its later runs; null if it fires once.</summary>

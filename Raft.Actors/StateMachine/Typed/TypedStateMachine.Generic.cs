@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Raft.Actors.Api.Schemas;
 using Raft.Actors.StateMachine.Tables;
 
 namespace Raft;
@@ -99,7 +100,7 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
         }
 
         var index =
-            Declare(() => new IndexDefinition(definition, name, typeof(TValue), row => value((TRow)row), source, unique));
+            Declare(() => new IndexDefinition(definition, name, typeof(TValue), WithInvariantCulture(value), source, unique));
         definition.Indexes.Add(index);
         return new TableIndex<TValue, TKey, TRow>(handle, index);
     }
@@ -161,8 +162,17 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
     {
         ArgumentNullException.ThrowIfNull(up);
         ArgumentNullException.ThrowIfNull(down);
-        return new(version, typeof(TOld), typeof(TNew), old => up((TOld)old), row => down((TNew)row)) { IsLossy = isLossy };
+        return new(version, typeof(TOld), typeof(TNew), WithInvariantCulture(up), WithInvariantCulture(down))
+        {
+            IsLossy = isLossy,
+        };
     }
+
+    private static Func<object, object?> WithInvariantCulture<T, TResult>(Func<T, TResult> function) => argument =>
+    {
+        using var culture = InvariantCultureScope.Enter();
+        return function((T)argument);
+    };
 
     private static TState CreateState() => typeof(TState).IsValueType || typeof(TState).GetConstructor([]) is not null
         ? Activator.CreateInstance<TState>()

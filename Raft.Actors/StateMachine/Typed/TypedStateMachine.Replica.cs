@@ -1,5 +1,8 @@
+using Raft.Actors.Api.Schemas;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Schemas;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Actors.StateMachine.Typed;
 
@@ -11,6 +14,7 @@ public abstract partial class TypedStateMachine
     ITransactionRouter
 {
     private TableFeed? _feed;
+    private (SchemaCatalog? Catalog, string? Conflict) _lastComparison;
     private volatile Transaction? _current;
 
     int IVersionedStateMachine.SupportedVersion => Schema.Version;
@@ -79,7 +83,7 @@ public abstract partial class TypedStateMachine
         if (EffectFormat.IsTablesQuery(query))
         {
             return EffectFormat.WriteTables(
-                Schema.Tables.ConvertAll(static one => new TableListEntry(one.Name, one.Keys.Layout, one.Rows.LatestVersion)));
+                Schema.Tables.ConvertAll(static one => new TableListEntry(one.Name, one.Keys.Signature, one.Rows.LatestVersion)));
         }
 
         var handler = Handlers.FindQuery(query) ?? throw new InvalidOperationException(Handlers.DescribeMissing("query", query));
@@ -92,6 +96,7 @@ public abstract partial class TypedStateMachine
         var transaction = BeginRead();
         try
         {
+            using var culture = InvariantCultureScope.Enter();
             return handler(query);
         }
         finally
@@ -139,11 +144,38 @@ public abstract partial class TypedStateMachine
         return FindUpkeep(level);
     }
 
-    string? ITransactionRouter.FindConflict()
+    string? ITransactionRouter.FindConflict(OutboxTarget? outbox)
     {
-        var conflict = Rows.IsKnownCompatible ? null : Schema.FindConflict(new Transaction(Rows.Store, LocalLevel));
-        Rows.IsKnownCompatible = conflict is null;
-        return conflict;
+        if (Rows.Schemas.IsKnownCompatible)
+        {
+            return null;
+        }
+
+        if (!ReferenceEquals(_lastComparison.Catalog, Rows.Catalog))
+        {
+            _lastComparison = (Rows.Catalog, FindConflict(Rows.Catalog, outbox));
+        }
+
+        if (_lastComparison.Conflict is null)
+        {
+            Rows.Schemas.MarkCompatible();
+        }
+
+        return _lastComparison.Conflict;
+    }
+
+    /// <summary>Returns why this release cannot use data of a catalog's schemas; null if it can.</summary>
+    /// <param name="catalog">The schemas of this state, or of any others of the application.</param>
+    /// <param name="outbox">This release's handlers of messages; null to leave the messages out.</param>
+    internal string? FindConflict(SchemaCatalog catalog, OutboxTarget? outbox)
+    {
+        var effects = catalog.Entries.Select(entry => entry.Kind switch
+        {
+            RowKind.Timer => Handlers.FindConflict(entry.Type),
+            RowKind.Outbox => outbox?.FindConflict(entry.Type),
+            _ => null,
+        });
+        return Schema.FindConflict(catalog) ?? effects.FirstOrDefault(static conflict => conflict is not null);
     }
 
     /// <summary>Connects a typed state machine to the feed of its server or slot. Other state machines are left alone.</summary>
@@ -238,7 +270,7 @@ public abstract partial class TypedStateMachine
 
     private List<Apply> FindUpkeep(SchemaLevel level)
     {
-        if (IsEpochDue)
+        if (IsEpochDue || Schema.IsUnrecorded(Rows.Store))
         {
             return [new Apply(EffectFormat.WriteUpkeep(table: string.Empty))];
         }

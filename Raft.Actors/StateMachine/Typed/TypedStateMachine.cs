@@ -1,3 +1,4 @@
+using Raft.Actors.Api.Schemas;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Actors.StateMachine.Typed;
 
@@ -14,7 +15,8 @@ public abstract partial class TypedStateMachine
     {
         ClassRules.Require(GetType());
         Handlers = new HandlerTable(GetType());
-        Schema = Declare(() => new StateSchema(stateType, initial, () => Current));
+        var tupleNames = ScalarSchemas.TupleNamesOf(GetType());
+        Schema = Declare(() => new StateSchema(stateType, initial, () => Current, tupleNames));
         _observesEpochs = ((Action<Epoch>)OnEpochStarted).Method.DeclaringType != typeof(TypedStateMachine);
     }
 

@@ -1,3 +1,4 @@
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Actors.StateMachine.Typed;
 
@@ -47,7 +48,7 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
 
     public IEnumerable<Apply> GetUpkeep(SchemaLevel level) => Router.GetUpkeep(level);
 
-    public string? FindConflict() => Router.FindConflict();
+    public string? FindConflict(OutboxTarget? outbox) => Router.FindConflict(outbox);
 
     public object? Query(object query) => machine.Query(query);
 

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Schemas;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Actors.StateMachine.Typed;
 using Raft.TestKit.World;
@@ -25,6 +26,7 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
 
     private readonly PayloadCodec _commands = TypedPayloads.CodecOf(machine.MessageTypes);
     private readonly PayloadCodec _messages = TypedPayloads.CodecOf(messageTypes);
+    private SchemaCatalog _schemas = SchemaCatalog.Empty;
 
     /// <summary>Runs commands, and returns a line for each value that they wrote, also if a later one removed it.</summary>
     /// <exception cref="StateMachineCheckException">All commands of a type failed, so their rows would go unchecked.</exception>
@@ -39,10 +41,8 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
         }
 
         var samples = outcomes.SelectMany(static outcome => outcome.Writes).Select(ToSample).OfType<Sample>().ToList();
-        var layouts = samples.Where(static sample => sample.Kind is RowKind.Root or RowKind.Table)
-            .DistinctBy(static row => row.Table)
-            .Select(ToLayoutSample);
-        return [.. samples.Concat(layouts).Select(static sample => JsonSerializer.Serialize(sample, Options)).Distinct()];
+        var schemas = new Sample(RowKind.Schema, Convert.ToBase64String(_schemas.Encode()));
+        return [.. samples.Append(schemas).Select(static sample => JsonSerializer.Serialize(sample, Options)).Distinct()];
     }
 
     /// <summary>Returns why this release cannot read a line; null if it can.</summary>
@@ -78,7 +78,7 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
         return type.FindUnknown(row) is { } unknown
             ? $"{sample.Description} has data in '{unknown}', which this release does not see. If the property was renamed, give "
                 + "it [PayloadName] with the old name; if it was removed on purpose, give its type [RemovedProperty]"
-            : type.FindVaryingDefault(row);
+            : null;
     }
 
     private Evaluation Run(object command, int position)
@@ -95,6 +95,7 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
             machine.Rows.Apply(row.ToWrite());
         }
 
+        _schemas = SchemaCatalog.Merge(_schemas, machine.Rows.Catalog);
         return evaluation;
     }
 
@@ -105,19 +106,14 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
         RowKind.Timer => ToSample(RowKind.Timer, EffectRows.ReadTimer(row).Command),
         RowKind.Outbox => ToSample(RowKind.Outbox, EffectRows.ReadMessage(row).Payload),
         RowKind.Table when machine.Schema.Tables.Find(one => row.KeySpan.StartsWith(one.Prefix)) is { } table =>
-            ToSample(RowKind.Table, RowValue.Decode(row.Value)) with { Table = table.Name, KeyType = table.Keys.Signature },
+            ToSample(RowKind.Table, RowValue.Decode(row.Value)) with { Table = table.Name },
         _ => null,
     };
 
-    private Sample ToLayoutSample(Sample row) =>
-        row with { Kind = RowKind.Layout, Value = Convert.ToBase64String(FindLayout(row)!.EncodeWith(null)) };
-
-    /// <summary>Returns this release's layout of a sample's rows; null if it lacks their table, which the rows report.</summary>
-    private RowLayout? FindLayout(Sample sample)
-    {
-        var type = sample.Table is null ? machine.Schema.Root : machine.Schema.Tables.Find(one => one.Name == sample.Table)?.Rows;
-        return type is null ? null : RowLayout.Of(type.CodecOf(new RowValue(sample.Version ?? 0, [], default)));
-    }
+    private string? FindConflict(SchemaCatalog catalog) => machine.FindConflict(catalog, outbox: null) ?? catalog.Entries
+        .Where(static entry => entry.Kind == RowKind.Outbox)
+        .Select(entry => EffectSchemas.FindConflict(_messages, entry.Type))
+        .FirstOrDefault(static conflict => conflict is not null);
 
     private string? Read(Sample sample)
     {
@@ -125,9 +121,8 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
         {
             case RowKind.Root:
                 return machine.Schema.Root is { } root ? ReadRow(sample, root, []) : "the state is now a table; keep its class";
-            case RowKind.Layout:
-                var conflict = FindLayout(sample)?.FindConflict(RowLayout.Decode(Convert.FromBase64String(sample.Value)));
-                return conflict is null ? null : $"{sample.Description} would be misread: {conflict}";
+            case RowKind.Schema:
+                return FindConflict(SchemaCatalog.Decode(Convert.FromBase64String(sample.Value)));
             case RowKind.Timer:
                 var timer = new PendingTimer(default, "recorded", Due: 0, IsWallClock: false, sample.ToPayload());
                 var command = machine.Handlers.DecodeTimerCommand(timer);
@@ -147,16 +142,12 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
             return $"the table {sample.Table} is missing. If it was renamed, give it [PayloadName(\"{sample.Table}\")]";
         }
 
-        return table.Keys.Signature == sample.KeyType
-            ? ReadRow(sample, table.Rows, table.Indexes)
-            : $"the keys of {table.Name} changed from {sample.KeyType} to {table.Keys.Signature}; add another table instead";
+        return ReadRow(sample, table.Rows, table.Indexes);
     }
 
     private sealed record Sample(RowKind Kind, string Value)
     {
         public string? Table { get; init; }
-
-        public string? KeyType { get; init; }
 
         public int? Version { get; init; }
 

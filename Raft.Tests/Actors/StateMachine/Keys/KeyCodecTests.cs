@@ -40,7 +40,6 @@ public sealed class KeyCodecTests
         Assert.Throws<ArgumentException>(() => BytesOf("a\uD83D"));
         Assert.Throws<ArgumentException>(() => BytesOf(Noon.LocalDateTime));
         Assert.Throws<ArgumentException>(() => BytesOf(double.NaN));
-        Assert.Throws<ArgumentException>(() => BytesOf(new Seat(new Hall(1), 1) { Balcony = true }));
         Assert.Throws<NotSupportedException>(() => KeyCodec.Of(typeof(int[])));
         Assert.Throws<NotSupportedException>(() => KeyCodec.Of(typeof(Folder)));
     }
@@ -57,10 +56,7 @@ public sealed class KeyCodecTests
 
     private readonly record struct Hall(int Value);
 
-    private sealed record Seat(Hall Hall, int Number)
-    {
-        public bool Balcony { get; init; }
-    }
+    private sealed record Seat(Hall Hall, int Number);
 
     private sealed record Folder(Folder Parent, string Name);
 }

@@ -22,18 +22,24 @@ public sealed class KeyTextTests
     }
 
     [Theory]
-    [InlineData("integer", "x")]
-    [InlineData("(integer, string)", "1")]
-    [InlineData("(integer, string)", "1,a,b")]
-    [InlineData("string", "\"open")]
-    public void Text_that_is_no_key_is_refused_with_the_expected_type(string type, string text) =>
-        Assert.Contains(type, Assert.Throws<FormatException>(() => KeyText.Parse(type, text)).Message, StringComparison.Ordinal);
+    [InlineData(typeof(int), "x")]
+    [InlineData(typeof((int, string)), "1")]
+    [InlineData(typeof((int, string)), "1,a,b")]
+    [InlineData(typeof(string), "\"open")]
+    public void Text_that_is_no_key_is_refused_with_the_expected_type(Type type, string text)
+    {
+        var codec = KeyCodec.Of(type);
+
+        var refused = Assert.Throws<FormatException>(() => KeyText.Parse(codec.Format, text));
+
+        Assert.Contains(codec.Signature, refused.Message, StringComparison.Ordinal);
+    }
 
     private static void Check<T>(T key, string text)
     {
         var codec = KeyCodec.Of(typeof(T));
-        Assert.Equal(text, KeyText.Format(codec.Signature, codec.Encode(key)));
-        Assert.Equal(codec.Encode(key), KeyText.Parse(codec.Signature, text));
+        Assert.Equal(text, KeyText.Format(codec.Format, codec.Encode(key)));
+        Assert.Equal(codec.Encode(key), KeyText.Parse(codec.Format, text));
     }
 
     private sealed record Seat(string? Hall, (int, string)? Position);

@@ -20,7 +20,7 @@ public sealed class RefusedReleaseTests
         Restart(group, "n1");
         var refused = Assert.Throws<RaftRequestException>(() => group.Apply("empty", Store("B5")));
 
-        Assert.Contains("is stored as a number", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("is stored as int", refused.Message, StringComparison.Ordinal);
         release = static () => new Release<int>();
         Restart(group, "n1");
         Assert.Equal("6", group.Apply("empty", Store(6)));

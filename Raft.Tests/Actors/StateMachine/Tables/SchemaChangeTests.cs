@@ -126,7 +126,7 @@ public sealed class SchemaChangeTests
         var failure = group.Fail(static (Scripted<Books<string, Euros>> other) => other.Data.Prices.ContainsKey("0"));
         group.Deploy(static () => new Release<Euros>());
 
-        Assert.Contains("Prices has keys of type integer, but this release declares string", failure.Reason);
+        Assert.Contains("'key' is stored as int, but is string", failure.Reason);
         Assert.Single(ValuesOf<Euros>(group));
     }
 
@@ -160,7 +160,7 @@ public sealed class SchemaChangeTests
     [Fact]
     public void Release_that_would_misread_the_rows_is_not_ready_and_writes_none()
     {
-        AssertRefused(new Wrapped<int>(5), new Wrapped<string>("B5"), "'Value' is stored as a number, but is a string");
+        AssertRefused(new Wrapped<int>(5), new Wrapped<string>("B5"), "'Value' is stored as int, but is string");
         AssertRefused(
             new Wrapped<Before[]>([Before.Closed]), new Wrapped<After[]>([]), "'Value[].Closed' is stored as 1, but is 2");
         AssertRefused(new Euros(1), new Cents(1), """[PayloadName("Amount")]""");

@@ -48,7 +48,7 @@ public sealed class TableTests
         Assert.Equal([0], KeysOf(static depot => depot.ByCity.Prefix("Rome").From(("Rome", 2)).Keys));
         Assert.Equal([1], KeysOf(static depot => depot.ByCity[("Oslo", 2)].Keys));
         Assert.Empty(KeysOf(static depot => depot.ByLabel[null].Keys));
-        Assert.Contains("does not begin with integer", _group.Fail(static (Depot depot) => depot.ByCity.Prefix(3)).Reason);
+        Assert.Contains("does not begin with int;", _group.Fail(static (Depot depot) => depot.ByCity.Prefix(3)).Reason);
     }
 
     [Theory]

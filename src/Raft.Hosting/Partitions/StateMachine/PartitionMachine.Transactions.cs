@@ -1,3 +1,4 @@
+using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Actors.StateMachine.Typed;
 using Raft.Partitions.Messages;
@@ -73,8 +74,8 @@ internal sealed partial class PartitionMachine : ITransactionRouter
         }
     }
 
-    public string? FindConflict() =>
-        _slots.Select(static slot => ((ITransactionRouter?)slot?.Machine)?.FindConflict()).OfType<string>().FirstOrDefault();
+    public string? FindConflict(OutboxTarget? outbox) =>
+        _slots.Select(slot => ((ITransactionRouter?)slot?.Machine)?.FindConflict(outbox)).OfType<string>().FirstOrDefault();
 
     private static TypedStateMachine? FindTyped(IStateMachine machine) => ITransactionRouter.Of(machine)?.FindTarget([])?.Machine;
 
