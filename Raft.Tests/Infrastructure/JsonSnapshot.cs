@@ -1,4 +1,6 @@
+using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Raft.Actors.Api.Json;
 
 namespace Raft.Tests.Infrastructure;
@@ -22,7 +24,7 @@ internal static class JsonSnapshot
         try
         {
             var shape = JsonShape.Of<TState>();
-            var json = JsonContract.States.WriteVerified(state, typeof(TState)).Json;
+            var json = JsonContract.States.WriteVerified(state, typeof(TState));
             return JsonUsage.FindLost(json, shape) is { } lost
                 ? throw new RoundTripException($"'{lost}' is written, but unknown when it is read; supply a converter")
                 : new View<TState>(json);
@@ -57,13 +59,22 @@ internal static class JsonSnapshot
         }
     }
 
+    private static string Canonicalize(RowNode node)
+    {
+        var parts = node.Children.Select(static child => $"{child.Name}:{Canonicalize(child)}");
+        var ordered = node.Shape.Kind == JsonShapeKind.List ? parts : parts.Order(StringComparer.Ordinal);
+        return node.Children is [] ? $"{node.Json?.ToJsonString()}" : $"[{string.Join(',', ordered)}]";
+    }
+
     private sealed class View<TState>(byte[] json) : ICanonicalSnapshot
     {
-        public string Format => JsonDigest.FormatOf<TState>();
+        public string Format => $"test-json/{Capabilities.Hash(Encoding.UTF8.GetBytes(typeof(TState).ToString())):x}";
 
         public IEnumerable<ReadOnlyMemory<byte>> Blocks() => StreamSnapshot.BlocksOf(json);
 
-        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => JsonDigest.BlocksOf<TState>(json);
+        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() =>
+            StreamSnapshot.BlocksOf(Encoding.UTF8.GetBytes(
+                Canonicalize(new RowNode(JsonNode.Parse(json), JsonShape.Of<TState>(), JsonContract.States))));
 
         public void Dispose()
         {

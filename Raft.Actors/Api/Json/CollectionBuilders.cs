@@ -85,9 +85,7 @@ internal static class CollectionBuilders
 
     public static SortedDictionary<TKey, TValue> SortedDictionary<TKey, TValue>(
         IEnumerable<KeyValuePair<TKey, TValue>> items, IComparer<TKey>? comparer)
-        where TKey : notnull => items is SortedDictionary<TKey, TValue> sorted
-        ? new(sorted, comparer)
-        : Fill(new SortedDictionary<TKey, TValue>(comparer), items);
+        where TKey : notnull => Fill(new SortedDictionary<TKey, TValue>(comparer), items);
 
     public static SortedList<TKey, TValue> SortedList<TKey, TValue>(
         IEnumerable<KeyValuePair<TKey, TValue>> items, IComparer<TKey>? comparer)

@@ -6,16 +6,19 @@ using System.Text.Json.Serialization.Metadata;
 namespace Raft.Actors.Api.Json;
 
 /// <summary>A converter whose JSON is an array of a collection's items, or an object for a dictionary with simple keys.</summary>
-internal interface ICollectionConverter
+internal interface ICollectionConverter : ITransparentConverter
 {
     CollectionModel Model { get; }
+
+    /// <summary>The comparer with which collections are read; null if they have none.</summary>
+    KeyComparer? Comparer { get; }
 }
 
 /// <summary>
 /// Converts the collections that System.Text.Json would reverse, read without their comparer, or not read at all.
 /// </summary>
-/// <param name="includesLists">Whether to convert lists and arrays too, so that their items can be shared objects.</param>
-internal sealed class CollectionConverters(bool includesLists) : JsonConverterFactory
+/// <param name="keepsOrder">Whether a sorted collection keeps the written order even if its comparer would not.</param>
+internal sealed class CollectionConverters(bool keepsOrder) : JsonConverterFactory
 {
     private static readonly HashSet<Type> Unsupported =
     [
@@ -33,19 +36,22 @@ internal sealed class CollectionConverters(bool includesLists) : JsonConverterFa
             return false;
         }
 
-        var isBase64 = model.ItemType == typeof(byte)
-            && (typeToConvert.IsArray || model.Definition == typeof(Memory<>) || model.Definition == typeof(ReadOnlyMemory<>));
         return model.MayHaveComparer || model.IsView || Unsupported.Contains(CollectionModel.Of(model.ImpliedType)!.Definition!)
-            || (includesLists && !isBase64) || IsStructOfFloats(typeToConvert, model.ItemType);
+            || StaticInstances.MayResolve(model.ItemType) || IsStructOfFloats(typeToConvert, model.ItemType);
     }
 
     public override JsonConverter CreateConverter(Type typeToConvert, JsonSerializerOptions options)
     {
         var model = CollectionModel.Of(typeToConvert)!;
+        return Create(model, options, model.ImpliedComparer, keepsOrder);
+    }
+
+    public static JsonConverter Create(CollectionModel model, JsonSerializerOptions options, KeyComparer? keys, bool keepsOrder)
+    {
         var converter = model.IsDictionary
-            ? typeof(DictionaryConverter<,,>).MakeGenericType([typeToConvert, .. model.ItemType.GenericTypeArguments])
-            : typeof(SequenceConverter<,>).MakeGenericType(typeToConvert, model.ItemType);
-        return (JsonConverter)Activator.CreateInstance(converter, options)!;
+            ? typeof(DictionaryConverter<,,>).MakeGenericType([model.Type, .. model.ItemType.GenericTypeArguments])
+            : typeof(SequenceConverter<,>).MakeGenericType(model.Type, model.ItemType);
+        return (JsonConverter)Activator.CreateInstance(converter, options, keys, keepsOrder)!;
     }
 
     /// <summary>Inside a nullable struct, the built-in converter writes NaN and infinities, but cannot read them back.</summary>
@@ -55,28 +61,24 @@ internal sealed class CollectionConverters(bool includesLists) : JsonConverterFa
         return collection.IsValueType && (item == typeof(double) || item == typeof(float) || item == typeof(Half));
     }
 
-    private class SequenceConverter<TCollection, T>(JsonSerializerOptions contract)
+    private class SequenceConverter<TCollection, T>(JsonSerializerOptions contract, KeyComparer? comparer, bool keepsOrder)
         : JsonConverter<TCollection>, ICollectionConverter
     {
         public CollectionModel Model { get; } = CollectionModel.Of(typeof(TCollection))!;
 
-        // The contracts of the parts are resolved on first use, because a type may contain itself.
-        private JsonTypeInfo<T> Item => field ??= InfoOf<T>();
+        public KeyComparer? Comparer => comparer;
+
+        protected JsonSerializerOptions Contract => contract;
+
+        private NestedConverter<T> Item => field ??= new(contract);
 
         public override TCollection Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
         {
             try
             {
-                if (!JsonEnvelope.TryOpen(ref reader, JsonEnvelope.Comparer))
-                {
-                    return (TCollection)Model.Build(ReadItems(ref reader), Model.ImpliedComparer);
-                }
-
-                var comparer = KeyComparer.Parse(reader.GetString() ?? string.Empty);
-                JsonEnvelope.MoveToValue(ref reader);
                 var items = ReadItems(ref reader);
-                JsonEnvelope.Close(ref reader);
-                return (TCollection)Model.Build(items, comparer);
+                var used = keepsOrder && comparer is { IsSorted: true } order ? Model.KeepOrder(items, order) : comparer;
+                return (TCollection)Model.Build(items, used);
             }
             catch (ArgumentException cause)
             {
@@ -84,23 +86,8 @@ internal sealed class CollectionConverters(bool includesLists) : JsonConverterFa
             }
         }
 
-        public override void Write(Utf8JsonWriter writer, TCollection value, JsonSerializerOptions options)
-        {
-            var items = (IEnumerable<T>)Model.ItemsOf(value!);
-            if (Model.ComparerOf(value!) is not { } comparer || comparer.HasNameOf(Model.ImpliedComparer))
-            {
-                WriteItems(writer, items);
-                return;
-            }
-
-            writer.WriteStartObject();
-            writer.WriteString(JsonEnvelope.Comparer, comparer.StoredName);
-            writer.WritePropertyName(JsonEnvelope.Value);
-            WriteItems(writer, items);
-            writer.WriteEndObject();
-        }
-
-        protected JsonTypeInfo<TPart> InfoOf<TPart>() => (JsonTypeInfo<TPart>)contract.GetTypeInfo(typeof(TPart));
+        public override void Write(Utf8JsonWriter writer, TCollection value, JsonSerializerOptions options) =>
+            WriteItems(writer, (IEnumerable<T>)Model.ItemsOf(value!));
 
         protected virtual List<T> ReadItems(ref Utf8JsonReader reader)
         {
@@ -112,7 +99,7 @@ internal sealed class CollectionConverters(bool includesLists) : JsonConverterFa
             var items = new List<T>();
             while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
             {
-                items.Add(SharedObjects.Read(ref reader, Item));
+                items.Add(Item.Read(ref reader, typeof(T), contract));
             }
 
             return items;
@@ -123,7 +110,7 @@ internal sealed class CollectionConverters(bool includesLists) : JsonConverterFa
             writer.WriteStartArray();
             foreach (var item in items)
             {
-                SharedObjects.Write(writer, item, Item);
+                Item.Write(writer, item, contract);
             }
 
             writer.WriteEndArray();
@@ -131,14 +118,15 @@ internal sealed class CollectionConverters(bool includesLists) : JsonConverterFa
     }
 
     /// <summary>Writes an object if the keys can be property names, and otherwise an array of pairs.</summary>
-    private sealed class DictionaryConverter<TCollection, TKey, TValue>(JsonSerializerOptions contract)
-        : SequenceConverter<TCollection, KeyValuePair<TKey, TValue>>(contract)
+    private sealed class DictionaryConverter<TCollection, TKey, TValue>(
+        JsonSerializerOptions contract, KeyComparer? comparer, bool keepsOrder)
+        : SequenceConverter<TCollection, KeyValuePair<TKey, TValue>>(contract, comparer, keepsOrder)
     {
         private bool? _hasSimpleKeys;
 
-        private JsonTypeInfo<TKey> Key => field ??= InfoOf<TKey>();
+        private JsonTypeInfo Key => field ??= Contract.GetTypeInfo(typeof(TKey));
 
-        private JsonTypeInfo<TValue> Value => field ??= InfoOf<TValue>();
+        private NestedConverter<TValue> Value => field ??= new(Contract);
 
         private JsonConverter<TKey> KeyConverter => (JsonConverter<TKey>)Key.Converter;
 
@@ -157,7 +145,7 @@ internal sealed class CollectionConverters(bool includesLists) : JsonConverterFa
             {
                 var key = KeyConverter.ReadAsPropertyName(ref reader, typeof(TKey), Key.Options);
                 reader.Read();
-                items.Add(new(key, SharedObjects.Read(ref reader, Value)));
+                items.Add(new(key, Value.Read(ref reader, typeof(TValue), Contract)));
             }
 
             return items;
@@ -175,16 +163,16 @@ internal sealed class CollectionConverters(bool includesLists) : JsonConverterFa
             foreach (var (key, value) in items)
             {
                 KeyConverter.WriteAsPropertyName(writer, key!, Key.Options);
-                SharedObjects.Write(writer, value, Value);
+                Value.Write(writer, value, Contract);
             }
 
             writer.WriteEndObject();
         }
 
-        /// <summary>Users may choose the keys, so none may be mistaken for an envelope, or be unfit for a name.</summary>
+        /// <summary>Returns whether a key is unfit for the name of a property.</summary>
         private static bool HasAwkwardKey(KeyValuePair<TKey, TValue> item) => item.Key switch
         {
-            null or JsonEnvelope.Comparer or JsonEnvelope.Shared => true,
+            null => true,
             double number => !double.IsFinite(number),
             float number => !float.IsFinite(number),
             _ => false,

@@ -83,10 +83,9 @@ internal abstract class CollectionModel
             var isSorted = comparerType.GetGenericTypeDefinition() == typeof(IComparer<>);
             _defaultComparer = DefaultComparerOf(isSorted ? typeof(Comparer<>) : typeof(EqualityComparer<>), key);
 
-            // The default order of strings depends on each server's culture, so it is used only where the data asks for it.
-            ImpliedComparer = key == typeof(string) && known!.Name.StartsWith("Sorted", StringComparison.Ordinal)
-                ? KeyComparer.Of(StringComparer.Ordinal, isSorted)
-                : new KeyComparer(isSorted, KeyComparer.Default, null);
+            // The default order of strings depends on each server's culture, so it is used only where it is declared.
+            var isOrdinal = key == typeof(string) && known!.Name.StartsWith("Sorted", StringComparison.Ordinal);
+            ImpliedComparer = new KeyComparer(isSorted, isOrdinal ? StringComparer.Ordinal : null);
         }
 
         CanBuild = Type == known || _implementations.Length > 0;
@@ -107,10 +106,10 @@ internal abstract class CollectionModel
     /// <summary>Whether <see cref="Build"/> supports the type. It supports no subclass of the application.</summary>
     public bool CanBuild { get; }
 
-    /// <summary>The comparer of a collection whose JSON names none; null if such a collection has no comparer.</summary>
+    /// <summary>The comparer of a collection whose property declares none; null if such a collection has no comparer.</summary>
     public KeyComparer? ImpliedComparer { get; }
 
-    /// <summary>The concrete type that a collection whose JSON names no comparer is read as.</summary>
+    /// <summary>The concrete type that a collection without a declared comparer is read as.</summary>
     public Type ImpliedType => _implementations.FirstOrDefault()?.Type ?? Type;
 
     /// <summary>Whether an instance, or an implementation of the interface, may have a comparer.</summary>
@@ -166,7 +165,8 @@ internal abstract class CollectionModel
         if (_comparer?.GetValue(collection) is { } comparer)
         {
             var isSorted = ImpliedComparer!.Value.IsSorted;
-            return comparer == _defaultComparer ? new(isSorted, KeyComparer.Default, null) : KeyComparer.Of(comparer, isSorted);
+            var isDefault = comparer == _defaultComparer || (!isSorted && StringComparer.Ordinal.Equals(comparer));
+            return new KeyComparer(isSorted, isDefault ? null : comparer);
         }
 
         return MayHaveComparer ? ComparerOfImplementation(collection) : null;
@@ -185,7 +185,7 @@ internal abstract class CollectionModel
         {
             var implementation = Array.Find(_implementations, one => one.ImpliedComparer?.IsSorted == comparer?.IsSorted);
             return implementation?.Build(items, comparer)
-                ?? throw new ArgumentException($"a '{Type}' cannot have the comparer '{comparer?.StoredName}'");
+                ?? throw new ArgumentException($"a '{Type}' cannot have the comparer '{comparer?.Instance}'");
         }
 
         if (comparer is not { } keys)
@@ -193,9 +193,14 @@ internal abstract class CollectionModel
             return _builder.Invoke(null, items)!;
         }
 
-        var instance = keys is { Name: KeyComparer.Custom, Instance: null } ? Substitute(items) : keys.Instance;
-        return _builder.Invoke(null, items, instance)!;
+        var built = _builder.Invoke(null, items, keys.Instance)!;
+        var count = CountOf(ItemsOf(built));
+        return count == CountOf(items) ? built : throw new ArgumentException(
+            $"it has {CountOf(items)} items, but their comparer or Equals would merge them into {count}");
     }
+
+    /// <summary>Returns a comparer under which items are sorted as they are: the preferred one, if that is so.</summary>
+    public abstract KeyComparer KeepOrder(IEnumerable items, KeyComparer preferred);
 
     /// <summary>Returns an instance's items, as an <c>IEnumerable</c> of <see cref="ItemType"/> if the type is generic.</summary>
     public abstract IEnumerable ItemsOf(object collection);
@@ -206,7 +211,16 @@ internal abstract class CollectionModel
     /// <summary>Compares two instances without boxing. Returns false if they differ, or if the items need more care.</summary>
     public abstract bool HaveEqualPrimitives(object left, object right);
 
-    protected abstract SubstituteComparer Substitute(IEnumerable items);
+    protected abstract int CountOf(IEnumerable items);
+
+    private static KeyComparer OrderOf<T>(IEnumerable<T> keys, KeyComparer preferred)
+    {
+        var type = Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T);
+        var isComparable = type.IsAssignableTo(typeof(IComparable)) || type.IsAssignableTo(typeof(IComparable<T>));
+        var comparer = (IComparer<T>?)preferred.Instance ?? Comparer<T>.Default;
+        var isSorted = isComparable && keys.Zip(keys.Skip(1), comparer.Compare).All(static order => order < 0);
+        return isSorted ? preferred : new KeyComparer(IsSorted: true, new WrittenOrder<T>(keys));
+    }
 
     private static CollectionModel? Create(Type type)
     {
@@ -268,9 +282,10 @@ internal abstract class CollectionModel
 
         // A read-only sequence shows its order when it is enumerated. Only Contains shows that it treats some keys as equal.
         var isReadOnlySequence = ImpliedComparer is null && Type.GetGenericTypeDefinition() != typeof(ICollection<>);
-        var isExact = comparer.Name is KeyComparer.Default or KeyComparer.Ordinal;
-        var isCustomOrder = comparer is { Name: KeyComparer.Custom, IsSorted: true };
-        return isReadOnlySequence && (isExact || isCustomOrder) ? null : comparer;
+        var addsEqualKeys = comparer.IsSorted
+            ? comparer.Instance is StringComparer strings && !strings.Equals(StringComparer.Ordinal)
+            : comparer.Instance is not null;
+        return isReadOnlySequence && !addsEqualKeys ? null : comparer;
     }
 
     private class SequenceModel<T> : CollectionModel
@@ -315,21 +330,23 @@ internal abstract class CollectionModel
                 _ => false,
             };
 
-        protected override SubstituteComparer Substitute(IEnumerable items) => new SubstituteComparer<T>((IEnumerable<T>)items);
+        public override KeyComparer KeepOrder(IEnumerable items, KeyComparer preferred) =>
+            OrderOf((IEnumerable<T>)items, preferred);
+
+        protected override int CountOf(IEnumerable items) => ((IEnumerable<T>)items).Count();
     }
 
     private sealed class DictionaryModel<TKey, TValue>(Type type)
         : SequenceModel<KeyValuePair<TKey, TValue>>(type, isDictionary: true)
     {
-        protected override SubstituteComparer Substitute(IEnumerable items) =>
-            new SubstituteComparer<TKey>(((IEnumerable<KeyValuePair<TKey, TValue>>)items).Select(static item => item.Key));
+        public override KeyComparer KeepOrder(IEnumerable items, KeyComparer preferred) =>
+            OrderOf(((IEnumerable<KeyValuePair<TKey, TValue>>)items).Select(static item => item.Key), preferred);
     }
 
     private sealed class PriorityQueueModel<T, TPriority>(Type type) : SequenceModel<(T, TPriority)>(type)
     {
         public override IEnumerable ItemsOf(object collection) => ((PriorityQueue<T, TPriority>)collection).UnorderedItems;
 
-        protected override SubstituteComparer Substitute(IEnumerable items) =>
-            new SubstituteComparer<TPriority>(((IEnumerable<(T, TPriority)>)items).Select(static item => item.Item2));
+        public override KeyComparer KeepOrder(IEnumerable items, KeyComparer preferred) => preferred;
     }
 }

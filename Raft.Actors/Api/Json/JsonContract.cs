@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
@@ -23,6 +24,9 @@ internal sealed class JsonContract
     /// <summary>The name of the type discriminator property.</summary>
     public const string Discriminator = "$type";
 
+    /// <summary>The property in which System.Text.Json puts the items of a collection that has a type discriminator.</summary>
+    public const string Items = "$values";
+
     private const int MaxNameLength = 256;
 
     // The limit is not configurable, because all replicas must reject the same objects.
@@ -37,11 +41,7 @@ internal sealed class JsonContract
     private static readonly ConcurrentBag<JsonContract> Contracts = [];
 
     private readonly ConcurrentDictionary<Type, JsonShape> _shapes = [];
-    private readonly JsonSerializerOptions _plain;
-
-    // Slower, and less precise in its errors, so it is used only for a value that has shared objects or static instances.
-    private readonly Lazy<JsonSerializerOptions> _sharing;
-
+    private readonly JsonSerializerOptions _options;
     private readonly bool _isState;
     private readonly Type? _root;
 
@@ -49,8 +49,7 @@ internal sealed class JsonContract
     {
         _isState = isState;
         _root = root;
-        _plain = CreateOptions(allowsSharing: false);
-        _sharing = new(() => CreateOptions(allowsSharing: true));
+        _options = CreateOptions();
         Contracts.Add(this);
     }
 
@@ -143,7 +142,7 @@ internal sealed class JsonContract
         !text.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF') || Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) == text;
 
     /// <summary>Returns the serialization metadata of a type.</summary>
-    public JsonTypeInfo GetTypeInfo(Type type) => _plain.GetTypeInfo(type);
+    public JsonTypeInfo GetTypeInfo(Type type) => _options.GetTypeInfo(type);
 
     /// <summary>Returns the structure of a type's JSON.</summary>
     public JsonShape ShapeOf(Type type) =>
@@ -165,44 +164,49 @@ internal sealed class JsonContract
     public byte[] Write(object value, Type type) => Write(value, GetTypeInfo(type));
 
     /// <summary>Serializes a value as the given type, and verifies that it is read back as it was written.</summary>
-    /// <param name="value">The value, which must not change during the call.</param>
-    /// <param name="type">The type to serialize it as.</param>
-    /// <param name="comparesOnlyData">Whether comparers and the sharing of objects may be lost, as in a result.</param>
-    /// <returns>The JSON, and the value that was read from it.</returns>
-    /// <exception cref="RoundTripException">It is not. The message names the member, and the remedy.</exception>
-    public (byte[] Json, object Copy) WriteVerified(object value, Type type, bool comparesOnlyData = false) =>
-        Verify(value, type, Write(value, type), comparesOnlyData);
-
-    /// <summary>Completes <see cref="WriteVerified"/> for the output of <see cref="Write(object, Type)"/>.</summary>
-    public (byte[] Json, object Copy) Verify(object value, Type type, byte[] json, bool comparesOnlyData = false)
+    /// <inheritdoc cref="Verify" path="/exception"/>
+    public byte[] WriteVerified(object value, Type type)
     {
-        var comparer = new ValueComparer { Root = _root, ComparesOnlyData = comparesOnlyData, CollectsDuplicates = true };
-        var copy = ReadBack(value, type, json, comparer);
-        if (comparer.Duplicated is null || comparesOnlyData)
+        var json = Write(value, type);
+        Verify(value, type, json);
+        return json;
+    }
+
+    /// <summary>Reads a value's JSON back, and returns that copy.</summary>
+    /// <param name="value">The value, which must not change during the call.</param>
+    /// <param name="type">The type that it was serialized as.</param>
+    /// <param name="json">The JSON.</param>
+    /// <param name="comparesOnlyData">Whether comparers and the sharing of objects may be lost, as in a result.</param>
+    /// <exception cref="RoundTripException">The copy differs. The message names the member, and the remedy.</exception>
+    public object Verify(object value, Type type, byte[] json, bool comparesOnlyData = false)
+    {
+        var comparer = new ValueComparer { Root = _root, ComparesOnlyData = comparesOnlyData, IgnoresSharing = comparesOnlyData };
+        object copy;
+        ValueDifference? difference;
+        try
         {
-            return (json, copy);
+            copy = Read(json, type);
+            difference = comparer.Compare(value, copy, type);
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            var (member, reason) = Locate(cause, type);
+            throw new RoundTripException($"'{member}' cannot be read back: {reason}{PayloadConverters.AdviceFor(type)}", cause);
         }
 
-        using (new SharedObjects(comparer.Duplicated))
+        if (difference is null)
         {
-            json = Write(value, _sharing.Value.GetTypeInfo(type));
+            return copy;
         }
 
-        return (json, ReadBack(value, type, json, new ValueComparer { Root = _root }));
+        var advice = difference.Owner is { } owner ? PayloadConverters.AdviceFor(owner) : null;
+        throw new RoundTripException($"'{type.Name}{difference.Path}' {difference.Change}; {difference.Remedy}{advice}");
     }
 
     /// <summary>Deserializes a value. The application's constructors and converters may throw any exception.</summary>
     /// <exception cref="JsonException">The JSON is null or malformed, or does not match the type.</exception>
-    public object Read(ReadOnlySpan<byte> json, Type type)
-    {
-        if (!JsonEnvelope.HasSharedValue(json) && !ShapeOf(type).HasStaticInstances)
-        {
-            return Deserialize(json, GetTypeInfo(type));
-        }
-
-        using var scope = new SharedObjects(shared: null, json.Length);
-        return StaticInstances.Resolve(Deserialize(json, _sharing.Value.GetTypeInfo(type)));
-    }
+    public object Read(ReadOnlySpan<byte> json, Type type) => StaticInstances.Resolve(
+        JsonSerializer.Deserialize(json, GetTypeInfo(type)) ?? throw new JsonException("the value is null"));
 
     // Other Microsoft packages have the same keys, and anyone can choose the name.
     private static bool IsFrameworkAssembly(Assembly assembly)
@@ -212,10 +216,7 @@ internal sealed class JsonContract
         return FrameworkKeys.Contains(key) && name.FullName.StartsWith("System.", StringComparison.Ordinal);
     }
 
-    private static object Deserialize(ReadOnlySpan<byte> json, JsonTypeInfo info) =>
-        JsonSerializer.Deserialize(json, info) ?? throw new JsonException("the value is null");
-
-    private JsonSerializerOptions CreateOptions(bool allowsSharing)
+    private JsonSerializerOptions CreateOptions()
     {
         var resolver = new DefaultJsonTypeInfoResolver
         {
@@ -223,22 +224,18 @@ internal sealed class JsonContract
             {
                 JsonRules.NameDerivedTypes, JsonRules.RejectUndeclaredDerivedTypes, StoredMembers.Bind,
                 _isState ? info => TableMembers.Omit(info, _root) : StoredMembers.AddFieldsOfStruct,
-                JsonRules.UseStoredNames, JsonRules.KeepInitialComparers, JsonRules.IgnoreNumberFormats,
+                JsonRules.UseStoredNames, JsonRules.IgnoreNumberFormats,
                 info => MissingProperties.Allow(info, keepsNulls: _isState), JsonRules.RequireKeyAndValue,
+                DeclaredComparers.Apply, StaticInstances.ResolveInProperties,
             },
         };
-        if (allowsSharing)
-        {
-            resolver.Modifiers.Add(SharedObjects.AllowInProperties);
-        }
-
         var options = new JsonSerializerOptions
         {
             TypeInfoResolver = resolver,
             Converters =
             {
                 new PayloadConverters(), new UniversalTimeConverter(), new OffsetTimeConverter(), new EnumerationConverters(),
-                new TableMembers(), new CollectionConverters(includesLists: allowsSharing),
+                new TableMembers(), new CollectionConverters(keepsOrder: !_isState),
             },
             IncludeFields = true,
             NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
@@ -291,27 +288,47 @@ internal sealed class JsonContract
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
             // The serializer's own advice for a cycle names an option that applications cannot set here.
-            var reason = cause is JsonException { Path: { } path } && IsTooDeep(value, info)
+            var (path, depth) = LocateFailure(value, info);
+            var reason = depth >= MaxDepth
                 ? $"it has a cycle or more than 64 levels at {path}; keep a key instead of a reference, or add [NotStored]"
-                : cause.Message;
+                : $"{ReasonOf(cause)} (at {path})";
             var advice = PayloadConverters.AdviceFor(info.Type);
             throw new RoundTripException($"failed to serialize an object of type '{info.Type}': {reason}{advice}", cause);
         }
     }
 
-    /// <summary>Repeats a failed write to see how deep it gets, because the depth limit has no exception of its own.</summary>
-    private static bool IsTooDeep(object value, JsonTypeInfo info)
+    /// <summary>Repeats a failed write to see how far it gets, because a converter's exception names no member.</summary>
+    private static (string Path, int Depth) LocateFailure(object value, JsonTypeInfo info)
     {
-        using var writer = new Utf8JsonWriter(Stream.Null);
+        var written = new ArrayBufferWriter<byte>();
+        using var writer = new Utf8JsonWriter(written);
         try
         {
             JsonSerializer.Serialize(writer, value, info);
-            return false;
         }
         catch (Exception repeated) when (repeated is not OutOfMemoryException)
         {
-            return writer.CurrentDepth >= MaxDepth;
+            writer.Flush();
         }
+
+        // The space ends a number, which the reader would otherwise take for incomplete.
+        written.Write(" "u8);
+        var open = new List<(int Depth, string Name)>();
+        var reader = new Utf8JsonReader(written.WrittenSpan, isFinalBlock: false, new(new() { MaxDepth = int.MaxValue }));
+        while (reader.Read())
+        {
+            var depth = reader.CurrentDepth;
+            if (reader.TokenType == JsonTokenType.PropertyName)
+            {
+                open.Add((depth, $".{reader.GetString()}"));
+            }
+            else if (reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray))
+            {
+                open.RemoveAll(property => property.Depth == depth);
+            }
+        }
+
+        return ("$" + string.Concat(open.Select(static property => property.Name)), writer.CurrentDepth);
     }
 
     private static string? FindConstructorProblem(JsonTypeInfo info)
@@ -333,30 +350,6 @@ internal sealed class JsonContract
         }
 
         return null;
-    }
-
-    private object ReadBack(object value, Type type, byte[] json, ValueComparer comparer)
-    {
-        object copy;
-        ValueDifference? difference;
-        try
-        {
-            copy = Read(json, type);
-            difference = comparer.Compare(value, copy, type);
-        }
-        catch (Exception cause) when (cause is not OutOfMemoryException)
-        {
-            var (member, reason) = Locate(cause, type);
-            throw new RoundTripException($"'{member}' cannot be read back: {reason}{PayloadConverters.AdviceFor(type)}", cause);
-        }
-
-        if (difference is null)
-        {
-            return copy;
-        }
-
-        var advice = difference.Owner is { } owner ? PayloadConverters.AdviceFor(owner) : null;
-        throw new RoundTripException($"'{type.Name}{difference.Path}' {difference.Change}; {difference.Remedy}{advice}");
     }
 
     private string? FindTypeProblem(Type type)

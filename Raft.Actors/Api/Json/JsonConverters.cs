@@ -76,3 +76,33 @@ internal sealed class EnumerationConverter<T>(JsonSerializerOptions options) : J
     public override void WriteAsPropertyName(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
         writer.WritePropertyName(value.ToString("D"));
 }
+
+/// <summary>A converter of the library that writes what the contract of its type writes.</summary>
+internal interface ITransparentConverter;
+
+/// <summary>Converts a property or an item with its type's contract, and resolves <see cref="StaticInstances"/>.</summary>
+internal sealed class NestedConverter<T>(JsonSerializerOptions contract) : JsonConverter<T>, ITransparentConverter
+{
+    private readonly bool _resolves = StaticInstances.MayResolve(typeof(T));
+
+    // The contract is resolved on first use, because a type may contain itself.
+    private JsonTypeInfo<T> Info => field ??= (JsonTypeInfo<T>)contract.GetTypeInfo(typeof(T));
+
+    public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+    {
+        try
+        {
+            var value = JsonSerializer.Deserialize(ref reader, Info)!;
+            return _resolves && value is not null ? (T)StaticInstances.Resolve(value) : value;
+        }
+        catch (JsonException cause)
+        {
+            // The path of a nested call starts at the nested value. Without a path, the outer call adds its own.
+            var member = cause.Path is { Length: > 2 } path ? $"{path[1..].TrimStart('.')}: " : null;
+            throw new JsonException(member + JsonContract.ReasonOf(cause), cause);
+        }
+    }
+
+    public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
+        JsonSerializer.Serialize(writer, value, Info);
+}

@@ -65,7 +65,7 @@ internal sealed class JsonDefaults
         json.SequenceEqual("null"u8) || json.SequenceEqual("false"u8) || json.SequenceEqual("0"u8)
         || json.SequenceEqual("\"\""u8) || json.SequenceEqual("[]"u8) || json.SequenceEqual("{}"u8);
 
-    private static object? ZeroOf(Type type) =>
+    public static object? ZeroOf(Type type) =>
         type.IsValueType && Nullable.GetUnderlyingType(type) is null ? RuntimeHelpers.GetUninitializedObject(type) : null;
 
     private Dictionary<string, JsonElement>? DefaultsToState(object instance)
@@ -146,7 +146,7 @@ internal sealed class JsonDefaults
     public static JsonTypeInfo ContractOf(JsonPropertyInfo property)
     {
         var options = property.Options;
-        if (SharedObjects.OwnConverterOf(property) is { } converter)
+        if (JsonRules.OwnConverterOf(property) is { } converter)
         {
             options = new JsonSerializerOptions(options);
             options.Converters.Insert(0, converter);
@@ -192,20 +192,31 @@ internal sealed class JsonDefaults
 
     private bool MayLookLikeDefault(JsonPropertyInfo property, object? value) => value switch
     {
-        _ when SharedObjects.OwnConverterOf(property) is not null => IsImplicitDefault(Serialize(property, value)),
+        _ when JsonRules.OwnConverterOf(property) is not null => IsWrittenAsDefault(property, value),
         null => true,
         string text => text.Length == 0,
+        ValueType and IEnumerable when !JsonContract.IsFrameworkType(value.GetType()) => IsWrittenAsDefault(property, value),
         IEnumerable items => !items.Cast<object>().Any(),
         Guid or DateTime or DateTimeOffset or TimeSpan => false,
 
-        // These cannot be serialized. The error names the member only if it arises when the property itself is written.
-        Delegate or MemberInfo or IntPtr or UIntPtr => false,
-
         // An object is empty if it omits all its properties.
         _ when _info.Options.GetTypeInfo(value.GetType()) is { Kind: JsonTypeInfoKind.Object } info =>
-            info.Properties.All(static one => one.ShouldSerialize is not null),
-        _ => IsImplicitDefault(Serialize(property, value)),
+            DeclaredProperties(info).All(one => one.ShouldSerialize?.Invoke(value, one.Get?.Invoke(value)) == false),
+        _ => IsWrittenAsDefault(property, value),
     };
+
+    private bool IsWrittenAsDefault(JsonPropertyInfo property, object? value)
+    {
+        try
+        {
+            return IsImplicitDefault(Serialize(property, value));
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            // Either the property is omitted, or writing it fails again, and then the error names it.
+            return false;
+        }
+    }
 
     /// <summary>A property's default, whose JSON is null if it is unknown.</summary>
     private sealed record PropertyDefault(JsonPropertyInfo Property, object? Value, JsonElement? Json, bool IsImplicit);

@@ -9,6 +9,31 @@ internal static class JsonDifference
     public static string? Find(byte[] one, byte[] other) =>
         one.AsSpan().SequenceEqual(other) ? null : Find(JsonNode.Parse(one), JsonNode.Parse(other), path: null);
 
+    /// <summary>Returns the path of a stored value that reading has changed, outside of converters; null if none.</summary>
+    /// <param name="stored">The stored value.</param>
+    /// <param name="read">The same after this release has read and written it.</param>
+    public static string? FindAltered(RowNode stored, RowNode read)
+    {
+        if (stored.Json is null || stored.Shape.Kind == JsonShapeKind.Opaque || JsonNode.DeepEquals(stored.Json, read.Json))
+        {
+            return null;
+        }
+
+        var hasSameSize = stored.Shape.Kind == JsonShapeKind.Record || stored.Children.Length == read.Children.Length;
+        var isKept = stored.Json is JsonValue ? stored.Normalize() == read.Normalize() : read.Json is not null && hasSameSize;
+        if (!isKept)
+        {
+            return stored.Json.GetPath()[1..];
+        }
+
+        var parts = stored.Shape.Kind == JsonShapeKind.List
+            ? stored.Children.Zip(read.Children, FindAltered)
+            : stored.Children.Join(read.Children.DistinctBy(IdentityOf), IdentityOf, IdentityOf, FindAltered);
+        return parts.FirstOrDefault(static found => found is not null);
+
+        static string IdentityOf(RowNode node) => node.Identity;
+    }
+
     private static string? Find(JsonNode? one, JsonNode? other, string? path)
     {
         if (one is not JsonObject first || other is not JsonObject second)

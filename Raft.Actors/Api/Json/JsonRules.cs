@@ -96,23 +96,9 @@ internal static class JsonRules
         }
     }
 
-    /// <summary>Gives a collection that was written with a custom comparer the comparer of its property's initializer.</summary>
-    public static void KeepInitialComparers(JsonTypeInfo info)
-    {
-        foreach (var property in info.Properties)
-        {
-            if (property is { Get: { } get, Set: { } set, IsExtensionData: false }
-                && CollectionModel.Of(property.PropertyType) is { CanBuild: true, MayHaveComparer: true } model)
-            {
-                property.Set = (owner, value) =>
-                {
-                    var needsComparer = value is not null && model.ComparerOf(value)?.Instance is SubstituteComparer;
-                    var comparer = needsComparer && get(owner) is { } initial ? model.ComparerOf(initial) : null;
-                    set(owner, comparer?.Name == KeyComparer.Custom ? model.Build(model.ItemsOf(value!), comparer) : value);
-                };
-            }
-        }
-    }
+    /// <summary>Returns the converter that the application gave a property, or null.</summary>
+    public static JsonConverter? OwnConverterOf(JsonPropertyInfo property) =>
+        property.CustomConverter is ITransparentConverter ? null : property.CustomConverter;
 
     /// <summary>
     /// Ignores a property's request for enum names, which would otherwise override <see cref="EnumerationConverters"/>, and for

@@ -2,29 +2,18 @@ using System.Collections;
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Reflection;
-using System.Security.Cryptography;
-using System.Text;
-using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Raft.Actors.Api.Json;
 
-/// <summary>
-/// The kind of a JSON value, which determines how <see cref="JsonDigest"/> hashes it. The members' names are hashed into
-/// <see cref="JsonShape.Fingerprint"/>.
-/// </summary>
+/// <summary>The kind of a JSON value.</summary>
 internal enum JsonShapeKind
 {
-    /// <summary>A value written by an unknown converter. Any array in it may be a set.</summary>
+    /// <summary>A value written by an unknown converter.</summary>
     Opaque,
-    Text,
-    Boolean,
 
-    /// <summary>An integer, an enumeration or a decimal.</summary>
-    Number,
-    Float32,
-    Float64,
-    Instant,
+    /// <summary>A number, a string, a time or an enum.</summary>
+    Scalar,
     Record,
     Dictionary,
     List,
@@ -36,38 +25,18 @@ internal enum JsonShapeKind
 /// <summary>The structure of a type's JSON, without the names of CLR types. Shapes of recursive types form cycles.</summary>
 internal sealed class JsonShape
 {
-    // Matches the maximum nesting depth of JsonContract.
-    private const int FingerprintDepth = 64;
-
-    private static readonly HashSet<Type> OrderedTypes =
-    [
-        typeof(IList), typeof(IList<>), typeof(IReadOnlyList<>), typeof(LinkedList<>), typeof(Queue<>), typeof(ConcurrentQueue<>),
-        typeof(IImmutableQueue<>), typeof(Memory<>), typeof(ReadOnlyMemory<>), typeof(Stack<>), typeof(ConcurrentStack<>),
-        typeof(IImmutableStack<>),
-    ];
-
-    private static readonly HashSet<Type> SetTypes = [typeof(ISet<>), typeof(IReadOnlySet<>), typeof(IImmutableSet<>)];
-
-    private static readonly HashSet<Type> StringTypes =
-    [
-        typeof(string), typeof(char), typeof(Guid), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan), typeof(Uri),
-        typeof(Version), typeof(byte[]), typeof(Memory<byte>), typeof(ReadOnlyMemory<byte>),
-    ];
-
-    // The properties that may be omitted at their default value. Omitting one yields different JSON for the same state, so
-    // this set is part of the fingerprint.
-    private readonly HashSet<string> _omittable = [];
     private readonly Lazy<JsonTypeInfo>? _converted;
     private readonly Lazy<bool> _hasEnum;
-    private readonly Lazy<bool> _hasStaticInstances;
+    private readonly Lazy<bool> _hasMethods;
+    private readonly Lazy<bool> _mayMergeItems;
 
     private JsonShape(JsonShapeKind kind, Lazy<JsonTypeInfo>? converted = null)
     {
         _converted = converted;
-        _hasEnum = new(() => FindReachable().Keys.Any(static shape => shape.Enum is not null));
-        _hasStaticInstances = new(
-            () => FindReachable().Keys.Any(static shape => ValueModel.Of(shape.Type).StaticInstances.CanResolve),
-            LazyThreadSafetyMode.PublicationOnly);
+        _hasEnum = new(() => FindReachable().Any(static shape => shape.Enum is not null));
+        _hasMethods = new(() => FindReachable().Any(static one => one._converted is not null || ValueModel.HasMethods(one.Type)));
+        _mayMergeItems = new(() => FindReachable().Any(static shape =>
+            shape.Kind is JsonShapeKind.Set or JsonShapeKind.Dictionary && CollectionModel.Of(shape.Type)?.CanBuild == false));
         Kind = kind;
         Key = Opaque ?? this;
         Element = Opaque ?? this;
@@ -77,7 +46,7 @@ internal sealed class JsonShape
 
     public JsonShapeKind Kind { get; }
 
-    /// <summary>The type that this release reads the JSON as. It is not part of the fingerprint.</summary>
+    /// <summary>The type that this release reads the JSON as.</summary>
     public Type Type { get; private init; } = typeof(object);
 
     /// <summary>The members of an application's enum; null for other types, and for an enum that is a bare number.</summary>
@@ -114,27 +83,20 @@ internal sealed class JsonShape
     /// <summary>Whether a value may contain an application's enum, at any depth.</summary>
     public bool HasEnum => _hasEnum.Value;
 
-    /// <summary>Whether a value may contain an object that is read as one of its <see cref="StaticInstances"/>.</summary>
-    public bool HasStaticInstances => _hasStaticInstances.Value;
+    /// <summary>Whether a value may contain an object with hand-written methods or accessors.</summary>
+    public bool HasMethods => _hasMethods.Value;
+
+    /// <summary>Whether a value may contain a set or a dictionary whose items the library does not count as it reads.</summary>
+    public bool MayMergeItems => _mayMergeItems.Value;
 
     /// <summary>The contract of a value that the application's converter writes; null for any other.</summary>
     public JsonTypeInfo? Converted => _converted?.Value;
 
-    private IEnumerable<(string Label, JsonShape Shape)> Children => Properties
-        .Select(property => ($"{(_omittable.Contains(property.Key) ? '?' : '.')}{property.Key}", property.Value))
-        .Concat(Derived.Select(static derived => ($"${derived.Key}", derived.Value)))
-        .Concat([("key", Key), ("element", Element)])
-        .OrderBy(static child => child.Item1, StringComparer.Ordinal);
+    private IEnumerable<JsonShape> Children => [.. Properties.Values, .. Derived.Values, Key, Element];
 
     /// <summary>Returns the structure of the JSON that <see cref="JsonContract"/> writes for a type.</summary>
     /// <exception cref="NotSupportedException">The contract refuses the type.</exception>
-    public static JsonShape Of<T>() => JsonContract.States.ShapeOf(OfType<T>.Storable.Value);
-
-    /// <summary>
-    /// Returns 16 hexadecimal digits that are equal for types with the same property names and kinds at every depth, in any
-    /// build and on any runtime.
-    /// </summary>
-    public static string Fingerprint<T>() => OfType<T>.Fingerprint.Value;
+    public static JsonShape Of<T>() => JsonContract.States.ShapeOf(JsonContract.States.Require(typeof(T)).Type);
 
     /// <summary>Returns the shape of a type, and adds it and the shapes that it contains to those already built.</summary>
     public static JsonShape Build(JsonTypeInfo info, Dictionary<Type, JsonShape> shapes)
@@ -180,11 +142,7 @@ internal sealed class JsonShape
         foreach (var property in JsonDefaults.DeclaredProperties(info).Where(static property => !property.IsExtensionData))
         {
             shape.Properties[property.Name] =
-                property.CustomConverter is null ? ShapeOf(property.PropertyType) : OfConverted(property);
-            if (property.AttributeProvider?.IsDefined(typeof(JsonIgnoreAttribute), inherit: true) == true)
-            {
-                shape._omittable.Add(property.Name);
-            }
+                JsonRules.OwnConverterOf(property) is null ? ShapeOf(property.PropertyType) : OfConverted(property);
         }
 
         foreach (var derived in info.PolymorphismOptions?.DerivedTypes ?? [])
@@ -199,11 +157,10 @@ internal sealed class JsonShape
     }
 
     /// <summary>Returns the discriminators that may occur in a value of this shape, at any depth.</summary>
-    public HashSet<string> FindDiscriminators() => [.. FindReachable().Keys.SelectMany(static shape => shape.Derived.Keys)];
+    public HashSet<string> FindDiscriminators() => [.. FindReachable().SelectMany(static shape => shape.Derived.Keys)];
 
     /// <summary>Returns the shapes inside this one, at any depth. A recursive shape is among them.</summary>
-    public IEnumerable<JsonShape> FindNested() =>
-        FindReachable().Values.SelectMany(static children => children).Select(static child => child.Shape).Distinct();
+    public IEnumerable<JsonShape> FindNested() => FindReachable().SelectMany(static shape => shape.Children).Distinct();
 
     private static HashSet<string> RemovedFrom(Type type) =>
         [.. type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static one => one.Name)];
@@ -219,75 +176,26 @@ internal sealed class JsonShape
     {
         JsonTypeInfoKind.Object => JsonShapeKind.Record,
         _ when key is not null => JsonShapeKind.Dictionary,
-        _ when element is not null => IsOrdered(info.Type, element) ? JsonShapeKind.List : JsonShapeKind.Set,
-        _ when StringTypes.Contains(info.Type) => JsonShapeKind.Text,
-        _ when info.Type == typeof(DateTimeOffset) => JsonShapeKind.Instant,
-        _ => Type.GetTypeCode(info.Type) switch
-        {
-            TypeCode.Boolean => JsonShapeKind.Boolean,
-            TypeCode.Single => JsonShapeKind.Float32,
-            TypeCode.Double => JsonShapeKind.Float64,
-            TypeCode.DateTime => JsonShapeKind.Instant,
-            TypeCode.Decimal or (>= TypeCode.SByte and <= TypeCode.UInt64) => JsonShapeKind.Number,
-            _ => JsonShapeKind.Opaque,
-        },
+        _ when element is not null => IsSet(info.Type) ? JsonShapeKind.Set : JsonShapeKind.List,
+        _ => info.Type.IsEnum || JsonContract.SimpleTypes.Contains(info.Type) ? JsonShapeKind.Scalar : JsonShapeKind.Opaque,
     };
 
-    /// <summary>
-    /// Returns whether the order of a collection's elements is significant. It is not for ImmutableSortedSet, which
-    /// implements IList but sorts strings by the server's culture. Nor is it for a list of KeyValuePair, which is how a
-    /// dictionary with composite keys is stored, in arbitrary order.
-    /// </summary>
-    private static bool IsOrdered(Type collection, Type element)
-    {
-        Type[] types = [.. collection.GetInterfaces().Append(collection).Select(DefinitionOf)];
-        return OrderedTypes.Overlaps(types) && !SetTypes.Overlaps(types)
-            && DefinitionOf(element) != typeof(KeyValuePair<,>);
+    private static bool IsSet(Type type) => CollectionModel.Of(type) is { CanBuild: true } known
+        ? known.MayHaveComparer || known.Definition == typeof(ConcurrentBag<>)
+        : !type.IsAssignableTo(typeof(IList));
 
-        static Type DefinitionOf(Type type) => type.IsGenericType ? type.GetGenericTypeDefinition() : type;
-    }
-
-    /// <summary>Returns this shape and all that it contains, each with its children.</summary>
-    private Dictionary<JsonShape, (string Label, JsonShape Shape)[]> FindReachable()
+    /// <summary>Returns this shape and all that it contains.</summary>
+    private HashSet<JsonShape> FindReachable()
     {
-        var children = new Dictionary<JsonShape, (string Label, JsonShape Shape)[]>();
-        for (var pending = new Stack<JsonShape>([this]); pending.TryPop(out var shape);)
+        var found = new HashSet<JsonShape> { this };
+        for (var pending = new Stack<JsonShape>(found); pending.TryPop(out var shape);)
         {
-            if (children.TryAdd(shape, [.. shape.Children]))
+            foreach (var child in shape.Children.Where(found.Add))
             {
-                Array.ForEach(children[shape], child => pending.Push(child.Shape));
+                pending.Push(child);
             }
         }
 
-        return children;
-    }
-
-    /// <summary>
-    /// Computes the fingerprint in rounds, each of which hashes every shape with its children's hashes from the previous
-    /// round. This unrolls cycles, and makes the result independent of whether two properties share a CLR type.
-    /// </summary>
-    private string ComputeFingerprint()
-    {
-        var children = FindReachable();
-        var hashes = children.Keys.ToDictionary(static shape => shape, static _ => string.Empty);
-        for (var round = 0; round < FingerprintDepth; round++)
-        {
-            var previousHashes = hashes;
-            hashes = children.ToDictionary(
-                static shape => shape.Key,
-                shape => Hash(
-                    $"{shape.Key.Kind}"
-                    + $"{string.Concat(shape.Value.Select(child => $"\n{child.Label}={previousHashes[child.Shape]}"))}"));
-        }
-
-        return hashes[this];
-
-        static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 8);
-    }
-
-    private static class OfType<T>
-    {
-        public static readonly Lazy<Type> Storable = new(static () => JsonContract.States.Require(typeof(T)).Type);
-        public static readonly Lazy<string> Fingerprint = new(static () => Of<T>().ComputeFingerprint());
+        return found;
     }
 }

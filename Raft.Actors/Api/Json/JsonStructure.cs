@@ -7,7 +7,7 @@ internal static class JsonStructure
     public static bool DifferOnlyInScalars(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
     {
         // The values of these properties are names, or decide which properties an object has.
-        if (one.IndexOf("\"$type\""u8) >= 0 || one.IndexOf("\"@nulls\""u8) >= 0 || JsonEnvelope.HasSharedValue(one))
+        if (one.IndexOf("\"$type\""u8) >= 0 || one.IndexOf("\"@nulls\""u8) >= 0)
         {
             return false;
         }

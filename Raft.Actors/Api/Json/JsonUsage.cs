@@ -102,9 +102,6 @@ internal ref struct JsonUsage
             case JsonTokenType.StartObject or JsonTokenType.StartArray when shape.Kind == JsonShapeKind.Opaque:
                 _reader.Skip();
                 break;
-            case JsonTokenType.StartObject when JsonEnvelope.IsAtStartOf(_json[(int)_reader.TokenStartIndex..]):
-                ScanEnvelope(shape, JsonEnvelope.Value);
-                break;
             case JsonTokenType.StartArray when shape.Entries is { } entries:
                 ScanValue(entries);
                 break;
@@ -129,8 +126,8 @@ internal ref struct JsonUsage
         }
 
         var ahead = _reader;
-        if (!JsonEnvelope.TryOpen(ref ahead, JsonContract.Discriminator)
-            || ahead.TokenType is not (JsonTokenType.String or JsonTokenType.Number))
+        if (!ahead.Read() || ahead.TokenType != JsonTokenType.PropertyName || !ahead.ValueTextEquals(JsonContract.Discriminator)
+            || !ahead.Read() || ahead.TokenType is not (JsonTokenType.String or JsonTokenType.Number))
         {
             return null;
         }
@@ -155,7 +152,7 @@ internal ref struct JsonUsage
                 ScanItems(shape);
                 break;
             default:
-                ScanEnvelope(shape, JsonEnvelope.Items);
+                ScanDerivedCollection(shape);
                 break;
         }
     }
@@ -168,11 +165,11 @@ internal ref struct JsonUsage
         }
     }
 
-    private void ScanEnvelope(JsonShape shape, string content)
+    private void ScanDerivedCollection(JsonShape shape)
     {
         while (_reader.Read() && _reader.TokenType == JsonTokenType.PropertyName)
         {
-            var isValue = _reader.ValueTextEquals(content);
+            var isValue = _reader.ValueTextEquals(JsonContract.Items);
             _reader.Read();
             ScanValue(isValue ? shape : JsonShape.Opaque);
         }

@@ -44,6 +44,13 @@ internal static class MissingProperties
             }
         }
 
+        foreach (var property in info.Properties.Where(MayRejectZero))
+        {
+            var zero = JsonDefaults.ZeroOf(property.PropertyType);
+            var isStorable = new Lazy<bool>(() => IsReadBack(property, zero), LazyThreadSafetyMode.PublicationOnly);
+            OmitIf(property, (_, value) => RuntimeHelpers.Equals(value, zero) && !isStorable.Value);
+        }
+
         var nonNullable = info.Properties
             .Where(static property => property is { Get: not null, Set: not null } && !MayBeNull(property)).ToArray();
         if (nonNullable.Length > 0)
@@ -62,12 +69,38 @@ internal static class MissingProperties
         }
     }
 
+    /// <summary>Adds a condition, on the object and the value, under which a property is not written.</summary>
+    public static void OmitIf(JsonPropertyInfo property, Func<object, object?, bool> condition)
+    {
+        var shouldSerialize = property.ShouldSerialize;
+        property.ShouldSerialize = (owner, value) => !condition(owner, value) && shouldSerialize?.Invoke(owner, value) != false;
+    }
+
+    /// <summary>A missing struct is read as zeros, which a value object such as Vogen's rejects. It then stays missing.</summary>
+    private static bool MayRejectZero(JsonPropertyInfo property) => property.Get is not null
+        && property.PropertyType is { IsValueType: true, IsEnum: false } type
+        && (!JsonContract.IsFrameworkType(type) || type == typeof(JsonElement) || property.CustomConverter is not null);
+
+    private static bool IsReadBack(JsonPropertyInfo property, object? value)
+    {
+        try
+        {
+            var contract = JsonDefaults.ContractOf(property);
+            var copy = JsonSerializer.Deserialize(JsonSerializer.SerializeToUtf8Bytes(value, contract), contract);
+            return contract.Kind == JsonTypeInfoKind.Object || RuntimeHelpers.Equals(value, copy);
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            return false;
+        }
+    }
+
     private static void ReplaceOnRead(JsonTypeInfo info, JsonPropertyInfo[] nonNullable)
     {
         // The serializer throws on a default ImmutableArray, which is the null of its type.
         foreach (var property in nonNullable.Where(static property => property.PropertyType.IsValueType))
         {
-            property.ShouldSerialize = static (_, value) => !IsMissing(value);
+            OmitIf(property, static (_, value) => IsMissing(value));
         }
 
         var previousCallback = info.OnDeserialized;
@@ -119,7 +152,7 @@ internal static class MissingProperties
         }
 
         var model = ValueModel.Of(type);
-        var isConverted = model.HasConverter || SharedObjects.OwnConverterOf(property) is not null;
+        var isConverted = model.HasConverter || JsonRules.OwnConverterOf(property) is not null;
         var isCreatable = JsonContract.IsFSharpType(type) || (!type.IsAbstract && type.GetConstructor([]) is not null);
         var hasEmptyValue = type == typeof(string) || model.Collection is { CanBuild: true }
             || (model.Collection is not null && isCreatable && !isConverted);

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace Raft.Actors.Api.Json;
 
@@ -42,6 +43,9 @@ internal sealed class RowCodec
 
     public JsonContract Contract => _contract;
 
+    /// <summary>Whether merely using a value may change it, as a getter does that fills its field.</summary>
+    public bool MayChangeWhenRead => !IsImmutable && Shape.HasMethods;
+
     public JsonShape Shape => _contract.ShapeOf(_type);
 
     /// <summary>Returns the codec of a table's rows.</summary>
@@ -70,7 +74,10 @@ internal sealed class RowCodec
         try
         {
             var value = _contract.Read(json, _type);
-            return JsonUsage.FindUnreadable(json, Shape) is { } reason ? throw new JsonException(reason) : value;
+            var shape = Shape;
+            var reason = JsonUsage.FindUnreadable(json, shape)
+                ?? (shape.MayMergeItems ? FindAltered(json, WriteUnverified(value)) : null);
+            return reason is null ? value : throw new JsonException(reason);
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
@@ -82,9 +89,18 @@ internal sealed class RowCodec
         }
     }
 
+    /// <summary>Verifies that this release's constructors and setters leave the values of a stored row as they are.</summary>
+    /// <exception cref="JsonException">They do not, or the row cannot be read.</exception>
+    public void RequireUnaltered(ReadOnlySpan<byte> stored) => RequireUnaltered(stored, WriteUnverified(Read(stored)));
+
+    /// <summary>Lets the unknown properties of a row follow the objects of the value that was read from it.</summary>
+    public void AddOrigins(object value, ReadOnlySpan<byte> stored, RowMatcher origins) =>
+        origins.AddOrigins(Parse(stored), Parse(WriteUnverified(value)).Bind(value));
+
     /// <summary>Encodes a new row, and verifies that <see cref="Read"/> returns an equal value.</summary>
     /// <exception cref="RoundTripException">It does not. The message names the member, and the remedy.</exception>
-    public byte[] Write(object value) => Verify(value, _contract.Write(value, _type));
+    public byte[] Write(object value, RowMatcher? origins = null) =>
+        KeepUnknown(value, Verify(value, WriteUnverified(value)), stored: null, origins);
 
     /// <summary>Encodes a value for a comparison or a copy. The result must not be stored.</summary>
     public byte[] WriteUnverified(object value) => _contract.Write(value, _type);
@@ -93,28 +109,20 @@ internal sealed class RowCodec
     /// <returns>The new row, or null if the value is what this release reads from the stored one.</returns>
     /// <exception cref="RoundTripException">The value cannot be stored, or an unknown property cannot be kept.</exception>
     /// <exception cref="JsonException">This release cannot read the stored row.</exception>
-    public byte[]? Rewrite(object value, ReadOnlySpan<byte> stored)
+    public byte[]? Rewrite(object value, ReadOnlySpan<byte> stored, RowMatcher? origins = null)
     {
         var previous = Read(stored);
         var json = _contract.Write(value, _type);
         var previousJson = stored.SequenceEqual(json) ? json : _contract.Write(previous, _type);
+        RequireUnaltered(stored, previousJson);
 
         // The JSON shows neither private fields nor which objects are shared.
-        if (json.AsSpan().SequenceEqual(previousJson) && _contract.IsKeptIn(value, previous, _type)
-            && (!JsonEnvelope.HasSharedValue(stored) || _contract.IsKeptIn(previous, value, _type)))
+        if (json.AsSpan().SequenceEqual(previousJson) && _contract.IsKeptIn(value, previous, _type))
         {
             return null;
         }
 
-        json = Verify(value, json);
-        if (stored.SequenceEqual(previousJson) || CarryOver.Merge(stored, json, Shape, _contract) is not { } merged)
-        {
-            return json;
-        }
-
-        return _contract.IsKeptIn(value, Read(merged), _type) ? merged : throw new RoundTripException(
-            $"'{_type.Name}' is read back with another value once the properties that this release lacks are carried over; run "
-            + "the release that wrote the row");
+        return KeepUnknown(value, Verify(value, json), stored.SequenceEqual(previousJson) ? null : Parse(stored), origins);
     }
 
     /// <summary>Returns what <see cref="TryUpdate"/> needs to know about a value before a handler changes it.</summary>
@@ -145,11 +153,39 @@ internal sealed class RowCodec
 
     private static RowCodec Create((Type Type, bool IsRoot) key) => new(key.Type, key.IsRoot);
 
+    private RowNode Parse(ReadOnlySpan<byte> json) => new(JsonNode.Parse(json), Shape, _contract);
+
+    private string? FindAltered(ReadOnlySpan<byte> stored, byte[] read) =>
+        !stored.SequenceEqual(read) && JsonDifference.FindAltered(Parse(stored), Parse(read)) is { } path
+            ? $"a constructor, a setter or a collection changes the stored '{_type.Name}{path}' when it is read"
+            : null;
+
+    private void RequireUnaltered(ReadOnlySpan<byte> stored, byte[] read)
+    {
+        if (FindAltered(stored, read) is { } reason)
+        {
+            throw new JsonException($"{reason}; keep stored values as they are, or convert the rows with Migrate");
+        }
+    }
+
+    private byte[] KeepUnknown(object value, byte[] json, RowNode? stored, RowMatcher? origins)
+    {
+        var mayHaveUnknown = origins is not null || (stored is not null && CarryOver.HasUnknown(stored));
+        if (!mayHaveUnknown || CarryOver.Merge(stored, Parse(json).Bind(value), origins ?? new RowMatcher()) is not { } merged)
+        {
+            return json;
+        }
+
+        return _contract.IsKeptIn(value, Read(merged), _type) ? merged : throw new RoundTripException(
+            $"'{_type.Name}' is read back with another value once the properties that this release lacks are carried over; run "
+            + "the release that wrote the row");
+    }
+
     private byte[] Verify(object value, byte[] json)
     {
-        var verified = _contract.Verify(value, _type, json).Json;
-        return JsonUsage.FindUnreadable(verified, Shape) is { } reason
+        _contract.Verify(value, _type, json);
+        return JsonUsage.FindUnreadable(json, Shape) is { } reason
             ? throw new RoundTripException($"'{_type.Name}' cannot be read back: {reason}; declare it, or supply a converter")
-            : verified;
+            : json;
     }
 }

@@ -3,29 +3,56 @@ using System.Text.Json.Nodes;
 namespace Raft.Actors.Api.Json;
 
 /// <summary>
-/// Finds the value that succeeds each value of a stored row in the row that replaces it. A value whose successor is ambiguous
-/// gets none.
+/// Finds the stored value that each value of a written row succeeds: the one that its object was loaded from, or else the one
+/// under the same property or key, or else an equal item of the same list. An instance serves one transaction.
 /// </summary>
-internal static class RowMatcher
+internal sealed class RowMatcher
 {
-    public static IEnumerable<(RowNode Stored, RowNode Written)> Match(RowNode stored, RowNode written)
-    {
-        if (stored.Json is null || written.Json is null || stored.Shape != written.Shape)
-        {
-            return [];
-        }
+    private readonly Dictionary<object, RowNode> _origins = new(ReferenceEqualityComparer.Instance);
 
-        return MatchChildren(stored, written).SelectMany(static one => Match(one.Stored, one.Written)).Prepend((stored, written));
+    /// <summary>Remembers the origin of each object of a row, before a handler can change or move them.</summary>
+    public void AddOrigins(RowNode stored, RowNode loaded)
+    {
+        foreach (var (origin, node) in new RowMatcher().Match(stored, loaded))
+        {
+            // A static instance stands for any number of stored values.
+            if (node?.Instance is { } instance and not ValueType && !StaticInstances.MayResolve(instance.GetType()))
+            {
+                _origins[instance] = origin;
+            }
+        }
     }
 
-    private static IEnumerable<(RowNode Stored, RowNode Written)> MatchChildren(RowNode stored, RowNode written)
+    /// <summary>
+    /// Returns the stored values with their successors. That is null for an item that has left a list into which a new object
+    /// was put: nothing shows whether that is its changed copy.
+    /// </summary>
+    public IEnumerable<(RowNode Stored, RowNode? Written)> Match(RowNode? underSameKey, RowNode written)
     {
-        var before = stored.Children.ToLookup(static child => child.Identity);
-        var after = written.Children.ToLookup(static child => child.Identity);
-        var inPlace = stored.Children.Zip(written.Children).Where(static pair => pair.First.Identity == pair.Second.Identity);
+        var stored = FindOrigin(written) ?? underSameKey;
+        if (stored?.Json is null || written.Json is null || stored.Shape.Type != written.Shape.Type)
+        {
+            return written.Children.SelectMany(child => Match(null, child));
+        }
+
+        var before = stored.IsSequence ? ExceptOrigins(stored.Children, written.Children) : stored.Children;
+        var after = Array.FindAll(written.Children, child => FindOrigin(child) is null);
+        var predecessors = Pair(before, after, stored.IsSequence).ToDictionary(one => one.Written, one => one.Stored);
+        var hasNewItem = stored.IsSequence && after.Any(item => item.Json is not null && !predecessors.ContainsKey(item));
+        var unclear = hasNewItem ? before.Except(predecessors.Values).SelectMany(static item => item.SelfAndDescendants()) : [];
+        return written.Children.SelectMany(child => Match(predecessors.GetValueOrDefault(child), child))
+            .Concat(unclear.Select(static node => (node, (RowNode?)null)))
+            .Prepend((stored, written));
+    }
+
+    private static IEnumerable<(RowNode Stored, RowNode Written)> Pair(RowNode[] stored, RowNode[] written, bool isSequence)
+    {
+        var before = stored.ToLookup(static child => child.Identity);
+        var after = written.ToLookup(static child => child.Identity);
+        var inPlace = stored.Zip(written).Where(static pair => pair.First.Identity == pair.Second.Identity);
 
         // If a list both lost and gained items, then an item may have been changed into what another one was: [1, 2] to [2, 3].
-        if (stored.Shape.Kind is JsonShapeKind.List or JsonShapeKind.Set && HasMore(before, after) && HasMore(after, before))
+        if (isSequence && HasMore(before, after) && HasMore(after, before))
         {
             return inPlace.Where(pair => IsUnambiguous(before[pair.First.Identity], after[pair.First.Identity], isInPlace: true));
         }
@@ -48,4 +75,17 @@ internal static class RowMatcher
             // It is unknown which of them were removed, so that must make no difference.
             _ => before.All(item => JsonNode.DeepEquals(item.Json, before.First().Json)),
         };
+
+    private RowNode? FindOrigin(RowNode node) =>
+        node.Instance is { } instance && _origins.TryGetValue(instance, out var origin) && origin.Shape.Type == node.Shape.Type
+            ? origin
+            : null;
+
+    /// <summary>Returns the stored items whose objects are no longer in their list.</summary>
+    private RowNode[] ExceptOrigins(RowNode[] stored, RowNode[] written)
+    {
+        var kept = written.Select(FindOrigin).OfType<RowNode>().ToLookup(static origin => origin.Json?.ToJsonString());
+        var origins = stored.GroupBy(static item => item.Json?.ToJsonString()).SelectMany(all => all.Take(kept[all.Key].Count()));
+        return [.. stored.Except(origins)];
+    }
 }

@@ -1,33 +1,30 @@
-using System.Buffers;
 using System.Text;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
 namespace Raft.Actors.Api.Json;
 
-/// <summary>A value in a row's JSON, without its envelopes, and with the shape that this release reads it as.</summary>
+/// <summary>A value in a row's JSON, with the shape that this release reads it as.</summary>
 internal sealed class RowNode
 {
     private readonly JsonContract _contract;
+    private readonly JsonShape _declared;
 
-    // The value with its comparer and discriminator, which is what a reader of the declared type needs.
+    // The value with its discriminator, which is what a reader of the declared type needs.
     private readonly JsonNode? _typed;
 
-    private RowNode(JsonNode? json, JsonShape declared, JsonContract contract, string? name = null)
+    public RowNode(JsonNode? json, JsonShape declared, JsonContract contract, string? name = null)
     {
         _contract = contract;
+        _declared = declared;
+        _typed = json;
         Name = name;
-        Declared = declared;
         Shape = declared;
-        var mayHaveEnvelope = SharedObjects.CanBeShared(declared.Type);
-        SharedEnvelope = mayHaveEnvelope && IsEnvelope(json, JsonEnvelope.Shared) ? json : null;
-        _typed = SharedEnvelope?[JsonEnvelope.Value] ?? json;
-        Json = mayHaveEnvelope && IsEnvelope(_typed, JsonEnvelope.Comparer) ? _typed![JsonEnvelope.Value] : _typed;
-        if (declared.Derived.Count > 0 && Json is JsonObject members && members[JsonContract.Discriminator] is { } type)
+        Json = json;
+        if (declared.Derived.Count > 0 && json is JsonObject members && members[JsonContract.Discriminator] is { } type)
         {
             Shape = declared.Derived[type.ToString()];
-            Json = Shape.Kind is JsonShapeKind.List or JsonShapeKind.Set ? members[JsonEnvelope.Items] : members;
+            Json = IsSequence ? members[JsonContract.Items] : members;
         }
 
         Children = [.. ReadChildren()];
@@ -38,42 +35,40 @@ internal sealed class RowNode
 
     public JsonNode? Json { get; }
 
-    /// <summary>The envelope that gives the value an ID, or null if the value is not shared.</summary>
-    public JsonNode? SharedEnvelope { get; }
-
-    public string? SharedId => SharedEnvelope?[JsonEnvelope.Shared]?.ToString();
-
-    public JsonShape Declared { get; }
-
-    /// <summary>The shape of the derived type that the value names, or else <see cref="Declared"/>.</summary>
+    /// <summary>The shape of the derived type that the value names, or else of its declared type.</summary>
     public JsonShape Shape { get; }
+
+    public bool IsSequence => Shape.Kind is JsonShapeKind.List or JsonShapeKind.Set;
 
     /// <summary>The known properties of a record, the items of a collection, or the values or pairs of a dictionary.</summary>
     public RowNode[] Children { get; }
+
+    /// <summary>The object from which the value was written; null if that is not known.</summary>
+    public object? Instance { get; private set; }
 
     /// <summary>What identifies the value within its parent: its name, the key of a pair, or the known data of an item.</summary>
     public string Identity => field ??=
         Name ?? (Shape.IsPair ? Children.First(static child => child.Name == nameof(KeyValuePair<,>.Key)) : this).Normalize();
 
-    public static RowNode Parse(ReadOnlySpan<byte> json, JsonShape shape, JsonContract contract) =>
-        new(JsonNode.Parse(json), shape, contract);
-
-    public static byte[] ToBytes(JsonNode json)
-    {
-        var buffer = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(buffer, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
-        {
-            json.WriteTo(writer);
-        }
-
-        return buffer.WrittenSpan.ToArray();
-    }
-
-    public static bool IsEnvelope(JsonNode? json, string kind) =>
-        json is JsonObject { Count: 2 } members && members.GetAt(0).Key == kind && members.GetAt(1).Key == JsonEnvelope.Value;
+    public static byte[] ToBytes(JsonNode json) => JsonContract.States.Write(json, typeof(JsonNode));
 
     public IEnumerable<RowNode> SelfAndDescendants() =>
         Children.SelectMany(static child => child.SelfAndDescendants()).Prepend(this);
+
+    /// <summary>Sets the <see cref="Instance"/> of this value and its parts, from the object that was just written.</summary>
+    public RowNode Bind(object? instance)
+    {
+        if (Children is not [] && Shape.Type.IsInstanceOfType(instance))
+        {
+            Instance = instance;
+            foreach (var (child, part) in Children.Zip(PartsOf(instance)))
+            {
+                child.Bind(part);
+            }
+        }
+
+        return this;
+    }
 
     /// <summary>Returns the JSON that this release would write after reading the value on its own.</summary>
     public string Normalize()
@@ -84,14 +79,28 @@ internal sealed class RowNode
         }
 
         var json = ToBytes(_typed);
-        if (Declared.Converted is { } converted)
+        if (_declared.Converted is { } converted)
         {
             return JsonSerializer.Serialize(JsonSerializer.Deserialize(json, converted), converted);
         }
 
-        var value = _contract.Read(json, Declared.Type);
-        return Encoding.UTF8.GetString(_contract.Write(value, Declared.Type));
+        var value = _contract.Read(json, _declared.Type);
+        return Encoding.UTF8.GetString(_contract.Write(value, _declared.Type));
     }
+
+    private IEnumerable<object?> PartsOf(object instance)
+    {
+        if (Shape.Kind == JsonShapeKind.Record)
+        {
+            return Children.Select(child => GetProperty(instance, child.Name!));
+        }
+
+        var items = CollectionModel.Of(Shape.Type)?.ItemsOf(instance).Cast<object>() ?? [];
+        return Json is JsonObject ? items.Select(pair => GetProperty(pair, nameof(KeyValuePair<,>.Value))) : items;
+    }
+
+    private object? GetProperty(object owner, string name) =>
+        _contract.GetTypeInfo(owner.GetType()).Properties.FirstOrDefault(one => one.Name == name)?.Get?.Invoke(owner);
 
     private IEnumerable<RowNode> ReadChildren() => (Shape.Kind, Json) switch
     {
@@ -99,7 +108,7 @@ internal sealed class RowNode
             .Where(member => Shape.Properties.ContainsKey(member.Key))
             .Select(member => new RowNode(member.Value, Shape.Properties[member.Key], _contract, member.Key)),
         (JsonShapeKind.Dictionary, JsonObject entries) => entries
-            .Where(entry => Declared.Derived.Count == 0 || entry.Key != JsonContract.Discriminator)
+            .Where(entry => _declared.Derived.Count == 0 || entry.Key != JsonContract.Discriminator)
             .Select(entry => new RowNode(entry.Value, Shape.Element, _contract, entry.Key)),
         (not JsonShapeKind.Opaque, JsonArray items) =>
             items.Select(item => new RowNode(item, (Shape.Entries ?? Shape).Element, _contract)),

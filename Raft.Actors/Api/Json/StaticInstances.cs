@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Reflection;
-using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Raft.Actors.Api.Json;
 
@@ -28,14 +29,25 @@ internal sealed class StaticInstances
             .FirstOrDefault(static method => method?.ReturnType == typeof(bool));
     }
 
-    /// <summary>Whether <see cref="Resolve"/> may replace a value.</summary>
-    public bool CanResolve => Resolvable.Length > 0;
-
     // A mutable instance is never handed out, because a change to it could not be rolled back.
-    private (object Instance, byte[] Json)[] Resolvable => field ??=
-        _instances.Length > 0 && _model is { IsImmutable: true, HasTables: false }
-            ? [.. _instances.SelectMany(DescribeIfCopyDiffers)]
-            : [];
+    private bool CanResolve => _instances.Length > 0 && _model is { IsImmutable: true, HasTables: false }
+        && (_equality is null || !HasValueEquality(_model.Type, []));
+
+    private (object Instance, byte[] Json)[] Resolvable => field ??= CanResolve ? [.. _instances.SelectMany(Describe)] : [];
+
+    /// <summary>Returns whether <see cref="Resolve"/> may replace a value of a declared type.</summary>
+    public static bool MayResolve(Type type) => !type.IsValueType && !JsonContract.IsFrameworkType(type)
+        && JsonContract.DerivedTypes(type).Prepend(type).Any(static one => ValueModel.Of(one).StaticInstances.CanResolve);
+
+    /// <summary>A contract modifier that resolves the values of properties.</summary>
+    public static void ResolveInProperties(JsonTypeInfo info)
+    {
+        foreach (var property in info.Properties.Where(static one => one.CustomConverter is null && MayResolve(one.PropertyType)))
+        {
+            var converter = typeof(NestedConverter<>).MakeGenericType(property.PropertyType);
+            property.CustomConverter = (JsonConverter)Activator.CreateInstance(converter, info.Options)!;
+        }
+    }
 
     /// <summary>Returns the static instance that has the same data as a value that was read, or else that value.</summary>
     public static object Resolve(object read)
@@ -90,7 +102,15 @@ internal sealed class StaticInstances
             .SelectMany(FieldsOf),
     ];
 
-    private IEnumerable<(object Instance, byte[] Json)> DescribeIfCopyDiffers(object instance)
+    /// <summary>Returns whether a copy equals its original. A record compares its collections by reference.</summary>
+    private static bool HasValueEquality(Type type, HashSet<Type> visited) => !visited.Add(type) || ValueModel.Of(type) switch
+    {
+        { IsScalar: true } or { HasOwnEquals: true, IsFramework: false } => true,
+        { HasIdentity: true } or { Collection: not null } or { Type.IsAbstract: true } => false,
+        var model => model.Fields.All(one => HasValueEquality(one.Info.FieldType, visited)),
+    };
+
+    private IEnumerable<(object Instance, byte[] Json)> Describe(object instance)
     {
         if (instance.GetType() != _model.Type)
         {
@@ -99,9 +119,7 @@ internal sealed class StaticInstances
 
         try
         {
-            var json = JsonContract.States.Write(instance, _model.Type);
-            var copy = JsonSerializer.Deserialize(json, JsonContract.States.GetTypeInfo(_model.Type));
-            return AreEqual(instance, copy) ? [] : [(instance, json)];
+            return [(instance, JsonContract.States.Write(instance, _model.Type))];
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {

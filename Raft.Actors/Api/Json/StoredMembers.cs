@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Reflection.Metadata;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -80,41 +81,67 @@ internal static class StoredMembers
             return;
         }
 
-        // A property without a field of its own is computed, unless it has a public setter or JsonInclude.
-        if (field is null || owner.Properties.Any(other => other != property && field.Equals(other.AttributeProvider)))
-        {
-            return;
-        }
-
+        var hasOwnField = field is not null
+            && !owner.Properties.Any(one => one != property && field.Equals(one.AttributeProvider));
         var condition = member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition;
         var isHiddenFromHttp = condition is JsonIgnoreCondition.Always or JsonIgnoreCondition.WhenWriting;
-        if (isHiddenFromHttp)
+        if (hasOwnField && isHiddenFromHttp)
         {
             property.ShouldSerialize = null;
         }
 
-        if (property.Get is null || (property.Set is null && ShouldBypassGetter(member, field)))
+        var hasLogic = HasLogic(member);
+        if (hasOwnField && (property.Get is null || (property.Set is null && hasLogic)))
         {
-            ReadFromField(property, field);
+            ReadFromField(property, field!, mayBeLazy: hasLogic && !field!.IsInitOnly);
+        }
+        else if (hasLogic && property.Get is not null)
+        {
+            IsolateGetter(property, ValueModel.Of(owner.Type));
         }
 
-        property.Set ??= SetterOf(field, property.PropertyType);
+        // A property without a field of its own is computed, unless it has a public setter or JsonInclude.
+        property.Set ??= hasOwnField ? SetterOf(field!, property.PropertyType) : null;
     }
 
     /// <summary>
-    /// A hand-written getter may filter its field, or throw as the <c>Value</c> of a failed result does. One without a setter may
-    /// also fill a mutable field on first use, and bypassing that would make a read look like a change.
+    /// Returns whether a getter does more than return a field. It may filter that field, fill it on first use, or throw as the
+    /// <c>Value</c> of a failed result does.
     /// </summary>
-    private static bool ShouldBypassGetter(MemberInfo member, FieldInfo field) =>
-        member is PropertyInfo { GetMethod: { } getter } property && !getter.IsDefined(typeof(CompilerGeneratedAttribute))
-        && (field.IsInitOnly || property.CanWrite);
+    private static bool HasLogic(MemberInfo member) => member is PropertyInfo { GetMethod: { IsAbstract: false } getter }
+        && !getter.IsDefined(typeof(CompilerGeneratedAttribute))
+        && getter.GetMethodBody()?.GetILAsByteArray()
+            is not [(byte)ILOpCode.Ldarg_0, (byte)ILOpCode.Ldfld, _, _, _, _, (byte)ILOpCode.Ret];
 
-    private static void ReadFromField(JsonPropertyInfo property, FieldInfo field)
+    /// <summary>
+    /// Runs a getter that cannot be bypassed on a copy of its object. A property whose getter changes that copy has not been
+    /// computed yet, and is omitted, so that it is read back in the same state.
+    /// </summary>
+    private static void IsolateGetter(JsonPropertyInfo property, ValueModel owner)
+    {
+        var get = property.Get!;
+        property.Get = instance => get(owner.CopyShallow(instance) ?? instance);
+        if (property.Set is not null)
+        {
+            MissingProperties.OmitIf(property, (instance, _) => IsFilledByGetter(instance));
+        }
+
+        bool IsFilledByGetter(object instance)
+        {
+            var copy = owner.CopyShallow(instance) ?? instance;
+            get(copy);
+            return owner.Fields.Any(
+                one => !one.IsIgnored && !RuntimeHelpers.Equals(one.Info.GetValue(instance), one.Info.GetValue(copy)));
+        }
+    }
+
+    private static void ReadFromField(JsonPropertyInfo property, FieldInfo field, bool mayBeLazy)
     {
         property.Get = field.GetValue;
 
-        // A null in the field may have a meaning, such as "no errors", although the getter never returns it.
-        if (!field.FieldType.IsValueType && new NullabilityInfoContext().Create(field).ReadState != NullabilityState.NotNull)
+        // A null in the field may have a meaning, such as "no errors" or "not computed", although the getter never returns it.
+        if (!field.FieldType.IsValueType
+            && (mayBeLazy || new NullabilityInfoContext().Create(field).ReadState != NullabilityState.NotNull))
         {
             property.IsGetNullable = true;
             property.IsSetNullable = true;

@@ -49,14 +49,11 @@ internal sealed class ValueComparer
     /// <summary>Whether any type may have been written by a converter, because the serializer is not the library's.</summary>
     public bool AssumesConverters { get; init; }
 
-    /// <summary>Whether to add an object that is read back as several to <see cref="Duplicated"/>, not report it.</summary>
-    public bool CollectsDuplicates { get; init; }
+    /// <summary>Whether an object that several members share may be read back as several.</summary>
+    public bool IgnoresSharing { get; init; }
 
     /// <summary>The type whose tables are not compared, or null.</summary>
     public Type? Root { get; init; }
-
-    /// <summary>The written objects that were read back as several; null if there are none.</summary>
-    public HashSet<object>? Duplicated { get; private set; }
 
     /// <summary>Returns the first difference, or null.</summary>
     /// <param name="written">The original.</param>
@@ -121,17 +118,17 @@ internal sealed class ValueComparer
     private static bool IsEmpty(object value) =>
         value is "" || CollectionModel.Of(value.GetType())?.ItemsOf(value).Cast<object>().Any() == false;
 
-    /// <summary>A field that only one side has set is a cache, and no difference, if the other side computes the same.</summary>
-    private static void FillIfCache(object written, object read, ValueModel model, FieldModel field)
+    /// <summary>Returns whether a private field is set on only one side, as a cache is after its first use.</summary>
+    private static bool MayBeCache(object written, object read, FieldModel field)
     {
-        var type = field.Info.FieldType;
-        var isNullable = !type.IsValueType || Nullable.GetUnderlyingType(type) is not null;
-        var unset = isNullable ? null : RuntimeHelpers.GetUninitializedObject(type);
-        var isUnsetInCopy = RuntimeHelpers.Equals(unset, field.Info.GetValue(read));
-        if (isUnsetInCopy != RuntimeHelpers.Equals(unset, field.Info.GetValue(written)))
+        if (field is not { IsHidden: true, IsMutable: true, IsIgnored: false })
         {
-            model.FillCaches(isUnsetInCopy ? read : written);
+            return false;
         }
+
+        var unset = JsonDefaults.ZeroOf(field.Info.FieldType);
+        var isUnsetInCopy = RuntimeHelpers.Equals(unset, field.Info.GetValue(read));
+        return isUnsetInCopy != RuntimeHelpers.Equals(unset, field.Info.GetValue(written));
     }
 
     /// <summary>A collection that is not stored may lose items. If it gains some, then reading has raised events again.</summary>
@@ -200,7 +197,8 @@ internal sealed class ValueComparer
             }
         }
 
-        if (ReferenceEquals(written, read))
+        // This includes two zeroed structs, whose own Equals may throw.
+        if (RuntimeHelpers.Equals(written, read))
         {
             return null;
         }
@@ -236,28 +234,21 @@ internal sealed class ValueComparer
 
     /// <summary>A converter decides for itself whether an immutable object is read as a new instance.</summary>
     private static bool HasIdentity(object value, ValueModel model, bool isConverted) => model.Collection is { } collection
-        ? collection.IsMutable(value) || collection.IsView
+        ? collection.IsMutable(value)
         : isConverted ? model.IsMutable && !model.HasOwnEquals : model.HasIdentity;
 
     /// <summary>Verifies that a written object, which was met before as a member or behind a view, is one object again.</summary>
     private ValueDifference? CompareIdentity(object written, object read, Dictionary<object, object>? earlier)
     {
-        if (earlier?.GetValueOrDefault(written) is not { } partner || ReferenceEquals(partner, read))
+        if (IgnoresSharing || earlier?.GetValueOrDefault(written) is not { } partner || ReferenceEquals(partner, read))
         {
-            return null;
-        }
-
-        if (CollectsDuplicates)
-        {
-            Duplicated ??= new(ReferenceEqualityComparer.Instance);
-            Duplicated.Add(written);
             return null;
         }
 
         return new(
             string.Empty,
             "is shared with another member, but is read back as a separate object",
-            "declare both with the same type and without a converter, or compute one of them from the other");
+            "store a copy or a key in one of the members, or compute it from the other");
     }
 
     private ValueDifference? CompareObjects(object written, object read, ValueModel model, bool isConverted)
@@ -283,6 +274,14 @@ internal sealed class ValueComparer
                 : new(string.Empty, "is read back as another delegate", StoreIt);
         }
 
+        // A Lazy that has been used is a cache.
+        if (model is { IsFramework: true, Type.Name: "Lazy`1" }
+            && model.Type.GetProperty(nameof(Lazy<>.IsValueCreated))!.GetValue(written) is true)
+        {
+            var value = model.Type.GetProperty(nameof(Lazy<>.Value))!;
+            return Compare(value.GetValue(written), value.GetValue(read), value.PropertyType, isConverted);
+        }
+
         // A class such as Regex or StringBuilder has no Equals, and its fields are caches and buffers.
         if (isConverted && model is { IsFramework: true, Type.IsGenericType: false, Type.IsValueType: false })
         {
@@ -296,6 +295,7 @@ internal sealed class ValueComparer
     {
         // A type that needs a converter is often a library's, whose caches the application cannot mark as ignored.
         var skipsHidden = isConverted && model is { HasOwnEquals: true, IsFramework: false } && written.Equals(read);
+        List<FieldModel>? caches = null;
         foreach (var field in model.HaveEqualPrimitives(written, read) ? model.ComplexFields : model.Fields)
         {
             var isIgnoredBySerializer = AssumesConverters && (field.IsIgnored || field.IsIgnoredElsewhere);
@@ -304,22 +304,31 @@ internal sealed class ValueComparer
                 continue;
             }
 
-            var info = field.Info;
-            if (field is { IsHidden: true, IsMutable: true, IsIgnored: false } && !model.IsFramework)
+            if (!model.IsFramework && MayBeCache(written, read, field))
             {
-                FillIfCache(written, read, model, field);
+                caches ??= [];
+                caches.Add(field);
             }
-
-            var found = field.IsIgnored
-                ? FindRepeatedEffect(info.GetValue(written), info.GetValue(read))
-                : Compare(info.GetValue(written), info.GetValue(read), info.FieldType, isConverted || field.HasConverter);
-            if (found is not null)
+            else if (CompareField(written, read, field, isConverted) is { } found)
             {
-                return found.Under($".{field.Name}");
+                return found;
             }
         }
 
-        return null;
+        return caches is null ? null : CompareCaches(written, model.CopyWithCaches(read), caches, isConverted);
+    }
+
+    /// <summary>A cache is no difference if the copy computes the same. Using the original instead would change it.</summary>
+    private ValueDifference? CompareCaches(object written, object used, List<FieldModel> caches, bool isConverted) =>
+        caches.Select(cache => CompareField(written, used, cache, isConverted)).FirstOrDefault(static found => found is not null);
+
+    private ValueDifference? CompareField(object written, object read, FieldModel field, bool isConverted)
+    {
+        var info = field.Info;
+        var found = field.IsIgnored
+            ? FindRepeatedEffect(info.GetValue(written), info.GetValue(read))
+            : Compare(info.GetValue(written), info.GetValue(read), info.FieldType, isConverted || field.HasConverter);
+        return found?.Under($".{field.Name}");
     }
 
     private ValueDifference? CompareCollections(object written, object read, ValueModel model, Type declared, bool isConverted)
@@ -358,16 +367,16 @@ internal sealed class ValueComparer
 
     private ValueDifference? CompareComparers(KeyComparer? written, KeyComparer? read)
     {
-        var isEqual = written switch
-        {
-            null => read is null,
-            { Name: KeyComparer.Custom, Instance: var custom } => IsEqualOnItsOwn(custom, read?.Instance, typeof(object), false),
-            { } wellKnown => wellKnown.HasNameOf(read),
-        };
-        return isEqual || ComparesOnlyData ? null : new(
+        var isKept = ComparesOnlyData || written == read
+            || (written?.IsSorted == read?.IsSorted && IsEqualOnItsOwn(written?.Instance, read?.Instance, typeof(object), false));
+        return isKept ? null : new(
             string.Empty,
-            $"has the comparer '{written?.Instance?.GetType().Name ?? written?.Name}', but is read back with another",
-            "use the default comparer or a StringComparer, or pass yours in the initializer of the property");
+            $"has the comparer '{NameOf(written)}', but is read back with '{NameOf(read)}'",
+            "comparers are not stored, so use that one, or hold the collection in a property whose initializer has yours");
+
+        static string NameOf(KeyComparer? comparer) => comparer is var (isSorted, instance)
+            ? instance?.GetType().Name ?? (isSorted ? "default order" : "default equality")
+            : "none";
     }
 
     private ValueDifference? CompareItems(
@@ -444,7 +453,7 @@ internal sealed class ValueComparer
         {
             ComparesOnlyData = ComparesOnlyData,
             AssumesConverters = AssumesConverters,
-            CollectsDuplicates = true,
+            IgnoresSharing = true,
             _depth = _depth,
         }.Compare(written, read, declared, isConverted) is null;
 }

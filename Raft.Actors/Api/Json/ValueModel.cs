@@ -141,6 +141,12 @@ internal sealed class ValueModel
         || (member is FieldInfo field && !field.IsDefined(typeof(JsonIncludeAttribute))
             && PropertyOf(field)?.IsDefined(typeof(NotStoredAttribute)) == true);
 
+    /// <summary>Returns whether an application's type has hand-written methods or accessors.</summary>
+    public static bool HasMethods(Type type) => LevelsOf(type)
+        .Where(static level => !level.IsArray && !JsonContract.IsFrameworkType(level))
+        .SelectMany(static level => level.GetMethods(Declared))
+        .Any(static method => !method.IsDefined(typeof(CompilerGeneratedAttribute)));
+
     /// <summary>Returns a type and its base types.</summary>
     public static IEnumerable<Type> LevelsOf(Type type)
     {
@@ -170,9 +176,11 @@ internal sealed class ValueModel
     /// <summary>Copies an instance's fields; null if it has none, or a finalizer, which would then run twice.</summary>
     public object? CopyShallow(object instance) => _hasFinalizer || Fields is [] ? null : CloneMembers(instance);
 
-    /// <summary>Uses an instance as a reader would, so that it computes the fields that it fills on first use.</summary>
-    public void FillCaches(object instance)
+    /// <summary>Returns a shallow copy that was used as a reader would, so that it has filled its lazy fields.</summary>
+    public object CopyWithCaches(object original)
     {
+        var instance = CopyShallow(original) ?? original;
+
         // A record's generated methods cache nothing, and would follow a cycle without end.
         var readers = Type.GetProperties(BindingFlags.Instance | BindingFlags.Public).Select(static one => one.GetMethod)
             .Concat([Type.GetMethod(nameof(GetHashCode), []), Type.GetMethod(nameof(ToString), [])])
@@ -188,6 +196,8 @@ internal sealed class ValueModel
                 // The getter is invalid in this state, or returns a span. The caller reports any field that still differs.
             }
         }
+
+        return instance;
     }
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = nameof(MemberwiseClone))]

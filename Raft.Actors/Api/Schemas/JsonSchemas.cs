@@ -61,6 +61,16 @@ internal sealed class JsonSchemas
         return type.IsArray || Lists.Contains(type) ? "List" : ScalarSchemas.BareNameOf(type);
     }
 
+    private static string NameOf(KeyComparer comparer) => comparer.Instance switch
+    {
+        null => "Default",
+        StringComparer strings when StringComparer.IsWellKnownOrdinalComparer(strings, out var ignoresCase) =>
+            ignoresCase ? nameof(StringComparer.OrdinalIgnoreCase) : nameof(StringComparer.Ordinal),
+        StringComparer strings when StringComparer.IsWellKnownCultureAwareComparer(strings, out var culture, out var options) =>
+            $"Culture/{culture.Name}/{options}",
+        var custom => ScalarSchemas.BareNameOf(custom.GetType()),
+    };
+
     private static string DescribeFormat(JsonTypeInfo owner, JsonPropertyInfo property, object? initial)
     {
         var handling = property.NumberHandling ?? owner.NumberHandling ?? JsonNumberHandling.Strict;
@@ -74,11 +84,10 @@ internal sealed class JsonSchemas
         var field = property.AttributeProvider is PropertyInfo exposed ? ValueModel.BackingFieldOf(exposed) : null;
         var model = CollectionModel.Of(field?.FieldType ?? property.PropertyType) ?? declared;
         format += NameOf(model) == NameOf(declared) ? string.Empty : $" in a {NameOf(model)}";
-        if (model.Type.IsInstanceOfType(initial) && model.ComparerOf(initial) is { } comparer
-            && !comparer.HasNameOf(model.ImpliedComparer))
+        var inField = model != declared && model.Type.IsInstanceOfType(initial) ? model.ComparerOf(initial) : null;
+        if ((inField ?? DeclaredComparers.Of(property)) is { } comparer && comparer != model.ImpliedComparer)
         {
-            var custom = comparer is { Name: KeyComparer.Custom, Instance: { } instance } ? instance.GetType() : null;
-            var name = custom is null ? comparer.Name : ScalarSchemas.BareNameOf(custom);
+            var name = NameOf(comparer);
             format += comparer.IsSorted ? $" sorted by the comparer {name}" : $" with the comparer {name}";
         }
 
@@ -199,7 +208,7 @@ internal sealed class JsonSchemas
     private SchemaMember DescribeProperty(JsonTypeInfo owner, JsonPropertyInfo property)
     {
         var member = property.AttributeProvider as MemberInfo;
-        var converter = property.CustomConverter is null ? null : FindConverter(member);
+        var converter = JsonRules.OwnConverterOf(property) is null ? null : FindConverter(member);
         var type = converter is null ? Describe(property.PropertyType) : _converted.Describe(property.PropertyType, converter);
         var condition = member?.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition;
         var isOmittable = condition is JsonIgnoreCondition.WhenWritingDefault or JsonIgnoreCondition.WhenWritingNull;

@@ -111,9 +111,9 @@ internal sealed class JsonFormat : IObjectFormat
         try
         {
             // Reading back costs several times as much as writing, and is wasted on an object that is too large.
-            var written = Contract.Write(value, type?.Type ?? throw PayloadException.NotListed(actual));
-            type.RequireFits(written, maxBytes);
-            var (json, copy) = Contract.Verify(value, type.Type, written, isResult);
+            var json = Contract.Write(value, type?.Type ?? throw PayloadException.NotListed(actual));
+            type.RequireFits(json, maxBytes);
+            var copy = Contract.Verify(value, type.Type, json, isResult);
             var isFullyKnown = !isResult && JsonUsage.FindUnreadable(json, type.Shape) is null;
             return (type.ToPayload(json, maxBytes), copy, isFullyKnown);
         }

@@ -178,6 +178,7 @@ internal sealed class OpenTable
         if (MayHaveMoved(row, index))
         {
             Save(row);
+            _transaction.AddOrigins(row.Value, Definition.Rows, row.Stored!.Value);
         }
     }
 
@@ -279,12 +280,13 @@ internal sealed class OpenTable
     {
         var type = Definition.Rows;
         var version = _transaction.Level.Version;
+        var origins = _transaction.Origins;
         return row.State switch
         {
-            RowState.Added => type.Write(row.Value, replaced: null, version),
-            RowState.Loaded => type.TryUpdate(row.Value, row.AsLoaded, row.Stored) ?? type.Write(row.Value, row.Stored, version),
-            RowState.Replaced => type.Replace(row.Value, row.Stored!.Value, version),
-            RowState.Moved => type.Write(row.Value, row.Origin, version) ?? row.Origin,
+            RowState.Added => type.Write(row.Value, replaced: null, version, origins),
+            RowState.Loaded => type.Update(row.Value, row.AsLoaded, row.Stored, version, origins),
+            RowState.Replaced => type.Replace(row.Value, row.Stored!.Value, version, origins),
+            RowState.Moved => type.Write(row.Value, row.Origin, version, origins) ?? row.Origin,
             _ => throw new UnreachableException(),
         };
     }
@@ -292,7 +294,7 @@ internal sealed class OpenTable
     private void Write(TrackedRow row, RowValue changed)
     {
         // An index's function may fill a lazy property, so it never gets an object that the handler can still use.
-        var needsCopy = Definition.Indexes.Count > 0 && !Definition.Rows.Codec.IsImmutable;
+        var needsCopy = Definition.Indexes.Count > 0 && Definition.Rows.Codec.MayChangeWhenRead;
         var next = changed with { IndexKeys = Indexes.GetKeys(needsCopy ? Definition.Rows.Read(changed) : row.Value) };
         Indexes.OnSaving(row);
         AdoptPlan();

@@ -81,22 +81,23 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     /// <param name="value">The object.</param>
     /// <param name="replaced">The row whose unknown properties are carried over; null for a new row.</param>
     /// <param name="groupVersion">The group's command version.</param>
-    public RowValue? Write(object value, RowValue? replaced, int groupVersion)
+    /// <param name="origins">The <see cref="Transaction.Origins"/>.</param>
+    public RowValue? Write(object value, RowValue? replaced, int groupVersion, RowMatcher? origins = null)
     {
         if (replaced is { } old && old.Version != LatestVersion && ReadsAs(old, value))
         {
             return null;
         }
 
-        return Convert(value, replaced, groupVersion);
+        return Convert(value, replaced, groupVersion, origins);
     }
 
     /// <summary>Serializes an object like <see cref="Write"/>, even if the replaced row cannot be read or converted.</summary>
-    public RowValue? Replace(object value, RowValue replaced, int groupVersion)
+    public RowValue? Replace(object value, RowValue replaced, int groupVersion, RowMatcher? origins)
     {
         try
         {
-            return Write(value, replaced, groupVersion);
+            return Write(value, replaced, groupVersion, origins);
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
@@ -105,14 +106,14 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
                 throw;
             }
 
-            return Write(value, replaced: null, groupVersion);
+            return Write(value, replaced: null, groupVersion, origins);
         }
     }
 
     /// <summary>Returns an equal object whose use cannot change the original; null if a row is known to hold it.</summary>
     public object? CopyIfChanged(object value, RowValue row)
     {
-        if (Codec.IsImmutable)
+        if (!Codec.MayChangeWhenRead)
         {
             return value;
         }
@@ -121,15 +122,15 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         return row.Version == LatestVersion && row.Json.Span.SequenceEqual(json) ? null : Codec.Read(json);
     }
 
-    /// <summary>Serializes an object like <see cref="Write"/>; null unless <see cref="RowCodec.TryUpdate"/> can.</summary>
-    public RowValue? TryUpdate(object value, object? original, RowValue? replaced) =>
-        original is not null && replaced is { } old && old.Version == LatestVersion
+    /// <summary>Serializes an object like <see cref="Write"/>, and faster if <see cref="RowCodec.TryUpdate"/> can.</summary>
+    public RowValue? Update(object value, object? original, RowValue? replaced, int groupVersion, RowMatcher? origins) =>
+        origins is null && original is not null && replaced is { } old && old.Version == LatestVersion
         && Codec.TryUpdate(value, original, old.Json.Span) is { } json
             ? new RowValue(LatestVersion, [], json)
-            : null;
+            : Write(value, replaced, groupVersion, origins);
 
     /// <summary>Serializes an object like <see cref="Write"/>, but also an unchanged one whose migration is due.</summary>
-    public RowValue? Convert(object value, RowValue? replaced, int groupVersion)
+    public RowValue? Convert(object value, RowValue? replaced, int groupVersion, RowMatcher? origins = null)
     {
         var stage = Math.Max(StageAt(groupVersion), replaced is null ? 0 : StageOf(replaced.Value));
         var stored = value;
@@ -138,7 +139,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
             stored = _migrations[undone].Down(stored) ?? throw ReturnedNull(undone);
         }
 
-        var json = Serialize(stored, stage, replaced);
+        var json = Serialize(stored, stage, replaced, origins);
         RowValue? row = json is null ? null : new RowValue(VersionOf(stage), [], json);
         if (stage < _migrations.Count
             && JsonDifference.Find(Codec.Write(value), Codec.Write(Read((row ?? replaced)!.Value))) is { } lost)
@@ -186,16 +187,16 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         return converted;
     }
 
-    private byte[]? Serialize(object value, int stage, RowValue? replaced)
+    private byte[]? Serialize(object value, int stage, RowValue? replaced, RowMatcher? origins)
     {
         if (replaced is not { } old)
         {
-            return CodecAt(stage).Write(value);
+            return CodecAt(stage).Write(value, origins);
         }
 
         if (StageOf(old) == stage)
         {
-            return CodecAt(stage).Rewrite(value, old.Json.Span);
+            return CodecAt(stage).Rewrite(value, old.Json.Span, origins);
         }
 
         if (FindUnknown(old) is { } unknown)
@@ -205,7 +206,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
                 + "it there with [RemovedProperty]");
         }
 
-        return CodecAt(stage).Write(value);
+        return CodecAt(stage).Write(value, origins);
     }
 
     private bool CanConvert(RowValue row, int groupVersion)

@@ -236,6 +236,7 @@ internal sealed class StateSchema
         if (row is not null)
         {
             transaction.RootAsLoaded = Root.Codec.Remember(state);
+            transaction.AddOrigins(state, Root, stored);
             _tablesOnlyRoot = HasOnlyTables(state) ? new DecodedRoot(row.Value, state) : null;
         }
 
@@ -263,8 +264,8 @@ internal sealed class StateSchema
             }
 
             var stored = FindRoot(transaction);
-            var updated = Root?.TryUpdate(state, transaction.RootAsLoaded, stored);
-            if ((updated ?? Root?.Write(state, stored, transaction.Level.Version)) is { } changed)
+            var version = transaction.Level.Version;
+            if (Root?.Update(state, transaction.RootAsLoaded, stored, version, transaction.Origins) is { } changed)
             {
                 transaction.Put(RowKeys.Root, changed.Encode());
                 _rootSchemas!.Record(transaction, changed.Version);

@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using Raft.Actors.Api.Json;
 using Raft.Actors.StateMachine.Rows;
 
 namespace Raft.Actors.StateMachine.Tables;
@@ -17,7 +18,7 @@ internal sealed class Transaction : IRowReader
     private readonly List<OpenTable> _tables = [];
     private readonly RowOverlay _rows;
     private readonly long _maxBytes;
-    private Dictionary<object, (RowType Type, RowValue Row)>? _origins;
+    private Dictionary<object, (RowType Type, RowValue Row)>? _loaded;
     private long _loadedBytes;
     private volatile bool _hasEnded;
 
@@ -48,8 +49,11 @@ internal sealed class Transaction : IRowReader
     /// <summary>The state as the handler sees it; null until it is used.</summary>
     public object? Root { get; set; }
 
-    /// <summary>The state as it was read, for <see cref="RowType.TryUpdate"/>; null if that is not known.</summary>
+    /// <summary>The state as it was read, for <see cref="RowType.Update"/>; null if that is not known.</summary>
     public object? RootAsLoaded { get; set; }
+
+    /// <summary>The origins of the objects in the loaded rows that have unknown properties; null if none has any.</summary>
+    public RowMatcher? Origins { get; private set; }
 
     public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
     {
@@ -100,13 +104,24 @@ internal sealed class Transaction : IRowReader
                 + "query, use an index, or handle one page per command"));
         }
 
-        _origins ??= new(ReferenceEqualityComparer.Instance);
-        _origins[value] = (type, row);
+        _loaded ??= new(ReferenceEqualityComparer.Instance);
+        _loaded[value] = (type, row);
+        AddOrigins(value, type, row);
+    }
+
+    /// <summary>Lets a row's unknown properties follow its objects, wherever the handler stores them.</summary>
+    public void AddOrigins(object value, RowType type, RowValue row)
+    {
+        if (!IsReadOnly && type.Codec.MayChangeInPlace && row.Version == type.LatestVersion && type.FindUnknown(row) is not null)
+        {
+            Origins ??= new RowMatcher();
+            type.Codec.AddOrigins(value, row.Json.Span, Origins);
+        }
     }
 
     /// <summary>Returns the row from which the handler got an object, if a table of a type could hold that row.</summary>
     public RowValue? FindOrigin(object value, RowType type) =>
-        _origins is not null && _origins.TryGetValue(value, out var origin) && type.StoresLike(origin.Type) ? origin.Row : null;
+        _loaded is not null && _loaded.TryGetValue(value, out var origin) && type.StoresLike(origin.Type) ? origin.Row : null;
 
     public OpenTable Open(TableDefinition table)
     {

@@ -82,7 +82,7 @@ internal sealed class RoundTripCheck(EntityGroups groups, ILoggingAdapter log, b
                 return null;
             }
 
-            var comparer = new ValueComparer { AssumesConverters = true, CollectsDuplicates = !isSnapshot };
+            var comparer = new ValueComparer { AssumesConverters = true, IgnoresSharing = !isSnapshot };
             return comparer.Compare(payload, read, payload.GetType()) is { } found ? $"{found.Path}' {found.Change}" : null;
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)

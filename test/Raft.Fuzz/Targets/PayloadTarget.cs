@@ -65,9 +65,6 @@ internal sealed class PayloadTarget : IFuzzTarget
         {
             Walk(Read(sample), 0);
             Walk(Read(sample[..^1]), 0);
-
-            // The first shared object creates a type's metadata a second time, which is not the cost of that input.
-            Walk(Read([.. sample, .. "{\"@shared\":"u8]), 0);
         }
     }
 

@@ -39,7 +39,7 @@ internal sealed partial record Mutation
     private static IEnumerable<Mutation> TransactionRows =>
     [
         ForTransactions("an unknown property is dropped", "StateMachine/Tables/RowType.cs",
-            "CodecAt(stage).Rewrite(value, old.Json.Span)", "CodecAt(stage).Write(value)", needs: "release"),
+            "CodecAt(stage).Rewrite(value, old.Json.Span, origins)", "CodecAt(stage).Write(value)", needs: "release"),
         ForTransactions("a removed row keeps its index entries", "StateMachine/Tables/OpenTable.cs",
             "Indexes.Update(key.Span, stored, after: null);", string.Empty),
         ForTransactions("a new index counts as complete", "StateMachine/Tables/CatalogEntry.cs",

@@ -51,43 +51,32 @@ public sealed class CarryOverTests
     }
 
     [Fact]
-    public void Object_that_is_moved_or_newly_shared_is_refused()
+    public void Loaded_object_keeps_its_data_when_it_moves_and_a_new_one_under_a_new_key_has_none()
     {
-        var row = new Row<NewLine> { ByName = { ["a"] = new() { Note = "kept" } } };
+        var row = new Row<NewLine> { ByName = { ["a"] = new() { Note = "moved" }, ["b"] = new() { Note = "removed" } } };
 
-        AssertRefused(row, static old => old.ByName = new() { ["b"] = old.ByName["a"] });
-        AssertRefused(row, static old => (old.List, old.ByName) = ([old.ByName["a"]], []));
-        AssertRefused(row, static old => old.List.Add(old.ByName["a"]));
+        var changed = Change(row, static old =>
+        {
+            old.List.Add(old.ByName["a"]);
+            old.ByName.Clear();
+            old.ByName["c"] = new OldLine();
+        });
+
+        Assert.Equal(("moved", string.Empty), (changed.List[0].Note, changed.ByName["c"].Note));
     }
 
     [Fact]
-    public void Shared_objects_of_both_releases_stay_shared_and_apart()
+    public void Equal_list_items_keep_their_own_data_when_they_change_in_place()
     {
-        var cell = new Cell { Value = 1 };
-        var other = new Cell { Value = 2 };
+        var row = new Row<NewLine> { List = [new() { Note = "a" }, new() { Note = "b" }] };
 
-        var row = Change(new() { List = [new() { Cells = [cell, cell] }] }, old => old.Cells = [other, other]);
+        var changed = Change(row, static old =>
+        {
+            old.List[0].Count++;
+            old.List = [new(), old.List[1], old.List[0]];
+        });
 
-        Assert.Equal([1, 2], row.List[0].Cells.Concat(row.Cells).Distinct().Select(static one => one.Value));
-    }
-
-    [Fact]
-    public void Shared_object_keeps_its_data_when_it_changes()
-    {
-        var line = new NewLine { Note = "kept" };
-
-        var row = Change(new() { ByName = { ["a"] = line, ["b"] = line } }, static old => old.ByName["a"].Count++);
-
-        Assert.Same(row.ByName["a"], row.ByName["b"]);
-        Assert.Equal((1, "kept"), (row.ByName["b"].Count, row.ByName["b"].Note));
-    }
-
-    [Fact]
-    public void Unknown_property_that_shares_a_known_object_is_refused()
-    {
-        var cell = new Cell();
-
-        AssertRefused(new() { Cells = [cell], List = [new() { Cells = [cell] }] }, static old => old.Cells[0].Value++, "Cells");
+        Assert.Equal(["0", "0b", "1a"], changed.List.Select(static line => $"{line.Count}{line.Note}"));
     }
 
     [Theory]
@@ -109,7 +98,7 @@ public sealed class CarryOverTests
     }
 
     [Fact]
-    public void Data_of_a_derived_type_is_kept_and_a_change_of_the_type_is_refused()
+    public void Data_of_a_derived_type_is_kept_until_the_type_changes()
     {
         var codec = RowCodec.Of(typeof(Step));
         var stored = """{"$type":"wait","@defaults":{"New":1},"Days":1,"New":0}"""u8.ToArray();
@@ -117,7 +106,7 @@ public sealed class CarryOverTests
         var json = codec.Rewrite(new Wait(2), stored);
 
         Assert.Equal("""{"$type":"wait","@defaults":{"New":1},"Days":2,"New":0}""", Encoding.UTF8.GetString(json!));
-        Assert.Throws<RoundTripException>(() => codec.Rewrite(new Stop(), stored));
+        Assert.Equal(codec.Write(new Stop()), codec.Rewrite(new Stop(), stored));
     }
 
     [Fact]
@@ -140,7 +129,6 @@ public sealed class CarryOverTests
     public void Random_edits_by_two_releases_yield_what_the_new_release_alone_would()
     {
         var random = new Random(TestSeed.Value);
-        var refusals = 0;
         for (var run = 0; run < 50; run++)
         {
             var expected = new Row<NewLine>();
@@ -155,21 +143,11 @@ public sealed class CarryOverTests
                     continue;
                 }
 
-                try
-                {
-                    stored = Rewrite(stored, old => edit.Apply(old, static _ => new OldLine()));
-                    edit.Apply(expected, static _ => new NewLine());
-                }
-                catch (RoundTripException) when (edit.MayBeAmbiguous)
-                {
-                    refusals++;
-                }
-
+                stored = Rewrite(stored, old => edit.Apply(old, static _ => new OldLine()));
+                edit.Apply(expected, static _ => new NewLine());
                 Assert.Equal(JsonSerializer.Serialize(expected.Observe()), JsonSerializer.Serialize(ReadNew(stored).Observe()));
             }
         }
-
-        Assert.NotEqual(0, refusals);
     }
 
     private static Row<NewLine> ReadNew(byte[] stored) => (Row<NewLine>)New.Read(stored);
@@ -179,17 +157,17 @@ public sealed class CarryOverTests
     private static byte[] Rewrite(byte[] stored, Action<Row<OldLine>> change)
     {
         var row = (Row<OldLine>)Old.Read(stored);
+        var origins = new RowMatcher();
+        Old.AddOrigins(row, stored, origins);
         change(row);
-        return Old.Rewrite(row, stored) ?? stored;
+        return Old.Rewrite(row, stored, origins) ?? stored;
     }
 
-    private static void AssertRefused(Row<NewLine> row, Action<Row<OldLine>> change, string property = "Note") =>
-        Assert.Contains($"'OldLine.{property}'", Assert.Throws<RoundTripException>(() => Change(row, change)).Message);
+    private static void AssertRefused(Row<NewLine> row, Action<Row<OldLine>> change) =>
+        Assert.Contains("'OldLine.Note'", Assert.Throws<RoundTripException>(() => Change(row, change)).Message);
 
     private sealed record Edit(int Kind, int Seed)
     {
-        public bool MayBeAmbiguous => Kind >= 10;
-
         public void Apply<T>(Row<T> row, Func<Random, T> create)
             where T : class, ILine
         {
@@ -213,7 +191,7 @@ public sealed class CarryOverTests
                 5 => () => row.ByPair.TryAdd((key, 1), line),
                 6 => () => row.ByName.Values.Concat(row.ByPair.Values).ToList().ForEach(static one => one.Count++),
                 7 => () => row.Set = row.Set.Add(line),
-                8 => () => row.Cells = [.. Enumerable.Repeat(new Cell { Value = Seed }, 2)],
+                8 => () => row.Cells = [new Cell { Value = Seed }],
                 _ when row.List.Count == 0 => null,
                 9 => () => row.List.RemoveAt(index),
                 10 => () => row.List[index].Count++,
@@ -240,7 +218,7 @@ public sealed class CarryOverTests
 
         public object?[] Observe() =>
         [
-            List, ByName.OrderBy(static one => one.Key), ByPair.Values, Set.OrderBy(static one => one.Count), Cells.Distinct(),
+            List, ByName.OrderBy(static one => one.Key), ByPair.Values, Set.OrderBy(static one => one.Count), Cells,
             Nested?.Observe(),
         ];
     }
@@ -263,14 +241,12 @@ public sealed class CarryOverTests
 
         public Cell[] Cells { get; init; } = [];
 
-        public int DistinctCells => Cells.Distinct().Count();
-
         public static NewLine Random(Random random) => new()
         {
             Note = new[] { string.Empty, "a", null! }[random.Next(3)],
             Retries = random.Next(2) * 3,
             Limit = random.Next(2) == 0 ? null : 0,
-            Cells = [.. Enumerable.Repeat(new Cell { Value = random.Next() }, random.Next(3))],
+            Cells = [.. Enumerable.Repeat(new Cell { Value = random.Next() }, random.Next(2))],
         };
     }
 

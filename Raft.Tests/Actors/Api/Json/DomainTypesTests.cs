@@ -47,7 +47,7 @@ public sealed class DomainTypesTests
         var weight = new Weight(5);
         var stored = codec.Write(weight);
 
-        _ = (weight.GetHashCode(), weight.Label, weight.Square);
+        _ = (weight.GetHashCode(), weight.Square);
 
         Assert.Equal(stored, codec.Write(weight));
         Assert.Null(codec.Rewrite(weight, stored));

@@ -47,7 +47,10 @@ public sealed class RoundTripTests
             static () => Box(new JsonArray(new JsonObject(new JsonNodeOptions { PropertyNameCaseInsensitive = true }))),
             ".Value' ignores the case of names"),
         ["Guid in JSON"] = (static () => Box(new JsonObject { ["id"] = Guid.Empty }), "that is read back as a string"),
-        ["changed key"] = (ChangedKey, ".Value' has 2 items, but is read back with 1"),
+        ["changed key"] = (ChangedKey, ".Value' cannot be read back: it has 2 items"),
+        ["shared object"] = (static () => Box(Enumerable.Repeat(new Cell(), 2).ToList()), ".Value[1]' is shared with"),
+        ["undeclared comparer"] = (static () => Box(new HashSet<string>(StringComparer.OrdinalIgnoreCase)), "has the comparer"),
+        ["other than the declared comparer"] = (static () => new Ranking { Scores = [] }, ".Scores' has the comparer"),
     };
 
     private interface IEvent;
@@ -99,35 +102,10 @@ public sealed class RoundTripTests
     }
 
     [Fact]
-    public void Object_in_two_indexes_is_one_object_after_a_restore_and_hashes_alike_in_any_order()
-    {
-        Cell[] cells = [new() { Value = 1 }, new() { Value = 2 }];
-        var state = new Indexes(new() { [1] = cells[0], [2] = cells[1] }, [.. cells]);
-        var reordered = state with { ById = new() { [2] = cells[1], [1] = cells[0] } };
-
-        var restored = Restored(state);
-
-        Assert.Same(restored.ById[2], restored.InOrder[1]);
-        Assert.NotSame(restored.ById[1], restored.InOrder[1]);
-        Assert.Equal(CanonicalHash.Of(JsonSnapshot.Of(reordered)), CanonicalHash.Of(JsonSnapshot.Of(restored)));
-    }
-
-    [Fact]
-    public void Release_that_removes_the_first_index_still_reads_its_objects_and_one_that_lacks_a_property_refuses_them()
+    public void Unknown_property_is_found_behind_a_simple_and_a_composite_key()
     {
         var cell = new Cell { Value = 7 };
-        var state = new Indexes(new() { [1] = cell }, [cell]);
-
-        Assert.Equal(7, Assert.Single(Restored<Indexes, OneIndex<Cell>>(state).InOrder).Value);
-        var refusal = Assert.Throws<JsonException>(() => Restored<Indexes, OneIndex<Opened>>(state));
-        Assert.Contains("'Opened.Value' holds data", refusal.Message, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Unknown_property_is_found_behind_a_comparer_and_a_composite_key()
-    {
-        var cell = new Cell { Value = 7 };
-        var byName = new Dictionary<string, Cell>(StringComparer.OrdinalIgnoreCase) { ["a"] = cell };
+        var byName = new Dictionary<string, Cell> { ["a"] = cell };
 
         Assert.Throws<JsonException>(() => Restored<Dictionary<string, Cell>, Dictionary<string, Opened>>(byName));
         Assert.Throws<JsonException>(
@@ -146,14 +124,13 @@ public sealed class RoundTripTests
 
     /// <summary>If each level were serialized twice, this test would not end.</summary>
     [Fact]
-    public void Long_chain_with_a_shared_end_is_restored()
+    public void Long_chain_is_restored()
     {
-        var last = new Link();
-        var first = Enumerable.Range(0, 50).Aggregate(last, static (next, _) => new Link { Next = next });
+        var first = Enumerable.Range(0, 50).Aggregate(new Link(), static (next, _) => new Link { Next = next });
 
-        var (chain, end) = Restored((first, last));
+        var chain = Restored(first);
 
-        Assert.Same(end, Enumerable.Range(0, 50).Aggregate(chain, static (link, _) => link.Next!));
+        Assert.NotNull(Enumerable.Range(0, 50).Aggregate(chain, static (link, _) => link.Next!));
     }
 
     [Fact]
@@ -222,7 +199,7 @@ public sealed class RoundTripTests
         Assert.Equal(Items, Sent(Items.Where(static item => item.Name != string.Empty)));
         Assert.Equal(Items, Sent<IReadOnlyCollection<Item>>(Items.ToImmutableList()));
         Assert.Equal(Items, Sent(Items.ToImmutableArray()).ToArray());
-        Assert.Equal(1, Sent<IReadOnlyDictionary<string, int>>(new SortedList<string, int> { ["a"] = 1 })["a"]);
+        Assert.Equal(1, Sent<IReadOnlyDictionary<string, int>>(new OrderedDictionary<string, int> { ["a"] = 1 })["a"]);
         Assert.Equal([new Opened()], Sent(Box<IEvent[]>(new[] { new Opened() })).Value);
         Assert.Equal((1, "a"), Sent((1, "a")));
         Assert.Equal(DayOfWeek.Monday, Sent<DayOfWeek?>(DayOfWeek.Monday));
@@ -269,7 +246,7 @@ public sealed class RoundTripTests
         List<int> shared = [1];
 
         Assert.Equal(Items.Reverse(), Returned(new SortedSet<Item>(Items, byName)).ToList());
-        Assert.Equal(2, Returned(new HashSet<Item>([new("a"), new("a")], byReference)).Count);
+        Assert.Throws<PayloadException>(() => Returned(new HashSet<Item>([new("a"), new("a")], byReference)));
         Assert.Equal([1], Returned((shared, shared)).Item2);
     }
 
@@ -346,11 +323,6 @@ public sealed class RoundTripTests
 
     private sealed record Closed(int Reason) : IEvent;
 
-    private sealed record Indexes(Dictionary<int, Cell> ById, List<Cell> InOrder);
-
-    [RemovedProperty("ById")]
-    private sealed record OneIndex<T>(List<T> InOrder);
-
     private sealed record Renamed([PayloadName("Amount")] long Cents)
     {
         [PayloadName("Note")]
@@ -378,7 +350,7 @@ public sealed class RoundTripTests
 
     private sealed class Ranking
     {
-        public SortedSet<int> Scores { get; } = new(Descending);
+        public SortedSet<int> Scores { get; init; } = new(Descending);
     }
 }
 

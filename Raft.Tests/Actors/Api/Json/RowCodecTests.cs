@@ -144,9 +144,7 @@ public sealed class RowCodecTests
 
         Assert.True(IsChange(1.0m, 1.00m));
         Assert.True(IsChange(new Uri("http://host/#a"), new Uri("http://host/#b")));
-        Assert.True(IsChange<Cell[]>([cell, cell], [cell, new()]));
-        Assert.True(IsChange<Cell[]>([cell, new()], [cell, cell]));
-        Assert.False(IsChange<Cell[]>([cell, cell], [cell, cell]));
+        Assert.Throws<RoundTripException>(() => IsChange<Cell[]>([cell, new()], [cell, cell]));
 
         static bool IsChange<T>(T before, T after) =>
             RowCodec.Of(typeof(T)).Rewrite(after!, RowCodec.Of(typeof(T)).Write(before!)) is not null;

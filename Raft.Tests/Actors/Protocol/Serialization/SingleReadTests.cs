@@ -70,20 +70,6 @@ public sealed class SingleReadTests
         Assert.Throws<PayloadException>(() => Codec.EncodeReadable(Codec.Capture(new Converted((Level)7))));
     }
 
-    [Fact]
-    public void Shared_object_is_accepted_in_full_and_refused_if_abbreviated()
-    {
-        var codec = new PayloadCodec([typeof(List<List<int>>)]);
-        var row = Enumerable.Repeat(1, 200).ToList();
-        var full = codec.EncodeRequest(Enumerable.Repeat(row, 50).ToList());
-        var parts = Encoding.UTF8.GetString(full.Bytes.Span).Split(string.Join(',', row));
-        var abbreviated = Encoding.UTF8.GetBytes(parts[0] + string.Join(',', row) + string.Concat(parts[1..]));
-
-        Assert.Single(((List<List<int>>)codec.Decode(full)!).Distinct());
-        var refusal = Assert.Throws<PayloadException>(() => codec.Decode(full with { Bytes = abbreviated }));
-        Assert.Contains("in full", refusal.Message);
-    }
-
     private static EncodedPayload PayloadOf<T>(string json) =>
         new(PayloadFormat.Json, Encoding.UTF8.GetBytes($"{JsonContract.NameOf(typeof(T))} {json}"));
 

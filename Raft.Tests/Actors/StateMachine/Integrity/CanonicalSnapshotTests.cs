@@ -49,7 +49,7 @@ public sealed class CanonicalSnapshotTests
     [Fact]
     [Trait("Category", LongTest.Category)]
     public void Partition_map_hashes_equally_after_replay_and_restore() => Compare(
-        "partition-map/1 json/1/6771668c6a7a5c7e da6cda7ddc122661",
+        "partition-map/2 992da16eee1c590e",
         static () => new MapMachine(),
         static (random, index) => BytesOf(PartitionJson.Write<MapCommand>(random.Next(7) switch
         {
@@ -73,7 +73,7 @@ public sealed class CanonicalSnapshotTests
             source.Query(PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(1, 0, 1000))));
 
         Compare(
-            "partition/1 json/1/b4dce2ccf89e07e8 4d819c4a1c13423d",
+            "partition/1 test-json/bae403b034ce5d4c b40d325bf99a7fd6",
             static () => NewPartition(1, 2, 3, 4, 5),
             (random, index) =>
             {

@@ -60,6 +60,13 @@ public sealed class SchemaChangeTests
             _ = old.ByAmount.Contains(4);
             old.Prices.Remove(2);
             old.Prices.Remove(4);
+            old.Data.Archive[5] = [old.Prices[5]];
+            old.Prices.Remove(5);
+        });
+        group.Do(static (Indexed old) =>
+        {
+            old.Prices[5] = old.Data.Archive[5][0];
+            old.Data.Archive.Remove(5);
         });
         group.Deploy(static () => new Release<Noted>());
 

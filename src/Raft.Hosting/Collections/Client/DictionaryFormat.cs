@@ -90,7 +90,7 @@ internal sealed class DictionaryFormat<TKey, TValue>
 
         try
         {
-            return _json is not null ? JsonContract.States.WriteVerified(value, typeof(TValue)).Json
+            return _json is not null ? JsonContract.States.WriteVerified(value, typeof(TValue))
                 : (value as byte[])?.ToArray() ?? Utf8.GetBytes((string)(object)value);
         }
         catch (RoundTripException cause)

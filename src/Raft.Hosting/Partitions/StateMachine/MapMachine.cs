@@ -1,4 +1,3 @@
-using Raft.Actors.Api.Json;
 using Raft.Partitions.Messages;
 
 namespace Raft.Partitions.StateMachine;
@@ -53,9 +52,9 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IResto
 
     public IStateMachineSnapshot TakeSnapshot()
     {
+        // The map has only ordered collections, so its JSON is canonical. Raise the format's number when it gains a property.
         var json = PartitionJson.Write(Map);
-        return new BlockSnapshot([json]).AsCanonical(
-            static () => $"partition-map/1 {JsonDigest.FormatOf<PartitionMap>()}", () => JsonDigest.BlocksOf<PartitionMap>(json));
+        return new BlockSnapshot([json]).AsCanonical(static () => "partition-map/2", () => [json]);
     }
 
     public IStateMachineRestore BeginRestore() => new Restore(this);

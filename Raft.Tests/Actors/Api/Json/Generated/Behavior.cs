@@ -24,7 +24,7 @@ internal sealed class Behavior
         Array array => array.Length > 0,
         ValueType or string => false,
         _ => value is IHasIdentity || value.GetType().Namespace
-            is "System.Collections.Generic" or "System.Collections.Concurrent" or "System.Collections.ObjectModel",
+            is "System.Collections.Generic" or "System.Collections.Concurrent",
     };
 
     private static IEnumerable<object?>? PartsOf(object? value) => value switch

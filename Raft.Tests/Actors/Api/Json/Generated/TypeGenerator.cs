@@ -14,7 +14,7 @@ internal sealed record Generator(Type Type, Func<ValueSource, object?> Create)
     /// <summary>Returns a new value, or one that is already part of the value under construction.</summary>
     public object? Next(ValueSource source)
     {
-        if (!Type.IsValueType && source.Earlier.TryGetValue(Type, out var earlier) && source.OneIn(3))
+        if (!Type.IsValueType && source.Earlier.TryGetValue(Type, out var earlier) && source.Rarely(true, false))
         {
             return earlier;
         }
@@ -33,7 +33,7 @@ internal sealed class ValueSource(Random random)
     public Dictionary<Type, object?> Earlier { get; } = [];
 
     /// <summary>Whether the value has a part that docs/guide/serialization.md says is refused.</summary>
-    public bool IsSpoiled { get; private set; }
+    public bool IsSpoiled { get; set; }
 
     public bool HasNullInNonNullable { get; set; }
 
@@ -54,7 +54,7 @@ internal sealed class ValueSource(Random random)
 internal static class TypeGenerator
 {
     private static readonly Generator Text = Generator.Of(static source =>
-        source.Pick(string.Empty, "a", "A", "b", "aa", "\"ä\n\U0001F600", "@comparer", "@shared", "$type", "@defaults"));
+        source.Pick(string.Empty, "a", "A", "b", "aa", "\"ä\n\U0001F600", "$type", "@defaults"));
 
     private static readonly Generator Number = Generator.Of(static source => source.Random.Next(-3, 9));
 
@@ -164,7 +164,7 @@ internal static class TypeGenerator
             Hashed(static (items, comparer) => items.ToFrozenSet(comparer)),
             Hashed<ISet<T>>(static (items, comparer) => new HashSet<T>(items, comparer)),
             Hashed<IReadOnlySet<T>>(static (items, comparer) => new HashSet<T>(items, comparer)),
-            Hashed<ICollection<T>>(static (items, comparer) => new HashSet<T>(items, comparer)),
+            Generator.Of(source => source.Rarely<ICollection<T>>(parts[0].Some<T>(source).ToHashSet(), [])),
         ];
         Generator[] sorted =
         [
@@ -179,7 +179,7 @@ internal static class TypeGenerator
             Generator.Of(source => create(parts[0].Some<T>(source), EqualityOf<T>(source)));
 
         Generator Sorted<TSet>(Func<T[], IComparer<T>?, TSet> create) =>
-            Generator.Of(source => create(parts[0].Some<T>(source), OrderOf<T>(source)));
+            Generator.Of(source => create(parts[0].Some<T>(source), OrderOf<T, TSet>(source)));
     }
 
     private static Generator[] Dictionaries<TKey, TValue>(Generator[] parts)
@@ -207,7 +207,7 @@ internal static class TypeGenerator
             Generator.Of(source => create(Fill(new Dictionary<TKey, TValue>(EqualityOf<TKey>(source)), source)));
 
         Generator Sorted<TMap>(Func<SortedDictionary<TKey, TValue>, TMap> create) =>
-            Generator.Of(source => create(Fill(new SortedDictionary<TKey, TValue>(OrderOf<TKey>(source)), source)));
+            Generator.Of(source => create(Fill(new SortedDictionary<TKey, TValue>(OrderOf<TKey, TMap>(source)), source)));
 
         TMap Fill<TMap>(TMap map, ValueSource source)
             where TMap : IDictionary<TKey, TValue>
@@ -227,7 +227,8 @@ internal static class TypeGenerator
         return
         [
             Generator.Of(source => new PriorityQueue<T, TKey>(
-                parts[0].Some<T>(source).Select(item => (item, (TKey)parts[1].Create(source)!)), OrderOf<TKey>(source))),
+                parts[0].Some<T>(source).Select(item => (item, (TKey)parts[1].Create(source)!)),
+                OrderOf<TKey, PriorityQueue<T, TKey>>(source))),
             Generator.Of<Either<T, TKey>>(source => source.OneIn(2)
                 ? new Left<T, TKey>((T)parts[0].Next(source)!)
                 : new Right<T, TKey>((TKey)parts[1].Next(source)!)),
@@ -244,15 +245,15 @@ internal static class TypeGenerator
     }
 
     private static IEqualityComparer<T>? EqualityOf<T>(ValueSource source) => typeof(T) == typeof(string)
-        ? (IEqualityComparer<T>?)source.Rarely(
-            EqualityComparer<string>.Create(static (x, y) => x?.Length == y?.Length, static text => text.Length),
-            (IEqualityComparer<string>?)StringComparerOf(source))
+        ? (IEqualityComparer<T>?)source.Rarely(StringComparer.OrdinalIgnoreCase, source.Pick(null, StringComparer.Ordinal))
         : null;
 
-    private static IComparer<T>? OrderOf<T>(ValueSource source) => source.Rarely(
-        Comparer<T>.Create(static (x, y) => Comparer<T>.Default.Compare(y, x)), StringComparerOf(source) as IComparer<T>);
-
-    private static StringComparer? StringComparerOf(ValueSource source) => source.Pick(
-        null, StringComparer.Ordinal, StringComparer.OrdinalIgnoreCase, StringComparer.InvariantCulture,
-        StringComparer.InvariantCultureIgnoreCase);
+    /// <summary>No initializer declares these collections, so only the order that their type implies is sound.</summary>
+    private static IComparer<T>? OrderOf<T, TCollection>(ValueSource source)
+    {
+        source.IsSpoiled |= typeof(TCollection).IsInterface;
+        var isOrdinal = typeof(TCollection).Name.StartsWith("Sorted", StringComparison.Ordinal);
+        var descending = Comparer<T>.Create(static (x, y) => Comparer<T>.Default.Compare(y, x));
+        return source.Rarely(descending, isOrdinal ? StringComparer.Ordinal as IComparer<T> : null);
+    }
 }
