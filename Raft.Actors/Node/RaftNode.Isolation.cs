@@ -20,6 +20,7 @@ internal sealed partial class RaftNode
         {
             case StateMachineCreated created:
                 _state.Identity.OnStateMachineCreated(created.Build);
+                _machine.Contract = created.Contract;
                 _machine.OperatorRule = created.OperatorRule;
                 _machine.CommandFilter = created.CommandFilter;
                 _machine.HasTransactions = created.HasTransactions;

@@ -48,6 +48,7 @@ internal sealed partial class RaftNode
                 _effects.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress)
                 {
                     IsPartitioned = _state.Settings.Kind != GroupKind.Ordinary,
+                    Contract = _machine.Contract,
                 });
                 break;
             case Bootstrap bootstrap:

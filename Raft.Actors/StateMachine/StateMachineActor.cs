@@ -168,6 +168,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         {
             ReplaysCommands = _state.Router is null && _state.Machine is not IDurableStateMachine,
             LastStop = _marks.Current.LastStop,
+            Contract = IContractSource.Of(_state.Machine),
         });
 
         _durable.OpenIfDurable();

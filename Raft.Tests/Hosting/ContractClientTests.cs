@@ -41,12 +41,15 @@ public sealed class ContractClientTests
     [Trait("Category", LongTest.Category)]
     [InlineData("till", "tills", null, null)]
     [InlineData("tills", "till", "group 'tills' is partitioned", "group 'till' is not partitioned")]
-    public async Task Client_is_ready_only_if_it_expects_partitions_where_the_servers_have_them(
+    [InlineData("locks", "tally", "group 'locks' runs the state machine 'locks'", "group 'tally' runs the state machine 'Tally'")]
+    public async Task Client_is_ready_only_if_the_group_is_of_its_kind_and_handles_one_of_its_requests(
         string plain, string partitioned, string? plainProblem, string? partitionedProblem)
     {
         await using var server = StartServer();
         await server.GetClient("till").ApplyAsync(new Pay(1), Timeout);
         await server.GetPartitionClient("tills").For("a").ApplyAsync(new Pay(1), Timeout);
+        await server.GetPartitionClient("tally").For("a").ReadAsync(new GetTotal(), timeout: Timeout);
+        await server.GetClient("locks").RequestAsync<LeaderVerified>(new VerifyLeader(), Timeout);
         await using var client = StartClient(server, plain, partitioned);
 
         Assert.Equal(plainProblem, await FindProblemAsync(plain));
@@ -82,11 +85,12 @@ public sealed class ContractClientTests
     private static Address AddressOf(RaftRuntime server) => ((ExtendedActorSystem)server.ActorSystem).Provider.DefaultAddress;
 
     private static RaftRuntime StartServer() => RaftRuntime.Start(
-        static raft => raft.AddGroup<Till>("till").AddPartitionedGroup<Till>("tills", 2).UseTemporaryServer(),
+        static raft => raft.AddGroup<Till>("till").AddPartitionedGroup<Till>("tills", 2)
+            .AddLocks().AddPartitionedGroup<Tally>("tally", 1).UseTemporaryServer(),
         loggers: NullLoggerFactory.Instance);
 
     private static RaftRuntime StartClient(RaftRuntime server, string plain, string partitioned) => RaftRuntime.Start(
-        raft => raft.AddClient(plain, typeof(Pay)).AddPartitionedClient(partitioned, typeof(Pay))
+        raft => raft.AddClient(plain, typeof(Pay), typeof(OfNewerRelease)).AddPartitionedClient(partitioned, typeof(Pay))
             .ConfigureHealthChecks(new() { Timeout = Timeout }),
         RaftConfigurationTests.Of($"Servers=local@127.0.0.1:{AddressOf(server).Port}", "Address=127.0.0.1:0"),
         NullLoggerFactory.Instance);
@@ -112,5 +116,12 @@ public sealed class ContractClientTests
             });
             Query<GetTotal, Total>(_ => new Total(State));
         }
+    }
+
+    private sealed record OfNewerRelease : IRaftCommand;
+
+    private sealed class Tally : TypedStateMachine<long>
+    {
+        public Tally() => Query<GetTotal, Total>(_ => new Total(State));
     }
 }

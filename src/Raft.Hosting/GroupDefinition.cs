@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Akka.Configuration;
 using Akka.Hosting;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Collections.Hosting;
 using Raft.Partitions.Hosting;
 using Raft.Settings;
@@ -26,6 +27,9 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
 
     /// <summary>Creates an instance of the group's state machine; null unless it is a typed one.</summary>
     public Func<IServiceProvider, TypedStateMachine>? NewTypedMachine { get; private init; }
+
+    /// <summary>The requests of a built-in or remote group; null for any other.</summary>
+    public RequestContract? Contract { get; private init; }
 
     public bool IsTyped { get => field || NewTypedMachine is not null; private init; }
 
@@ -97,17 +101,18 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
         var group = partitions == 0
             ? Single(name, (_, feed) => stateMachine(feed), isWatched)
             : Partitioned(name, partitions, (_, feed) => stateMachine(feed), isWatched);
-        return group with { AddedBy = addedBy };
+        return group with { AddedBy = addedBy, Contract = IContractSource.Of(stateMachine(new ChangeFeed(0))) };
     }
 
     /// <summary>Defines a group that other processes serve. A client reads the number of partitions from their map.</summary>
-    public static GroupDefinition Remote(string name, bool isPartitioned, bool isTyped)
+    public static GroupDefinition Remote(string name, bool isPartitioned, Type[] contracts)
     {
         var addedBy = isPartitioned ? nameof(RaftBuilder.AddPartitionedClient) : nameof(RaftBuilder.AddClient);
         return new(name, addedBy, static _ => throw new UnreachableException("A client-only process prepares no server."))
         {
             Partitions = isPartitioned ? 1 : null,
-            IsTyped = isTyped,
+            IsTyped = contracts.Any(Contracts.CoversTypedRequest),
+            Contract = Contracts.Describe(string.Empty, contracts),
         };
     }
 

@@ -169,6 +169,7 @@ public sealed class RaftBuilder
     /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
     /// <remarks>
     /// Set <c>Raft:Servers</c> and <c>Raft:Address</c>. If the builder also adds locks or the like, set <c>Raft:ClientOnly</c>.
+    /// The client is not ready while the group is known to handle none of these requests.
     /// </remarks>
     public RaftBuilder AddClient(string name, params Type[] contracts) => AddRemote(name, isPartitioned: false, contracts);
 
@@ -481,7 +482,7 @@ public sealed class RaftBuilder
     private RaftBuilder AddRemote(string name, bool isPartitioned, Type[] contracts)
     {
         var types = Contracts.WithResults(contracts);
-        return Add(GroupDefinition.Remote(name, isPartitioned, isTyped: contracts.Any(Contracts.CoversTypedRequest)), types);
+        return Add(GroupDefinition.Remote(name, isPartitioned, contracts), types);
     }
 
     private IServiceCollection RequireServices(string feature) => Services ?? throw new InvalidOperationException(

@@ -61,6 +61,12 @@ internal sealed record RaftHealthCheck(
                 return $"group '{group}' is {kind}, so this client's requests fail; call {call}, or add it as its servers do";
             }
 
+            if (leader.Contract is { } served && runtime.Settings.ContractOf(group) is { } sent && served.Excludes(sent))
+            {
+                return $"group '{group}' runs the state machine '{served.Name}', which handles none of this client's commands "
+                    + "and queries; check the group's name and Raft:Servers, or give renamed types their [PayloadName]";
+            }
+
             return leader.LeaderId.IsNone ? "the server that responded knows no leader" : null;
         }
         catch (RaftRequestException error)

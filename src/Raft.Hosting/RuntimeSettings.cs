@@ -29,6 +29,7 @@ internal sealed class RuntimeSettings
         """;
 
     private readonly SectionReader? _reader;
+    private readonly Dictionary<string, RequestContract?> _contracts = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ImmutableArray<string>> _addresses = new(StringComparer.Ordinal);
 
     /// <param name="builder">The groups and features.</param>
@@ -140,6 +141,9 @@ internal sealed class RuntimeSettings
         return IsClientOnly ? _addresses[group] : [own, .. _addresses[group]];
     }
 
+    /// <summary>Returns the requests that this process sends to a group; null if they are not known.</summary>
+    public RequestContract? ContractOf(string group) => _contracts[group];
+
     public RaftClientSettings ClientOf(string group, ImmutableArray<string> contacts)
     {
         var defaults = new RaftClientSettings { Group = group, Contacts = contacts };
@@ -190,7 +194,14 @@ internal sealed class RuntimeSettings
 
     private Config Complete(Config userConfig, Config reference)
     {
-        var declared = Builder.Groups.SelectMany(group => group.NewTypedMachine?.Invoke(Services).Validate().MessageTypes ?? []);
+        var declared = new List<Type>();
+        foreach (var group in Builder.Groups)
+        {
+            var machine = group.NewTypedMachine?.Invoke(Services).Validate();
+            declared.AddRange(machine?.MessageTypes ?? []);
+            _contracts[group.Name] = machine?.Handlers.Contract ?? group.Contract;
+        }
+
         var added = Builder.Types.Concat(declared).Select(static one => one.AssemblyQualifiedName!).ToList();
         var types = userConfig.GetStringList("raft.types", []).Concat(added);
 

@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
+using Raft.Messages;
 using Raft.Persistence.Backups;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Rules;
@@ -12,7 +13,8 @@ namespace Raft.Persistence;
 /// The state machine of a group that stores the events and snapshots of persistent actors. Each server stores them as opaque
 /// bytes in a SQLite file, so it needs none of the application's types (docs/guide/entities.md).
 /// </summary>
-internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskReserveRule, IBackupSource, IOperatorRule
+internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskReserveRule, IBackupSource, IOperatorRule,
+    IContractSource
 {
     private readonly IEventStore _store;
     private readonly ChangeFeed? _changes;
@@ -32,6 +34,8 @@ internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskR
         _store = store;
         _changes = changes;
     }
+
+    RequestContract? IContractSource.Contract => Contracts.DescribeBuiltIn("entities");
 
     /// <inheritdoc />
     /// <exception cref="InvalidDataException">The file was written by another version, or by another application.</exception>

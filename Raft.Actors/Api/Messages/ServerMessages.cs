@@ -58,6 +58,9 @@ public sealed record LeaderInfo(long Term, ServerId LeaderId, string? LeaderAddr
 {
     /// <summary>Whether the group holds a partition map, so that commands need a partition client.</summary>
     internal bool IsPartitioned { get; init; }
+
+    /// <summary>The requests that the responding server handles; null if they are not known.</summary>
+    internal RequestContract? Contract { get; init; }
 }
 
 /// <summary>The response to <see cref="Shutdown"/>: the node has stopped, and its journal is closed.</summary>

@@ -90,6 +90,8 @@ internal sealed class StateMachineProxy(
     /// <summary>Whether the leader evaluates commands, and appends their outcomes.</summary>
     public bool HasTransactions { get; set; }
 
+    public RequestContract? Contract { get; set; }
+
     /// <summary>Whether a restart runs the logged commands again, and the settings let the result be checked.</summary>
     public bool ReplaysCommands
     {

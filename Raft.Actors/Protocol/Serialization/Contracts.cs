@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Text;
 using Raft.Actors.Api.Json;
 
 namespace Raft.Actors.Protocol.Serialization;
@@ -33,6 +34,15 @@ internal static class Contracts
 
     /// <summary>Returns whether a type, or one that it stands for, is a command or query of a typed state machine.</summary>
     public static bool CoversTypedRequest(Type type) => WithDerived(type).Any(IsTypedRequest);
+
+    /// <summary>Describes commands and queries, and the types that they stand for.</summary>
+    public static RequestContract Describe(string stateMachine, IEnumerable<Type> requests) =>
+        new(stateMachine, [.. requests.SelectMany(WithDerived).Select(JsonContract.NameOf).Distinct().Select(HashOf).Order()]);
+
+    /// <summary>Describes a state machine of the library. Its requests are bytes, so its name stands for them.</summary>
+    public static RequestContract DescribeBuiltIn(string name) => new(name, [HashOf($"built-in {name}")]);
+
+    private static ulong HashOf(string name) => Capabilities.Hash(Encoding.UTF8.GetBytes(name));
 
     private static IEnumerable<Type> WithDerived(Type type) =>
         JsonContract.DerivedTypes(type).Where(derived => derived != type).SelectMany(WithDerived).Prepend(type);

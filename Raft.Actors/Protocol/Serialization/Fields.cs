@@ -75,6 +75,9 @@ internal ref struct Fields
     public ReadOnlyMemory<byte> Bytes(ReadOnlyMemory<byte>? value) =>
         Field(value.GetValueOrDefault(), (ref w, v) => w.Bytes(v.Span), (ref r) => r.Bytes());
 
+    public ImmutableArray<ulong> Types(ImmutableArray<ulong>? hashes) =>
+        Field(hashes ?? [], (ref w, v) => w.Hashes(v), (ref r) => r.Hashes(Capabilities.MaxTypes, "types"));
+
     public ServerId Server(ServerId? value) => Field(value.GetValueOrDefault(), (ref w, v) => w.Server(v), (ref r) => r.Server());
 
     public GroupIdentity Group(GroupIdentity? value) =>

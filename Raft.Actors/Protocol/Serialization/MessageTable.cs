@@ -111,6 +111,7 @@ internal static class MessageTable
         Reply<LeaderInfo>("r.l", (ref f, m) => new(f.Index(m?.Term), f.Server(m?.LeaderId), f.OptionalText(m?.LeaderAddress))
         {
             IsPartitioned = f.Bool(m?.IsPartitioned),
+            Contract = f.Bool(m?.Contract is not null) ? new(f.Text(m?.Contract!.Name), f.Types(m?.Contract!.Requests)) : null,
         }),
         Reply<RaftStatus>("r.s", ReplyFormat.Write, ReplyFormat.ReadRaftStatus),
         Reply<ShutdownComplete>("r.x"),

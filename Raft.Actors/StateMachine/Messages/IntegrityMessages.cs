@@ -7,6 +7,8 @@ internal sealed record StateMachineCreated(
     /// <summary>Whether the state is in memory, and a restart rebuilds it by running the logged commands again.</summary>
     public bool ReplaysCommands { get; init; }
 
+    public RequestContract? Contract { get; init; }
+
     /// <summary>The hash at the last graceful stop; null if there is none.</summary>
     public RecordedHash? LastStop { get; init; }
 }

@@ -19,6 +19,8 @@ internal sealed class HandlerTable(Type owner)
     public ImmutableArray<Type> Types =>
         [.. _commands.Keys.Concat(_queries.Keys).Concat(_results).Where(TypedPayloads.IsObjectType).Distinct()];
 
+    public RequestContract Contract => Contracts.Describe(owner.Name, _commands.Keys.Concat(_queries.Keys));
+
     private PayloadCodec CommandCodec => field ??= TypedPayloads.CodecOf(_commands.Keys);
 
     public void AddCommand(Type command, Type? result, Func<object, CommandContext, object?> handler) =>

@@ -11,11 +11,13 @@ namespace Raft;
 /// <summary>The side that the library calls: it applies transactions, runs queries, and offers its rows for evaluation.</summary>
 public abstract partial class TypedStateMachine
     : IStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule, IOperatorRule, ICommandFilter, ITypedSource,
-    ITransactionRouter
+    ITransactionRouter, IContractSource
 {
     private TableFeed? _feed;
     private (SchemaCatalog? Catalog, string? Conflict) _lastComparison;
     private volatile Transaction? _current;
+
+    RequestContract? IContractSource.Contract => Handlers.Contract;
 
     int IVersionedStateMachine.SupportedVersion => Schema.Version;
 

@@ -183,7 +183,11 @@ internal static class Samples
         ("Applied/object", new Applied(128, 5, "text")),
         ("ReadResult", new ReadResult(128, new Account("c", [new Deposit("c", 1), new Deposit("c", 2)]))),
         ("LeaderVerified", new LeaderVerified(5, 128)),
-        ("LeaderInfo", new LeaderInfo(5, new ServerId("n1"), "akka.tcp://raft@10.0.0.1:4053") { IsPartitioned = true }),
+        ("LeaderInfo", new LeaderInfo(5, new ServerId("n1"), "akka.tcp://raft@10.0.0.1:4053")
+        {
+            IsPartitioned = true,
+            Contract = new("Bank", [7]),
+        }),
         ("LeaderInfo/none", new LeaderInfo(5, default, null)),
         ("RaftStatus", new RaftStatus(
             "bank", new ServerId("n1"), RaftRole.Leader, 300, new ServerId("n1"), new ServerId("n1"),

@@ -1,3 +1,4 @@
+using Raft.Actors.Protocol.Serialization;
 using Raft.Collections.StateMachine;
 
 namespace Raft.Collections;
@@ -12,7 +13,8 @@ namespace Raft.Collections;
 /// <para>A write that would increase the usage beyond the quota is refused (docs/guide/collections.md, Quota).</para>
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
-internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter, IOperatorRule
+internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter, IOperatorRule,
+    IContractSource
 {
     private readonly ChangeFeed? _feed;
     private ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
@@ -32,6 +34,8 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
     internal KeyValueStateMachine()
     {
     }
+
+    RequestContract? IContractSource.Contract => Contracts.DescribeBuiltIn("dictionaries");
 
     QuotaLevel IQuotaReporter.Quota => new(UsedBytes, _quota);
 

@@ -1,3 +1,4 @@
+using Raft.Actors.Protocol.Serialization;
 using Raft.Locks.Messages;
 using Raft.Locks.StateMachine;
 
@@ -10,7 +11,8 @@ namespace Raft.Locks;
 /// in FIFO order.
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
-public sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter
+public sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter,
+    IContractSource
 {
     // A no-op command. Applying any command expires the owners whose time to live has elapsed.
     private static readonly byte[] ExpiryTick = CoordinationJson.Write(new KeepAlive(string.Empty));
@@ -34,6 +36,8 @@ public sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObs
     }
 
     internal Coordinator(CoordinationLimits limits) => _limits = limits;
+
+    RequestContract? IContractSource.Contract => Contracts.DescribeBuiltIn("locks");
 
     /// <summary>
     /// The command that expires the next owner on time even if the group is idle, or <see langword="null"/> if no owner is

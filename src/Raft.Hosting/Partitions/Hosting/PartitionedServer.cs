@@ -21,6 +21,7 @@ internal sealed class PartitionedServer
     private readonly RaftSettings _settings;
     private readonly PartitionSettings _placement;
     private readonly int _partitions;
+    private readonly RequestContract? _contract;
     private readonly ReplicaFactory _newReplica;
     private readonly ReplicaDirectories _directories;
 
@@ -49,7 +50,9 @@ internal sealed class PartitionedServer
         RaftSettings.Check(
             _settings.Admission.MaxCommandBytes >= 16 * 1024, "raft.admission.max-command-bytes",
             _settings.Admission.MaxCommandBytes, "partitions need at least 16KiB");
-        (newReplica(_settings, new PayloadCodec([]), directory: null).StateMachine() as IDisposable)?.Dispose();
+        var sample = newReplica(_settings, new PayloadCodec([]), directory: null).StateMachine();
+        _contract = IContractSource.Of(sample);
+        (sample as IDisposable)?.Dispose();
         _directories = new ReplicaDirectories(_settings, GroupSections.Read(config, name, RaftStorageSettings.Read));
         _directories.ClaimMap();
     }
@@ -77,7 +80,7 @@ internal sealed class PartitionedServer
 
     public void Start(ActorSystem system, ImmutableArray<string> contacts)
     {
-        RaftExtension.Get(system).Start(_settings, static () => new MapMachine());
+        RaftExtension.Get(system).Start(_settings, () => new MapMachine { Contract = _contract });
         var name = _settings.Group;
         var codec = RaftSerialization.CodecOf(system);
         var health = new ReplicaHealth(system, _settings);

@@ -4,8 +4,11 @@ namespace Raft.Partitions.StateMachine;
 
 /// <summary>The state machine that replicates the <see cref="PartitionMap"/>.</summary>
 internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IRestoreObserver, IRemovalGuard, IDiskReserveRule,
-    IOperatorRule
+    IOperatorRule, IContractSource
 {
+    /// <summary>The requests of the partitions, because a client's health check asks only this group.</summary>
+    public RequestContract? Contract { get; init; }
+
     public PartitionMap Map { get; private set; } = new();
 
     /// <summary>Admits every command, because adding servers and moving replicas is a remedy for full disks.</summary>
