@@ -1,76 +1,55 @@
 namespace Raft.Actors.StateMachine.Tables;
 
 /// <summary>
-/// Finds the rows of a table that may have moved in an index since the handler last read it. The handler may change any object
-/// that it has ever got, and nothing reports that, so such objects are compared with <see cref="ObjectSnapshots"/>.
+/// Finds the rows that may have moved in an index since the handler last read it. The handler may change any object that it has
+/// ever got, and nothing reports that, so such objects are compared with <see cref="ObjectSnapshots"/>.
 /// </summary>
+/// <param name="index">The index.</param>
 /// <param name="loaded">The rows that the handler has got so far.</param>
 /// <param name="isImmutable">Whether the rows' type rules out changes in place.</param>
-internal sealed class ChangeTracker(IEnumerable<TrackedRow> loaded, bool isImmutable)
+internal sealed class ChangeTracker(IndexDefinition index, IEnumerable<TrackedRow> loaded, bool isImmutable)
 {
-    // Most commands read an index once or twice, and snapshots would only slow them down.
+    // Most commands hold few rows, or read an index only once or twice. Snapshots would slow them down.
+    private const int RowsWithoutSnapshots = 4;
     private const int ReadsWithoutSnapshots = 2;
 
-    // The rows that may have changed, in order. Each index has caught up with a part of this list.
-    private readonly List<TrackedRow> _candidates = [];
-    private readonly Dictionary<IndexDefinition, int> _positions = [];
-    private HashSet<TrackedRow> _withoutSnapshot = [.. loaded];
+    private HashSet<TrackedRow> _candidates = [.. loaded];
     private ObjectSnapshots? _snapshots;
     private int _reads;
 
+    public IndexDefinition Index => index;
+
     /// <summary>Records that the handler has got a row. Even a record may change then, through an object mapper.</summary>
-    public void OnLoaded(TrackedRow row)
-    {
-        if (_snapshots?.Contains(row) != true)
-        {
-            _withoutSnapshot.Add(row);
-        }
-    }
-
-    public void OnChanged(TrackedRow row)
+    public void Add(TrackedRow row)
     {
         _snapshots?.Remove(row);
-        _withoutSnapshot.Add(row);
+        _candidates.Add(row);
     }
 
-    public void OnRemoved(TrackedRow row)
+    public void Remove(TrackedRow row)
     {
         _snapshots?.Remove(row);
-        _withoutSnapshot.Remove(row);
+        _candidates.Remove(row);
     }
 
-    /// <summary>Returns the rows that may have changed since the last call for an index.</summary>
-    public IEnumerable<TrackedRow> TakeCandidates(IndexDefinition index)
+    /// <summary>Returns the rows that may have changed since the last call.</summary>
+    public HashSet<TrackedRow> TakeCandidates()
     {
-        _snapshots?.FindChanged().ForEach(OnChanged);
-        _candidates.AddRange(_withoutSnapshot);
+        _snapshots?.FindChanged().ForEach(Add);
         _reads++;
-        if (_reads > ReadsWithoutSnapshots && _withoutSnapshot.Count > 0)
+        var rows = _candidates;
+        if (_reads > ReadsWithoutSnapshots && rows.Count > RowsWithoutSnapshots)
         {
-            TakeSnapshots();
+            _candidates = isImmutable ? [] : TakeSnapshots(rows);
         }
 
-        var position = _positions.GetValueOrDefault(index);
-        _positions[index] = _candidates.Count;
-        return _candidates[position..].Distinct().Where(static row => row.State != RowState.Removed);
+        return rows;
     }
 
-    private void TakeSnapshots()
+    /// <summary>Returns the rows of which no snapshot can be taken.</summary>
+    private HashSet<TrackedRow> TakeSnapshots(HashSet<TrackedRow> rows)
     {
-        var rows = _withoutSnapshot;
-        _withoutSnapshot = [];
-        if (isImmutable)
-        {
-            return;
-        }
-
-        _snapshots ??= new ObjectSnapshots();
-        foreach (var row in rows)
-        {
-            if (!_snapshots.TryAdd(row))
-            {
-                _withoutSnapshot.Add(row);
-            }
-        }
+        _snapshots ??= new ObjectSnapshots(index.Inputs);
+        return [.. rows.Where(row => !_snapshots.TryAdd(row))];
     }
 }

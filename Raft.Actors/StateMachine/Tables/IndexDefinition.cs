@@ -37,6 +37,11 @@ internal sealed partial class IndexDefinition
     /// <summary>Identifies the text of the function, for <see cref="PageCursor"/>.</summary>
     public ulong SourceHash { get; }
 
+    public IndexInputs Inputs { get; init; } = IndexInputs.All;
+
+    /// <summary>Whether the function is known to leave its row unchanged.</summary>
+    public bool IsPure => Inputs != IndexInputs.All;
+
     public bool IsUnique { get; }
 
     public KeyCodec Keys { get; }

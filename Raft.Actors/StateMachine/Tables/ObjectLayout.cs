@@ -20,8 +20,8 @@ internal sealed class ObjectLayout
     private readonly Type _type;
     private readonly FieldInfo[] _fields;
     private readonly FieldInfo[] _references;
+    private readonly FieldInfo[] _mutableFields;
     private readonly bool _hasReferences;
-    private readonly bool _isMutable;
 
     // Whether the fields do not show all of an instance's data, or a copy would be finalized too.
     private readonly bool _isOpaque;
@@ -32,7 +32,7 @@ internal sealed class ObjectLayout
         var levels = IsLeaf(type) ? [] : ValueModel.LevelsOf(type).Where(static level => level != typeof(object)).ToList();
         _fields = [.. levels.SelectMany(static one => one.GetFields(Declared)).Where(static one => !ValueModel.IsNotStored(one))];
         _references = Array.FindAll(_fields, static one => MayHoldObjects(one.FieldType));
-        _isMutable = type.IsArray || Array.Exists(_fields, static one => !one.IsInitOnly);
+        _mutableFields = Array.FindAll(_fields, static one => !one.IsInitOnly);
 
         Type[] parts = type.IsArray ? [type.GetElementType()!] : [.. _fields.Select(static one => one.FieldType)];
         _hasReferences = Array.Exists(parts, MayHoldObjects);
@@ -50,8 +50,8 @@ internal sealed class ObjectLayout
 
     public static ObjectLayout Of(Type type) => Layouts.GetOrAdd(type, static type => new ObjectLayout(type));
 
-    /// <summary>Returns the objects in a value that can change, at any depth; null if they cannot all be compared.</summary>
-    public static List<object>? FindMutableObjects(object root)
+    /// <summary>Returns the objects in a value in which an input can change; null if they cannot all be compared.</summary>
+    public static List<object>? FindMutableObjects(object root, IndexInputs inputs)
     {
         var found = new List<object>();
         var visited = new HashSet<object>(ReferenceEqualityComparer.Instance);
@@ -71,12 +71,12 @@ internal sealed class ObjectLayout
                 return null;
             }
 
-            if (isObject && layout._isMutable)
+            if (isObject && (next.Value is Array || Array.Exists(layout._mutableFields, inputs.Contains)))
             {
                 found.Add(next.Value);
             }
 
-            layout.PushParts(next.Value, pending);
+            layout.PushParts(next.Value, inputs, pending);
         }
 
         return found;
@@ -123,9 +123,9 @@ internal sealed class ObjectLayout
             Expression.Equal(position, length));
     }
 
-    private void PushParts(object value, Stack<(object? Value, Type Declared)> pending)
+    private void PushParts(object value, IndexInputs inputs, Stack<(object? Value, Type Declared)> pending)
     {
-        foreach (var reference in _references)
+        foreach (var reference in _references.Where(inputs.Contains))
         {
             pending.Push((reference.GetValue(value), reference.FieldType));
         }
@@ -147,12 +147,11 @@ internal sealed class ObjectLayout
         var instance = Expression.Variable(_type);
         var copy = Expression.Variable(_type);
         var pair = Expression.ArrayIndex(pairs, position);
-        var mutableFields = _fields.Where(static one => !one.IsInitOnly);
         var isUnchanged = Expression.Block(
             [instance, copy],
             Expression.Assign(instance, Expression.Convert(Expression.Field(pair, nameof(ValueTuple<,>.Item1)), _type)),
             Expression.Assign(copy, Expression.Convert(Expression.Field(pair, nameof(ValueTuple<,>.Item2)), _type)),
-            _type.IsArray ? HaveIdenticalItems(instance, copy) : AreIdentical(instance, copy, mutableFields));
+            _type.IsArray ? HaveIdenticalItems(instance, copy) : AreIdentical(instance, copy, _mutableFields));
         return Expression.Lambda<Search>(AdvanceWhile(position, end, isUnchanged), pairs, position, end).Compile();
     }
 }

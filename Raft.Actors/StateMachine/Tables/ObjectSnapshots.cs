@@ -4,19 +4,18 @@ namespace Raft.Actors.StateMachine.Tables;
 
 /// <summary>
 /// Detects changes in place without running the application's code. It keeps a shallow copy of each mutable object in a row,
-/// grouped by type, so that one compiled loop compares them in a few nanoseconds each.
+/// grouped by type, so that one compiled loop compares them.
 /// </summary>
-internal sealed class ObjectSnapshots
+/// <param name="inputs">The fields whose changes matter.</param>
+internal sealed class ObjectSnapshots(IndexInputs inputs)
 {
     private readonly Dictionary<ObjectLayout, Group> _groups = [];
     private readonly Dictionary<TrackedRow, List<Entry>> _entries = [];
 
-    public bool Contains(TrackedRow row) => _entries.ContainsKey(row);
-
     /// <summary>Copies a row's objects. Returns false if a change of them could go unnoticed.</summary>
     public bool TryAdd(TrackedRow row)
     {
-        if (ObjectLayout.FindMutableObjects(row.Value) is not { } objects)
+        if (ObjectLayout.FindMutableObjects(row.Value, inputs) is not { } objects)
         {
             return false;
         }
@@ -64,8 +63,11 @@ internal sealed class ObjectSnapshots
 
     private sealed class Group(ObjectLayout layout)
     {
+        private const int CopiesPerBlock = 256;
+
         private readonly List<Entry> _entries = [];
         private (object Instance, object Copy)[] _pairs = new (object, object)[4];
+        private int _compacted;
 
         public Entry Add(TrackedRow row, object instance)
         {
@@ -77,6 +79,11 @@ internal sealed class ObjectSnapshots
             var entry = new Entry(row, this) { Position = _entries.Count };
             _pairs[entry.Position] = (instance, ValueModel.CloneMembers(instance));
             _entries.Add(entry);
+            if (_entries.Count == _compacted + CopiesPerBlock)
+            {
+                Compact();
+            }
+
             return entry;
         }
 
@@ -96,6 +103,15 @@ internal sealed class ObjectSnapshots
             {
                 changed.Add(_entries[position].Row);
                 position = layout.FindDifferent(_pairs, position + 1, _entries.Count);
+            }
+        }
+
+        /// <summary>Allocates the latest copies side by side, because comparing is limited by cache misses.</summary>
+        private void Compact()
+        {
+            for (; _compacted < _entries.Count; _compacted++)
+            {
+                _pairs[_compacted].Copy = ValueModel.CloneMembers(_pairs[_compacted].Copy);
             }
         }
     }

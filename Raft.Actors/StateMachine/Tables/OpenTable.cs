@@ -15,8 +15,8 @@ internal sealed class OpenTable
     private readonly Transaction _transaction;
     private readonly Dictionary<ReadOnlyMemory<byte>, TrackedRow> _tracked = new(BytesComparer.Instance);
 
-    // Null until the handler reads an index.
-    private ChangeTracker? _changes;
+    // One for each index that the handler has read.
+    private ChangeTracker[] _changes = [];
     private CatalogEntry? _catalog;
     private bool _isHistoryObsolete;
 
@@ -76,7 +76,7 @@ internal sealed class OpenTable
     {
         if (_tracked.TryGetValue(row.Key, out var tracked))
         {
-            _changes?.OnLoaded(tracked);
+            OnHandedOut(tracked);
             return tracked.Value;
         }
 
@@ -87,7 +87,7 @@ internal sealed class OpenTable
             tracked.AsLoaded = Definition.Rows.Codec.Remember(value);
             _transaction.OnLoaded(value, Definition.Rows, tracked.Stored.Value);
             _tracked.Add(row.Key, tracked);
-            _changes?.OnLoaded(tracked);
+            OnHandedOut(tracked);
         }
 
         return value;
@@ -116,7 +116,7 @@ internal sealed class OpenTable
         }
 
         tracked.OnAssigned(value, _transaction.FindOrigin(value, Definition.Rows));
-        _changes?.OnChanged(tracked);
+        OnHandedOut(tracked);
     }
 
     public bool Remove(ReadOnlyMemory<byte> key)
@@ -129,8 +129,7 @@ internal sealed class OpenTable
 
         if (_tracked.Remove(key, out var tracked))
         {
-            tracked.OnRemoved();
-            _changes?.OnRemoved(tracked);
+            Array.ForEach(_changes, changes => changes.Remove(tracked));
         }
 
         if (!row.Value.IsEmpty)
@@ -165,8 +164,13 @@ internal sealed class OpenTable
             return;
         }
 
-        _changes ??= new ChangeTracker(_tracked.Values, Definition.Rows.Codec.IsImmutable);
-        foreach (var row in _changes.TakeCandidates(index))
+        if (Array.Find(_changes, one => one.Index == index) is not { } changes)
+        {
+            changes = new ChangeTracker(index, _tracked.Values, Definition.Rows.Codec.IsImmutable);
+            _changes = [.. _changes, changes];
+        }
+
+        foreach (var row in changes.TakeCandidates())
         {
             SaveIfMoved(row, index);
         }
@@ -244,13 +248,25 @@ internal sealed class OpenTable
         return new TrackedRow(key, value, RowState.Added) { Addition = Additions };
     }
 
+    private void OnHandedOut(TrackedRow row)
+    {
+        foreach (var changes in _changes)
+        {
+            changes.Add(row);
+        }
+    }
+
     private bool MayHaveMoved(TrackedRow row, IndexDefinition index)
     {
         try
         {
-            return row.Stored is not { } stored
-                || (Definition.Rows.CopyIfChanged(row.Value, stored) is { } copy
-                    && !index.FindKey(copy).AsSpan().SequenceEqual(Indexes.FindSavedKey(index, stored)));
+            if (row.Stored is not { } stored)
+            {
+                return true;
+            }
+
+            var value = index.IsPure ? row.Value : Definition.Rows.CopyIfChanged(row.Value, stored);
+            return value is not null && !index.FindKey(value).AsSpan().SequenceEqual(Indexes.FindSavedKey(index, stored));
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
@@ -294,7 +310,7 @@ internal sealed class OpenTable
     private void Write(TrackedRow row, RowValue changed)
     {
         // An index's function may fill a lazy property, so it never gets an object that the handler can still use.
-        var needsCopy = Definition.Indexes.Count > 0 && Definition.Rows.Codec.MayChangeWhenRead;
+        var needsCopy = Definition.Indexes.Exists(static index => !index.IsPure) && Definition.Rows.Codec.MayChangeWhenRead;
         var next = changed with { IndexKeys = Indexes.GetKeys(needsCopy ? Definition.Rows.Read(changed) : row.Value) };
         Indexes.OnSaving(row);
         AdoptPlan();

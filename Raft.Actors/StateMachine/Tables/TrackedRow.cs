@@ -14,8 +14,6 @@ internal enum RowState
 
     /// <summary>The handler has assigned an object that it read from another row.</summary>
     Moved,
-
-    Removed,
 }
 
 /// <summary>A row whose object a command's handler holds.</summary>
@@ -62,11 +60,5 @@ internal sealed class TrackedRow(ReadOnlyMemory<byte> key, object value, RowStat
         Origin = null;
         AsLoaded = null;
         IsAssigned = false;
-    }
-
-    public void OnRemoved()
-    {
-        KeyState = RowState.Removed;
-        Origin = null;
     }
 }

@@ -100,7 +100,10 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
         }
 
         var index =
-            Declare(() => new IndexDefinition(definition, name, typeof(TValue), WithInvariantCulture(value), source, unique));
+            Declare(() => new IndexDefinition(definition, name, typeof(TValue), WithInvariantCulture(value), source, unique)
+            {
+                Inputs = IndexInputs.Of(value),
+            });
         definition.Indexes.Add(index);
         return new TableIndex<TValue, TKey, TRow>(handle, index);
     }

@@ -28,7 +28,7 @@ public sealed class EnumerationTests
             crate.Rank = key;
         }
 
-        Assert.InRange(calls, Count, 10 * Count);
+        Assert.InRange(calls, Count, 15 * Count);
     }
 
     [Theory]

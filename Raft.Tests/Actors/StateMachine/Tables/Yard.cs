@@ -29,7 +29,7 @@ internal sealed class Yard : Scripted<Table<int, Crate>>
     /// <param name="rankOf">Stands for code that an index's function calls, and that a release may change.</param>
     public Yard(Func<Crate, int?>? rankOf = null)
     {
-        ByRank = Index(static crates => crates, "by-rank", crate => rankOf is null ? crate.Rank : rankOf(crate));
+        ByRank = Index(static crates => crates, "by-rank", rankOf ?? (static crate => crate.Rank));
         ByWeight = Index(static crates => crates, "by-weight", static crate => crate.Weight);
     }
 

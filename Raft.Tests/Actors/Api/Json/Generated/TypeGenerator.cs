@@ -245,7 +245,8 @@ internal static class TypeGenerator
     }
 
     private static IEqualityComparer<T>? EqualityOf<T>(ValueSource source) => typeof(T) == typeof(string)
-        ? (IEqualityComparer<T>?)source.Rarely(StringComparer.OrdinalIgnoreCase, source.Pick(null, StringComparer.Ordinal))
+        ? (IEqualityComparer<T>?)source.Rarely<object?>(
+            StringComparer.OrdinalIgnoreCase, source.Pick(null, StringComparer.Ordinal))
         : null;
 
     /// <summary>No initializer declares these collections, so only the order that their type implies is sound.</summary>
