@@ -44,11 +44,18 @@ public sealed partial class RaftClient : IRaftGroup
     {
         ArgumentOutOfRangeException.ThrowIfNegative(after ?? 0, nameof(after));
         var tables = await ReadAsync(EffectFormat.TablesQuery, cancellationToken: cancellationToken).ConfigureAwait(false);
-        var watched = new WatchedTable<TKey, TRow>(table, tables.Result);
+        var watched = new WatchedTable<TKey, TRow>(table, tables.Result, LocalRelease.Find(Actor, Settings.Group));
         var from = after + 1 ?? 0;
         var reads = ReadChangesAsync(from, default, watched.Prefix, Settings.WatchWait, cancellationToken);
         await foreach (var read in reads.ConfigureAwait(false))
         {
+            foreach (var id in watched.FindUnknownSchemas(read.Changes))
+            {
+                var query = new Read(EffectFormat.WriteSchemaQuery(id));
+                var found = await RequestAsync<ReadResult>(query, Settings.WatchTimeout, cancellationToken).ConfigureAwait(false);
+                watched.AddSchema(id, found.Result);
+            }
+
             foreach (var change in watched.Decode(read.Changes))
             {
                 yield return change;

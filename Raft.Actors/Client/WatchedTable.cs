@@ -1,48 +1,68 @@
-using Raft.Actors.Api.Json;
+using Raft.Actors.Api.Schemas;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Keys;
-using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Schemas;
 using Raft.Actors.StateMachine.Tables;
 
 namespace Raft.Actors.Client;
 
-/// <summary>Converts the changes of a table to the types that its watcher has declared.</summary>
+/// <summary>
+/// Converts the changes of a table to the types that its watcher has declared. Each change names the schemas in which it may be
+/// stored. The watcher asks the group for those that it has not met, and compares them with its own.
+/// </summary>
 internal sealed class WatchedTable<TKey, TRow>
 {
-    private readonly KeyCodec _keys = KeyCodec.Of(typeof(TKey));
-    private readonly RowCodec _rows = RowCodec.Of(typeof(TRow));
-    private readonly string _name;
-    private readonly int _version;
+    // A schema is null if the group no longer has it.
+    private readonly Dictionary<ulong, TypeSchema?> _schemas = [];
+    private readonly WatcherTypes _types;
+    private readonly SchemaHistory _declared;
+    private (byte[]? History, HashSet<int?> Versions) _accepted = (null, []);
 
     /// <summary>Checks the watcher's table, because a watch on a misspelled name would simply stay silent.</summary>
     /// <param name="name">The table's name.</param>
     /// <param name="declared">The group's result for <see cref="EffectFormat.TablesQuery"/>.</param>
-    /// <exception cref="RaftRequestException">The group has no such table, or its keys have another type.</exception>
-    public WatchedTable(string name, object? declared)
+    /// <param name="local">The tables of the watcher's own release; null if it has only the contracts.</param>
+    /// <exception cref="RaftRequestException">The group has no such table.</exception>
+    public WatchedTable(string name, object? declared, StateSchema? local)
     {
         var tables = EffectFormat.ReadTables(declared) ?? [];
-        if (tables.Find(table => table.Name == name) is not var (_, layout, version))
+        if (tables.Find(table => table.Name == name) is not { } found)
         {
             var known = tables.Count == 0 ? "none" : string.Join(", ", tables.Select(static table => $"'{table.Name}'"));
             throw new RaftRequestException(new InvalidRequest($"the state has no table '{name}' to watch; it has {known}"));
         }
 
-        if (layout != _keys.Signature)
+        _declared = new SchemaHistory([.. found.Schemas], Siblings: []);
+        _types = new WatcherTypes(new(name, typeof(TKey), typeof(TRow)), local?.Tables.Find(table => table.Name == name));
+        foreach (var schema in _types.Schemas)
         {
-            throw new RaftRequestException(new WrongResultType(typeof(TKey).ToString(), $"{layout}key", RaftOutcome.NotDone));
+            _schemas[schema.Id] = schema;
         }
-
-        _name = name;
-        _version = version;
-        Prefix = RowKeys.TablePrefix(name);
     }
 
-    public byte[] Prefix { get; }
+    public byte[] Prefix => _types.Table.Prefix;
+
+    /// <summary>Returns the IDs of the schemas that must be added before a response can be decoded.</summary>
+    public List<ulong> FindUnknownSchemas(ImmutableArray<KeyChange> changes)
+    {
+        var histories = changes.Select(static change => change.Schemas).OfType<byte[]>().Distinct();
+        var all = histories.Select(static bytes => SchemaHistory.Decode(bytes)).Append(_declared);
+        return [.. all.SelectMany(static history => history.Schemas).Select(static one => one.Id).Except(_schemas.Keys)];
+    }
+
+    /// <summary>Adds the group's result for <see cref="EffectFormat.WriteSchemaQuery"/>.</summary>
+    public void AddSchema(ulong id, object? result) =>
+        _schemas[id] = result is ReadOnlyMemory<byte> bytes ? TypeSchema.Decode(bytes.Span) : null;
 
     /// <summary>Decodes the changes of one response, which never splits those of a command.</summary>
-    /// <exception cref="RaftRequestException">A row has another type.</exception>
+    /// <exception cref="RaftRequestException">The watcher would misread a key or a row.</exception>
     public IEnumerable<Change<TKey, TRow>> Decode(ImmutableArray<KeyChange> changes)
     {
+        if (_accepted.History is null && changes.IsEmpty)
+        {
+            // A table that does not change would hide the mistake.
+            Require<TKey>(_types.FindKeyConflict(Resolve(_declared)));
+        }
+
         for (var i = 0; i < changes.Length; i++)
         {
             var change = Decode(changes[i]);
@@ -54,22 +74,55 @@ internal sealed class WatchedTable<TKey, TRow>
     private Change<TKey, TRow> Decode(KeyChange change)
     {
         RowValue? stored = change.Value is { } bytes ? RowValue.Decode(bytes) : null;
-        if (stored is { Version: var version } && version != _version)
-        {
-            // The watch has moved to a server whose release has another migration, so the row would be misread.
-            throw new RaftRequestException(new ChangesCompacted(change.Index));
-        }
-
+        RequireCompatible(change, stored?.Version);
         try
         {
-            var key = (TKey)_keys.Decode(change.Key.Span[Prefix.Length..]);
-            var row = stored?.Json is { } json ? (TRow)_rows.Read(json.Span) : default;
+            var key = (TKey)_types.ReadKey(change.Key.Span[Prefix.Length..]);
+            var row = stored is { } value ? (TRow)_types.ReadRow(value) : default;
             return new Change<TKey, TRow>(key, row, IsRemoved: change.Value is null, change.Index);
         }
         catch (Exception cause)
         {
-            var actual = $"row of {_name} that cannot be read ({cause.Message})";
-            throw new RaftRequestException(new WrongResultType(typeof(TRow).ToString(), actual, RaftOutcome.NotDone), cause);
+            throw new RaftRequestException(Unreadable<TRow>(cause.Message), cause);
         }
     }
+
+    private void RequireCompatible(KeyChange change, int? version)
+    {
+        if (!change.Schemas.AsSpan().SequenceEqual(_accepted.History))
+        {
+            _accepted = (change.Schemas, []);
+        }
+
+        if (_accepted.Versions.Contains(version))
+        {
+            return;
+        }
+
+        var history = change.Schemas is null ? SchemaHistory.Empty : SchemaHistory.Decode(change.Schemas);
+        var stored = Resolve(history);
+        if (stored.Count == 0 || stored.Count < history.Schemas.Length)
+        {
+            // A restore has replaced the state since this change.
+            throw new RaftRequestException(new ChangesCompacted(change.Index));
+        }
+
+        Require<TKey>(_types.FindKeyConflict(stored));
+        Require<TRow>(version is null ? null : _types.FindRowConflict(version.Value, stored, Resolve(_declared)));
+        _accepted.Versions.Add(version);
+    }
+
+    private List<(int Version, TypeSchema Type)> Resolve(SchemaHistory history) =>
+        [.. history.Schemas.Where(one => _schemas[one.Id] is not null).Select(one => (one.Version, _schemas[one.Id]!))];
+
+    private void Require<T>(string? conflict)
+    {
+        if (conflict is not null)
+        {
+            throw new RaftRequestException(Unreadable<T>(conflict));
+        }
+    }
+
+    private WrongResultType Unreadable<T>(string reason) =>
+        new(typeof(T).ToString(), $"row of {_types.Table.Name} that cannot be read ({reason})", RaftOutcome.NotDone);
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Event;
+using Raft.Actors.Client;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
@@ -101,13 +102,15 @@ public sealed class RaftExtension : IExtension
     public IActorRef Start(RaftSettings settings, Func<TypedStateMachine> stateMachine, OutboxHandlers? outbox = null)
     {
         var listed = PayloadCodec.ResolveTypes(_system.Settings.Config.GetStringList("raft.types", []));
-        if (stateMachine().Validate().MessageTypes.Except(listed).FirstOrDefault() is { } missing)
+        var declared = stateMachine().Validate();
+        if (declared.MessageTypes.Except(listed).FirstOrDefault() is { } missing)
         {
             throw new RaftConfigurationException(
                 $"raft.types lacks {missing}, which the state machine of group '{settings.Group}' declares; create the actor "
                 + "system with RaftSystem.Create<TStateMachine>, or pass the state machine's MessageTypes to RaftSystem.Create");
         }
 
+        LocalRelease.Of(_system).Declare(settings.Group, declared.Schema);
         var target = (outbox ?? new OutboxHandlers()).ForGroup(settings.Group);
         return Start(settings, stateMachine, new ChangeFeed(settings.Watch.MaxBytes), target);
     }

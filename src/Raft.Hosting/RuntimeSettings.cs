@@ -108,6 +108,11 @@ internal sealed class RuntimeSettings
 
     public RaftBuilder Builder { get; }
 
+    /// <summary>An empty state machine of each typed group, for its declarations.</summary>
+    public Dictionary<string, TypedStateMachine> TypedMachines => field ??= Builder.Groups
+        .Where(static group => group.NewTypedMachine is not null)
+        .ToDictionary(static group => group.Name, group => group.NewTypedMachine!(Services).Validate());
+
     public IServiceProvider Services { get; }
 
     public OutboxHandlers Outbox { get; }
@@ -197,7 +202,7 @@ internal sealed class RuntimeSettings
         var declared = new List<Type>();
         foreach (var group in Builder.Groups)
         {
-            var machine = group.NewTypedMachine?.Invoke(Services).Validate();
+            var machine = TypedMachines.GetValueOrDefault(group.Name);
             declared.AddRange(machine?.MessageTypes ?? []);
             _contracts[group.Name] = machine?.Handlers.Contract ?? group.Contract;
         }

@@ -38,6 +38,7 @@ public sealed class RaftTestGroup
     private readonly SimulatedWorld _world;
     private readonly SimulatedGroup _group;
     private readonly TestRunner _runner;
+    private readonly Func<IStateMachine> _factory;
     private readonly IdleTime _idle;
     private readonly RecordedOutbox _outbox;
     private readonly List<string> _warnings = [];
@@ -69,6 +70,7 @@ public sealed class RaftTestGroup
         ArgumentOutOfRangeException.ThrowIfLessThan(servers, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(servers, 9);
         _world = new SimulatedWorld(1, new Trace(false), types) { Logged = (incarnation, entry) => Log(incarnation, entry) };
+        _factory = factory;
         _runner = new TestRunner(_world);
         _outbox = new RecordedOutbox(_runner);
 
@@ -189,7 +191,8 @@ public sealed class RaftTestGroup
     /// Like a real client, it fails with a <see cref="RaftRequestException"/>, and gives up after the call's timeout (10 s by
     /// default), measured in virtual time. A watch runs the group until the next change, and fails if none comes in 60 s.
     /// </remarks>
-    public IRaftGroup Client() => new TestClient((request, timeout) => TryAsk(() => _group.Leader, request, timeout), () => Time);
+    public IRaftGroup Client() =>
+        new TestClient((request, timeout) => TryAsk(() => _group.Leader, request, timeout), () => Time, _factory);
 
     /// <summary>Takes a snapshot on a server and compacts its log.</summary>
     /// <param name="server">The server's name.</param>

@@ -48,6 +48,7 @@ public sealed class RaftTestPartitionedGroup
     private readonly Action<object, Action<object>> _send;
     private readonly HashSet<ServerId> _isolated = [];
     private readonly TestRunner _runner;
+    private readonly Func<IStateMachine> _factory;
     private readonly IdleTime _idle;
     private readonly RecordedOutbox _outbox;
     private readonly Dictionary<int, SerialExecution> _serialByPartition = [];
@@ -71,6 +72,7 @@ public sealed class RaftTestPartitionedGroup
         ArgumentNullException.ThrowIfNull(factory);
         var declared = (factory() as TypedStateMachine)?.Validate().MessageTypes;
         _world = new SimulatedWorld(1, new Trace(false), types.Concat(declared ?? [])) { Logged = OnLogged };
+        _factory = factory;
         _runner = new TestRunner(_world);
         _outbox = new RecordedOutbox(_runner);
         _idle = new IdleTime(_runner, FindSettledLeaders, TellLeaders);
@@ -158,7 +160,7 @@ public sealed class RaftTestPartitionedGroup
     /// </summary>
     /// <param name="key">The key that selects the slot.</param>
     public IRaftGroup Client(string key) =>
-        new TestClient((request, timeout) => Send(key, request, timeout), () => _world.TotalElapsed);
+        new TestClient((request, timeout) => Send(key, request, timeout), () => _world.TotalElapsed, _factory);
 
     /// <summary>
     /// Moves half of a partition's key slots to a new partition, by transferring snapshots of their state machines.

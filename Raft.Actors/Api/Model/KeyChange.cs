@@ -6,6 +6,9 @@ namespace Raft;
 /// <param name="Value">The new value, or <see langword="null"/> if the key was removed.</param>
 public sealed record KeyChange(long Index, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value)
 {
+    /// <summary>The IDs of the schemas of a table's row, as a serialized history; null for other changes.</summary>
+    internal byte[]? Schemas { get; init; }
+
     /// <summary>The approximate size in memory, in bytes.</summary>
     internal int Size => 64 + Key.Length + (Value?.Length ?? 0);
 

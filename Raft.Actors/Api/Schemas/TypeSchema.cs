@@ -65,6 +65,7 @@ internal sealed record SchemaMember(MemberRole Role, string Name, TypeSchema Typ
 internal sealed class TypeSchema(SchemaKind kind, string name)
 {
     private readonly List<SchemaMember> _members = [];
+    private readonly Dictionary<string, SchemaMember> _byName = new(StringComparer.Ordinal);
 
     public static TypeSchema None { get; } = new(SchemaKind.Exact, string.Empty);
 
@@ -91,7 +92,7 @@ internal sealed class TypeSchema(SchemaKind kind, string name)
             var types = ReadList(reader, () => new TypeSchema((SchemaKind)reader.ReadByte(), reader.ReadString()));
             foreach (var type in types)
             {
-                type._members.AddRange(ReadList(reader, () => ReadMember(reader, types)));
+                ReadList(reader, () => ReadMember(reader, types)).ForEach(member => type.Add(member));
             }
 
             return types[0];
@@ -105,12 +106,13 @@ internal sealed class TypeSchema(SchemaKind kind, string name)
     public TypeSchema Add(SchemaMember member)
     {
         _members.Add(member);
+        _byName.TryAdd(member.Name, member);
         return this;
     }
 
     public TypeSchema AddPart(string part, TypeSchema type) => Add(new SchemaMember(MemberRole.Part, part, type));
 
-    public SchemaMember? Find(string member) => _members.Find(candidate => candidate.Name == member);
+    public SchemaMember? Find(string member) => _byName.GetValueOrDefault(member);
 
     public override string ToString() => kind switch
     {

@@ -34,7 +34,7 @@ internal sealed class AdmissionController(
             return;
         }
 
-        var data = machine.Codec.Encode(apply.Command);
+        var data = RequestSchema.RemoveFrom(machine.Codec.Encode(apply.Command));
         var size = (long)data.Length + apply.Extensions.Length;
         if (data.Format == PayloadFormat.Null)
         {

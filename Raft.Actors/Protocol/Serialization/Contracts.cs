@@ -47,7 +47,7 @@ internal static class Contracts
     private static IEnumerable<Type> WithDerived(Type type) =>
         JsonContract.DerivedTypes(type).Where(derived => derived != type).SelectMany(WithDerived).Prepend(type);
 
-    private static IEnumerable<Type> ResultsOf(Type request) =>
+    public static IEnumerable<Type> ResultsOf(Type request) =>
         from marker in request.GetInterfaces()
         where marker.IsGenericType
         let definition = marker.GetGenericTypeDefinition()

@@ -6,8 +6,8 @@ namespace Raft.Actors.Protocol.Serialization;
 /// <param name="Position">The number of timers that the command had scheduled before.</param>
 internal readonly record struct TimerId(long Number, int Position);
 
-/// <summary>What a watcher must know of a table: its name, the layout of its keys, and its last migration.</summary>
-internal sealed record TableListEntry(string Name, string KeyLayout, int Version);
+/// <summary>What a watcher must know of a table: its name, and the ID of each version's schema.</summary>
+internal sealed record TableListEntry(string Name, List<(int Version, ulong Id)> Schemas);
 
 /// <summary>
 /// Encodes the library's own commands and queries for timers, the outbox and tables. They are bytes, whereas all commands of a
@@ -19,11 +19,18 @@ internal static class EffectFormat
     private const byte FireTimerTag = 0xE1;
     private const byte UpkeepTag = 0xE4;
     private const byte ListTablesTag = 0xE5;
+    private const byte SchemaTag = 0xEC;
 
     /// <summary>The query for the tables that a server declares.</summary>
     public static ReadOnlyMemory<byte> TablesQuery { get; } = new[] { ListTablesTag };
 
     public static bool IsTablesQuery(object query) => query is ReadOnlyMemory<byte> { Span: [ListTablesTag] };
+
+    /// <summary>Writes the query for the bytes of a stored or declared schema. Its result is null if there is none.</summary>
+    public static ReadOnlyMemory<byte> WriteSchemaQuery(ulong id) => Write(SchemaTag, writer => writer.Write(id));
+
+    public static ulong? ReadSchemaQuery(object query) =>
+        query is ReadOnlyMemory<byte> bytes ? TryRead<ulong?>(SchemaTag, bytes, static reader => reader.ReadUInt64()) : null;
 
     public static bool IsCommand(ReadOnlySpan<byte> bytes) => bytes switch
     {
@@ -61,8 +68,11 @@ internal static class EffectFormat
         Write(ListTablesTag, writer => WriteAll(writer, tables, static (writer, table) =>
         {
             WriteString(writer, table.Name);
-            WriteString(writer, table.KeyLayout);
-            writer.Write7BitEncodedInt(table.Version);
+            WriteAll(writer, table.Schemas, static (writer, schema) =>
+            {
+                writer.Write7BitEncodedInt(schema.Version);
+                writer.Write(schema.Id);
+            });
         }));
 
     /// <summary>Reads the result of <see cref="TablesQuery"/>; null if it came from a state machine without tables.</summary>
@@ -107,7 +117,7 @@ internal static class EffectFormat
     }
 
     private static TableListEntry ReadTable(BinaryReader reader) =>
-        new(ReadString(reader), ReadString(reader), reader.Read7BitEncodedInt());
+        new(ReadString(reader), ReadAll(reader, static reader => (reader.Read7BitEncodedInt(), reader.ReadUInt64())));
 
     private static byte[] Write(byte tag, Action<BinaryWriter> write)
     {

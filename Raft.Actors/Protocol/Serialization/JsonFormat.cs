@@ -30,6 +30,9 @@ internal sealed class JsonFormat : IObjectFormat
     private readonly ConcurrentDictionary<Type, JsonType?> _byComposite = [];
     private readonly ConcurrentDictionary<string, JsonType> _compositesByName = new(StringComparer.Ordinal);
 
+    private readonly ConcurrentDictionary<string, RowVersion> _rows = new(StringComparer.Ordinal);
+    private volatile ConcurrentDictionary<Type, RequestSchema?> _requests = [];
+
     /// <summary>Creates the format.</summary>
     /// <param name="listed">
     /// The listed types. Their derived types, and the parts of listed collections and tuples, are included automatically.
@@ -78,6 +81,17 @@ internal sealed class JsonFormat : IObjectFormat
     /// <summary>Returns whether the instances of a class are written as one of the listed types.</summary>
     public bool IsListed(Type actual) => FindListed(actual) is not null;
 
+    /// <inheritdoc cref="PayloadCodec.DeclareRows"/>
+    public void DeclareRows(IEnumerable<RowVersion> rows)
+    {
+        foreach (var row in rows)
+        {
+            _rows[row.Table] = row;
+        }
+
+        _requests = [];
+    }
+
     /// <inheritdoc cref="PayloadCodec.FindSchema"/>
     public TypeSchema? FindSchema(string name) => (_byName.TryGetValue(name, out var type) ? type : FindComposite(name))?.Schema;
 
@@ -115,7 +129,8 @@ internal sealed class JsonFormat : IObjectFormat
             type.RequireFits(json, maxBytes);
             var copy = Contract.Verify(value, type.Type, json, isResult);
             var isFullyKnown = !isResult && JsonUsage.FindUnreadable(json, type.Shape) is null;
-            return (type.ToPayload(json, maxBytes), copy, isFullyKnown);
+            var suffix = isResult ? null : FindRequestSchema(type.Type)?.Suffix;
+            return (type.ToPayload(json, maxBytes, suffix), copy, isFullyKnown);
         }
         catch (RoundTripException cause)
         {
@@ -140,10 +155,16 @@ internal sealed class JsonFormat : IObjectFormat
 
     /// <summary>Deserializes a command or a query, which must be listed and use nothing that this release lacks.</summary>
     /// <exception cref="PayloadException">It is not, or the data is malformed.</exception>
-    public object ReadRequest(ReadOnlySpan<byte> bytes)
+    public object ReadRequest(ReadOnlySpan<byte> payload)
     {
+        var bytes = RequestSchema.RemoveFrom(payload);
         var name = NameIn(bytes);
         var type = Find(name) ?? throw PayloadException.NotListed(Text(name));
+        if (bytes.Length < payload.Length)
+        {
+            FindRequestSchema(type.Type)?.RequireCompatible(payload[bytes.Length..]);
+        }
+
         object value;
         try
         {
@@ -285,6 +306,23 @@ internal sealed class JsonFormat : IObjectFormat
         return _byName.TryGetValue(characters[..Encoding.UTF8.GetChars(name, characters)], out var type) ? type : null;
     }
 
+    private RequestSchema? FindRequestSchema(Type type) =>
+        _requests.GetOrAdd(type, static (type, format) => format.CreateRequestSchema(type), this);
+
+    private RequestSchema? CreateRequestSchema(Type type)
+    {
+        var results = Contracts.ResultsOf(type).Select(static result => Nullable.GetUnderlyingType(result) ?? result);
+        var rows = _rows.Values.OrderBy(static row => row.Table, StringComparer.Ordinal);
+        try
+        {
+            return Contracts.IsTypedRequest(type) ? new(type, results.FirstOrDefault(_byType.ContainsKey), rows) : null;
+        }
+        catch (NotSupportedException cause)
+        {
+            throw new PayloadException(cause.Message, cause);
+        }
+    }
+
     private JsonType? FindListed(Type actual) => _byType.GetValueOrDefault(actual)
         ?? _byListedBase.GetOrAdd(actual, static (actual, format) => format.FindListedBase(actual), this);
 
@@ -335,10 +373,10 @@ internal sealed class JsonFormat : IObjectFormat
         public TypeSchema Schema =>
             field ??= new TypeSchema(SchemaKind.Exact, Name).AddPart(string.Empty, JsonSchemas.Of(Contract, Type));
 
-        public byte[] ToPayload(byte[] json, int maxBytes)
+        public byte[] ToPayload(byte[] json, int maxBytes, ReadOnlySpan<byte> suffix = default)
         {
             RequireFits(json, maxBytes);
-            return [.. Prefix, .. json];
+            return [.. Prefix, .. json, .. suffix];
         }
 
         public void RequireFits(byte[] json, int maxBytes)

@@ -92,7 +92,7 @@ internal sealed class PayloadCodec
 
         if (Find(payload.Format) is { } format)
         {
-            return format.TypesIn(payload.Bytes.Span);
+            return format.TypesIn(RequestSchema.RemoveFrom(payload).Bytes.Span);
         }
 
         return [AnyIn(payload.Format)];
@@ -138,6 +138,9 @@ internal sealed class PayloadCodec
 
     /// <summary>Returns whether JSON is the preferred format, and can write the instances of a class.</summary>
     public bool IsListed(Type actual) => _formats[0].Format is JsonFormat json && json.IsListed(actual);
+
+    /// <summary>Makes requests that carry these rows state their versions; see <see cref="RequestSchema"/>.</summary>
+    public void DeclareRows(IEnumerable<RowVersion> rows) => (Find(PayloadFormat.Json) as JsonFormat)?.DeclareRows(rows);
 
     /// <summary>Returns the schema of the JSON type with a stored name; null if this codec lacks it.</summary>
     public TypeSchema? FindSchema(string name) => (Find(PayloadFormat.Json) as JsonFormat)?.FindSchema(name);
@@ -214,7 +217,7 @@ internal sealed class PayloadCodec
 
         if (!isFullyKnown)
         {
-            ((JsonFormat)_formats[0].Format).RequireKnownMembers(payload.Bytes.Span);
+            ((JsonFormat)_formats[0].Format).RequireKnownMembers(RequestSchema.RemoveFrom(payload.Bytes.Span));
         }
 
         return (payload, copy);

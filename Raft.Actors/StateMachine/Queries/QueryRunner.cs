@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Api.Schemas;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Serialization;
@@ -289,6 +290,8 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
                 return null;
             }
 
+            // A lazy result still uses indexes when it is copied.
+            using var culture = state.Router is null ? default : InvariantCultureScope.Enter();
             var result = state.Machine.Query(query);
             var response = ResponseTo(request, group);
             if ((state.Machine as IRevisionSource)?.GetRevision(query) is { } revision)

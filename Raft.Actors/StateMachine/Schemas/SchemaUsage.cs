@@ -11,6 +11,9 @@ internal sealed class SchemaUsage
 
     // An outbox or a queue is empty between most of its items, and must not be compared again for each.
     private readonly HashSet<(RowKind Kind, ulong Id)> _compatible = [];
+
+    // A state has few tables, and comparing their prefixes allocates nothing.
+    private readonly List<(byte[] Prefix, byte[] History)> _histories = [];
     private SchemaCatalog? _tables;
     private SchemaCatalog? _catalog;
 
@@ -26,8 +29,30 @@ internal sealed class SchemaUsage
         IsKnownCompatible = true;
     }
 
-    public void OnSchemaStored()
+    /// <summary>Returns the serialized <see cref="SchemaHistory"/> of a row's table, without siblings; null if none.</summary>
+    public byte[]? FindHistory(ReadOnlySpan<byte> rowKey)
     {
+        foreach (var (prefix, history) in _histories)
+        {
+            if (rowKey.StartsWith(prefix))
+            {
+                return history;
+            }
+        }
+
+        return null;
+    }
+
+    public void OnSchemaStored(StoredRow row)
+    {
+        var prefix = row.KeySpan[1..].ToArray();
+        if (RowKeys.KindOf(prefix) == RowKind.Table)
+        {
+            var history = SchemaHistory.Decode(row.Value) with { Siblings = [] };
+            _histories.RemoveAll(table => table.Prefix.SequenceEqual(prefix));
+            _histories.Add((prefix, history.Encode()));
+        }
+
         _tables = null;
         _catalog = null;
         _compatible.Clear();

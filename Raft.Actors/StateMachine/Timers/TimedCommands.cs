@@ -138,7 +138,9 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
     }
 
     private bool AreEqual(Apply one, Apply other) => one.Extensions.Span.SequenceEqual(other.Extensions.Span)
-        && replica.Codec.Encode(one.Command).Bytes.Span.SequenceEqual(replica.Codec.Encode(other.Command).Bytes.Span);
+        && BytesOf(one).SequenceEqual(BytesOf(other));
+
+    private ReadOnlySpan<byte> BytesOf(Apply apply) => RequestSchema.RemoveFrom(replica.Codec.Encode(apply.Command)).Bytes.Span;
 
     private bool IsWithinInterval(long due) =>
         due <= state.Sessions.Time + (long)replica.Settings.LogTimeInterval.TotalMilliseconds;

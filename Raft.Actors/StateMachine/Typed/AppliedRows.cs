@@ -136,7 +136,7 @@ internal sealed class AppliedRows
                 break;
             case RowKind.Schema:
                 SchemaRows.Validate(row);
-                Schemas.OnSchemaStored();
+                Schemas.OnSchemaStored(row);
                 BackfilledFor = null;
                 break;
             case RowKind.Count:

@@ -39,7 +39,7 @@ internal sealed class HandlerTable(Type owner)
     /// <exception cref="InvalidOperationException">The command has no handler.</exception>
     public (EncodedPayload Payload, TypeSchema? Schema) EncodeTimerCommand(IRaftCommand command) => FindCommand(command) is null
         ? throw new InvalidOperationException(DescribeMissing("timer's command", command))
-        : TypedPayloads.WithSchema(CommandCodec, CommandCodec.EncodeReadable(command).Payload);
+        : TypedPayloads.WithSchema(CommandCodec, RequestSchema.RemoveFrom(CommandCodec.EncodeReadable(command).Payload));
 
     /// <summary>Returns why this release would misread the timers' commands of a schema; null if it would not.</summary>
     public string? FindConflict(TypeSchema stored) => EffectSchemas.FindConflict(CommandCodec, stored);

@@ -1,86 +1,35 @@
 using System.Runtime.InteropServices;
 using Raft.Actors.StateMachine.Rows;
-using Raft.Actors.StateMachine.Tables;
 
 namespace Raft.Actors.StateMachine.Typed;
 
-/// <summary>Passes the table rows that transactions write to watchers, with their stored keys and values.</summary>
+/// <summary>Passes the table rows that transactions write to watchers as they are stored, with their schemas' IDs.</summary>
 /// <param name="feed">The feed of the server or slot.</param>
-/// <param name="schema">This release's tables.</param>
-internal sealed class TableFeed(ChangeFeed feed, StateSchema schema)
+/// <param name="rows">The applied rows.</param>
+internal sealed class TableFeed(ChangeFeed feed, AppliedRows rows)
 {
+    private readonly List<StoredRow> _written = [];
     private readonly List<KeyChange> _changes = [];
-    private bool _hasGap;
 
-    public void Add(StoredRow row, long revision)
+    public void Add(StoredRow row)
     {
-        if (RowKeys.KindOf(row.KeySpan) != RowKind.Table)
+        if (RowKeys.KindOf(row.KeySpan) == RowKind.Table)
         {
-            return;
-        }
-
-        if (row.IsTombstone)
-        {
-            _changes.Add(new KeyChange(revision, row.Key, null));
-        }
-        else if (TryGetValue(row, out var value))
-        {
-            _changes.Add(new KeyChange(revision, row.Key, value));
-        }
-        else
-        {
-            _hasGap = true;
+            _written.Add(row);
         }
     }
 
-    /// <summary>Publishes the added rows together.</summary>
+    /// <summary>Publishes the added rows together. Their transaction's schemas, which sort after them, must be applied.</summary>
     public void Publish(long revision)
     {
-        if (_hasGap)
+        foreach (var row in _written)
         {
-            feed.Restored(revision);
-        }
-        else
-        {
-            feed.AppliedTogether(revision, CollectionsMarshal.AsSpan(_changes));
+            var value = row.IsTombstone ? default(ReadOnlyMemory<byte>?) : row.Value;
+            _changes.Add(new KeyChange(revision, row.Key, value) { Schemas = rows.Schemas.FindHistory(row.KeySpan) });
         }
 
+        feed.AppliedTogether(revision, CollectionsMarshal.AsSpan(_changes));
+        _written.Clear();
         _changes.Clear();
-        _hasGap = false;
-    }
-
-    /// <summary>Gets a row in the type that this release's queries return. It differs until a migration has begun.</summary>
-    private bool TryGetValue(StoredRow row, out ReadOnlyMemory<byte> value)
-    {
-        var stored = RowValue.Decode(row.Value);
-        value = row.Value;
-        if (FindType(row.KeySpan) is not { } type || stored.Version == type.LatestVersion)
-        {
-            return true;
-        }
-
-        try
-        {
-            value = new RowValue(type.LatestVersion, [], type.Codec.Write(type.Read(stored))).Encode();
-            return true;
-        }
-        catch (Exception)
-        {
-            // The application's conversion must not stop a replica. The watchers read the state anew, and get its error then.
-            return false;
-        }
-    }
-
-    private RowType? FindType(ReadOnlySpan<byte> key)
-    {
-        foreach (var table in schema.Tables)
-        {
-            if (key.StartsWith(table.Prefix))
-            {
-                return table.Rows;
-            }
-        }
-
-        return null;
     }
 }

@@ -1,4 +1,3 @@
-using Raft.Actors.Api.Schemas;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Rows;
@@ -71,7 +70,7 @@ public abstract partial class TypedStateMachine
         {
             if (Rows.Apply(write) is { } row && !transaction.IsBackfill)
             {
-                _feed?.Add(row, command.Revision);
+                _feed?.Add(row);
             }
         }
 
@@ -84,8 +83,14 @@ public abstract partial class TypedStateMachine
     {
         if (EffectFormat.IsTablesQuery(query))
         {
-            return EffectFormat.WriteTables(
-                Schema.Tables.ConvertAll(static one => new TableListEntry(one.Name, one.Keys.Signature, one.Rows.LatestVersion)));
+            return EffectFormat.WriteTables(Schema.Tables.ConvertAll(static table => new TableListEntry(
+                table.Name, [.. table.Schemas.Declared.Entries.Select(static entry => (entry.Version, entry.Type.Id))])));
+        }
+
+        if (EffectFormat.ReadSchemaQuery(query) is { } id)
+        {
+            var declared = Schema.Catalog.Entries.FirstOrDefault(entry => entry.Type.Id == id)?.Type;
+            return (declared ?? SchemaRows.Find(Rows.Store, id))?.Bytes;
         }
 
         var handler = Handlers.FindQuery(query) ?? throw new InvalidOperationException(Handlers.DescribeMissing("query", query));
@@ -98,7 +103,6 @@ public abstract partial class TypedStateMachine
         var transaction = BeginRead();
         try
         {
-            using var culture = InvariantCultureScope.Enter();
             return handler(query);
         }
         finally
@@ -187,7 +191,7 @@ public abstract partial class TypedStateMachine
     {
         if (machine is TypedStateMachine typed && feed is not null)
         {
-            typed._feed = new TableFeed(feed, typed.Schema);
+            typed._feed = new TableFeed(feed, typed.Rows);
         }
 
         return machine;

@@ -6,7 +6,9 @@ namespace Raft.TestKit.Groups;
 /// <summary>A typed client that runs each request synchronously and returns a completed task.</summary>
 /// <param name="ask">Sends a request to the group with a timeout, and returns the response or a failure.</param>
 /// <param name="now">Returns the virtual time.</param>
-internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<TimeSpan> now) : IRaftGroup
+/// <param name="release">Creates the state machine of the client's release; null if it has only the contracts.</param>
+internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<TimeSpan> now, Func<IStateMachine>? release)
+    : IRaftGroup
 {
     private static readonly RaftClientSettings Defaults = new() { Group = string.Empty };
 
@@ -55,7 +57,7 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
     private IEnumerable<Change<TKey, TRow>> Watch<TKey, TRow>(string table, long? after, CancellationToken cancellationToken)
     {
         var tables = Ask<ReadResult>(new Read(EffectFormat.TablesQuery), timeout: null, cancellationToken);
-        var watched = new WatchedTable<TKey, TRow>(table, tables.Result);
+        var watched = new WatchedTable<TKey, TRow>(table, tables.Result, (release?.Invoke() as TypedStateMachine)?.Schema);
 
         // No other caller runs the group meanwhile, so a stream without a timeout would hang the test.
         var deadline = now() + Defaults.WatchTimeout;
@@ -64,6 +66,12 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
             var poll = new ReadChanges(next, watched.Prefix) { Wait = Defaults.WatchWait };
             var read = Ask<ChangesRead>(poll, Defaults.WatchTimeout, cancellationToken);
             next = read.Next;
+            foreach (var id in watched.FindUnknownSchemas(read.Changes))
+            {
+                var query = new Read(EffectFormat.WriteSchemaQuery(id));
+                watched.AddSchema(id, Ask<ReadResult>(query, Defaults.WatchTimeout, cancellationToken).Result);
+            }
+
             foreach (var change in watched.Decode(read.Changes))
             {
                 yield return change;

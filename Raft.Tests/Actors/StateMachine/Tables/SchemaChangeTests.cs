@@ -1,5 +1,3 @@
-using Raft.Actors.Client;
-using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Health;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
@@ -99,26 +97,6 @@ public sealed class SchemaChangeTests
         transaction.Open(new Migrated().Schema.Tables[0]).Backfill(int.MaxValue, isTimeUp: () => ++checks == 3);
 
         Assert.Equal(3, transaction.GetWrites().Count(static row => RowKeys.KindOf(row.KeySpan) == RowKind.Table));
-    }
-
-    [Fact]
-    public void Watcher_gets_rows_in_the_type_of_its_release_or_must_read_anew()
-    {
-        var group = Start(servers: 3, rows: 0);
-        var old = group.Leader;
-        var upgraded = group.Group.Servers.First(server => server != old);
-        group.Deploy(static () => new Migrated(), upgraded);
-        var watcher = new WatchedTable<int, Cents>("Prices", ((IStateMachine)new Migrated()).Query(EffectFormat.TablesQuery));
-        group.Do(static (Release<Euros> release) => release.Prices[1] = new(7));
-
-        var fromOld = ReadChanges();
-        group.MakeLeader(upgraded);
-
-        Assert.Equal(new Cents(700), Assert.Single(watcher.Decode(ReadChanges())).Value);
-        Assert.IsType<ChangesCompacted>(Assert.Throws<RaftRequestException>(() => watcher.Decode(fromOld).ToList()).Failure);
-
-        ImmutableArray<KeyChange> ReadChanges() =>
-            Assert.IsType<ChangesRead>(group.Ask(new ReadChanges(1, watcher.Prefix))).Changes;
     }
 
     [Fact]

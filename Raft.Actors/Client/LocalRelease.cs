@@ -1,0 +1,33 @@
+using System.Collections.Concurrent;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Tables;
+
+namespace Raft.Actors.Client;
+
+/// <summary>
+/// The tables that an actor system's own release declares, by group. Its clients then know which version of a row their types
+/// mean, and can convert older ones. A process that has only the contracts has none.
+/// </summary>
+internal sealed class LocalRelease(PayloadCodec codec) : IExtension
+{
+    private readonly ConcurrentDictionary<string, StateSchema> _groups = new(StringComparer.Ordinal);
+
+    public static LocalRelease Of(ActorSystem system) => system.WithExtension<LocalRelease, Provider>();
+
+    /// <summary>Returns a group's tables in the actor system of a client's actor; null if it does not declare them.</summary>
+    public static StateSchema? Find(IActorRef client, string group) => client is IInternalActorRef known && !client.IsNobody()
+        ? Of(known.Provider.Guardian.Underlying.System)._groups.GetValueOrDefault(group)
+        : null;
+
+    public void Declare(string group, StateSchema schema)
+    {
+        _groups[group] = schema;
+        var types = schema.Tables.Select(static table => table.Rows).Append(schema.Root).OfType<RowType>();
+        codec.DeclareRows(types.Select(rows => new RowVersion($"{rows.Owner} in {group}", rows.Type, rows.LatestVersion)));
+    }
+
+    private sealed class Provider : ExtensionIdProvider<LocalRelease>
+    {
+        public override LocalRelease CreateExtension(ExtendedActorSystem system) => new(RaftSerialization.CodecOf(system));
+    }
+}
