@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
@@ -56,12 +57,13 @@ internal static class KeyComparisons
         var isBlockPlain = true;
         foreach (var (code, token) in FieldWrites.InstructionsOf(method.GetMethodBody()?.GetILAsByteArray() ?? []))
         {
-            isBlockPlain &= code.OperandType == OperandType.InlineMethod
-                ? IsPlainCall((MethodBase)FieldWrites.Resolve(method, token), key, visited)
-                : PlainConstants.Contains(code) || PlainInstructions.Contains(code.Name!.Split('.')[0]);
+            var called = code.OperandType == OperandType.InlineMethod ? (MethodBase)FieldWrites.Resolve(method, token) : null;
+            isBlockPlain &= called is null
+                ? PlainConstants.Contains(code) || PlainInstructions.Contains(code.Name!.Split('.')[0])
+                : IsPlainCall(called, key, visited);
 
             // Code that ends in an exception may do anything to create its message.
-            isBlockPlain |= code == OpCodes.Throw;
+            isBlockPlain |= code == OpCodes.Throw || called?.IsDefined(typeof(DoesNotReturnAttribute)) == true;
             if (!isBlockPlain && code.FlowControl is FlowControl.Return or FlowControl.Branch or FlowControl.Cond_Branch)
             {
                 return false;

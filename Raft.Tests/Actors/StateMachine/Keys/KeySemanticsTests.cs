@@ -1,3 +1,5 @@
+using System.CodeDom.Compiler;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Raft.Tests.Actors.StateMachine.Typed;
 
@@ -37,6 +39,10 @@ public sealed class KeySemanticsTests
         Assert.Equal([1, 2], months.Values);
         Assert.Equal(2, logins[Assert.Single(logins.Keys)]);
     }
+
+    [Fact]
+    public void Generated_id_that_validates_itself_is_a_key() =>
+        Assert.Equal([1, 2], new Table<GeneratedId, int> { [new(10)] = 2, [new(9)] = 1 }.Values);
 
     [Fact]
     public void Enum_value_without_a_member_bounds_a_range_but_is_no_key()
@@ -123,6 +129,25 @@ public sealed class KeySemanticsTests
     private readonly record struct YearAndMonth(int Year, int Month) : IComparable<YearAndMonth>
     {
         public int CompareTo(YearAndMonth other) => (Year, Month).CompareTo((other.Year, other.Month));
+    }
+
+    [GeneratedCode("a generator of typed IDs", "1")]
+    private readonly record struct GeneratedId(int Value) : IComparable
+    {
+        private readonly bool _isValid = true;
+
+        public int CompareTo(object? obj)
+        {
+            if (!_isValid)
+            {
+                Fail("it is not valid");
+            }
+
+            return Value.CompareTo(((GeneratedId)obj!).Value);
+        }
+
+        [DoesNotReturn]
+        private static void Fail(string reason) => throw new InvalidOperationException(reason);
     }
 
     private sealed record Login(string Name)
