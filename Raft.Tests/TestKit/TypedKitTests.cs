@@ -74,7 +74,7 @@ public sealed class TypedKitTests : IDisposable
 
         Assert.Contains("RenamedTicket.Code", FailureOf(() => ReadState(new Release<int, RenamedTicket>())));
         Assert.Contains("a row of State cannot be read", FailureOf(() => ReadState(new Release<int, RetypedTicket>())));
-        Assert.Contains("the keys of State changed", FailureOf(() => ReadState(new Release<string, Ticket>())));
+        Assert.Contains("'key' is stored as", FailureOf(() => ReadState(new Release<string, Ticket>())));
         Assert.Contains("a timer cannot be read", FailureOf(() => ReadState(new EmptyRelease())));
         Assert.Contains("the table State is missing", FailureOf(() => ReadState(new EmptyRelease())));
         Assert.Contains("a message", FailureOf(() => new ReleaseCheck(_file).ReadState(() => new Raffle(), [new Draw(1)])));
