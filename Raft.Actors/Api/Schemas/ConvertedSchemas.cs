@@ -19,9 +19,12 @@ internal sealed class ConvertedSchemas
         return schema.AddPart(string.Empty, DescribeData(type));
     }
 
+    private static bool IsExposed(FieldInfo field) =>
+        field.IsPublic || ValueModel.PropertyOf(field) is { GetMethod.IsPublic: true };
+
     /// <summary>Other fields are a library's internals, which may differ between its versions and builds.</summary>
     private static bool IsData(FieldInfo field) => !ValueModel.IsNotStored(field)
-        && (field.IsPublic || field.FieldType.IsEnum || ValueModel.PropertyOf(field) is { GetMethod.IsPublic: true });
+        && (IsExposed(field) || field.FieldType.IsEnum || JsonContract.SimpleTypes.Contains(field.FieldType));
 
     private TypeSchema DescribeData(Type type)
     {
@@ -58,7 +61,10 @@ internal sealed class ConvertedSchemas
         var fields = model.Fields.Select(static field => field.Info).Where(IsData).DistinctBy(RowCodec.StoredNameOf);
         foreach (var field in fields.OrderBy(RowCodec.StoredNameOf, StringComparer.Ordinal))
         {
-            schema.Add(new SchemaMember(MemberRole.Property, RowCodec.StoredNameOf(field), DescribeData(field.FieldType)));
+            // A private field may be renamed freely, so it is compared only while both releases have it.
+            var name = RowCodec.StoredNameOf(field);
+            var data = DescribeData(field.FieldType);
+            schema.Add(IsExposed(field) ? new(MemberRole.Property, name, data) : new(MemberRole.Part, $".{name}", data));
         }
 
         foreach (var removed in type.GetCustomAttributes<RemovedPropertyAttribute>())

@@ -86,6 +86,9 @@ internal sealed class Initializers
         {
             // The compiler caches delegates in such classes, and its iterators ask for their thread.
             _ when type.IsDefined(typeof(CompilerGeneratedAttribute)) => false,
+
+            // A guard clause, or the counter that a coverage tool has injected, yields no value.
+            MethodInfo { IsStatic: true } method when method.ReturnType == typeof(void) => false,
             FieldInfo { IsStatic: true, IsInitOnly: true } constant => AssignsVarying(type.TypeInitializer, constant),
             FieldInfo variable => variable.IsStatic,
             _ => MembersUsedBy((MethodBase)member).Any(one => IsVarying(one.Member)),

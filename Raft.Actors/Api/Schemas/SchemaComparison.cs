@@ -105,17 +105,17 @@ internal sealed class SchemaComparison
             + $"If the member was renamed, add [PayloadName(\"{names[0]}\")] to it; if not, give it an unused number";
     }
 
-    private static string? CompareDiscriminator(string path, SchemaMember derived, TypeSchema stored)
+    /// <summary>A class may be renamed, but must not leave its discriminator, and so its values, to another.</summary>
+    private static string? CompareDiscriminators(string path, TypeSchema declared, TypeSchema stored)
     {
-        // A class may be renamed, but it must not take over the values of another.
-        if (stored.Find(derived.Name) is not { } old || old.Value == derived.Value
-            || !stored.Members.Any(other => other.Role == MemberRole.DerivedType && other.Value == derived.Value))
-        {
-            return null;
-        }
+        var moved = from own in FindUnmatched(declared, stored)
+                    join old in FindUnmatched(stored, declared) on own.Value equals old.Value
+                    select $"{own.Value} in {Quote(path)} is stored as {old.Name}, but is {own.Name} in this release; give it "
+                        + "its old discriminator with [JsonDerivedType] or [PayloadName]";
+        return moved.FirstOrDefault();
 
-        return $"{Quote(path)} is stored as {old.Value}, but is {derived.Value} in this release; give the derived types their "
-            + "old discriminators";
+        static IEnumerable<SchemaMember> FindUnmatched(TypeSchema one, TypeSchema other) =>
+            one.Members.Where(member => member.Role == MemberRole.DerivedType && other.Find(member.Name)?.Value != member.Value);
     }
 
     private static bool HasMovedTupleElement(SchemaMember declared, SchemaMember stored) =>
@@ -169,7 +169,8 @@ internal sealed class SchemaComparison
             _lacked ??= (PathOf(path, lacked), lacked.Name);
         }
 
-        return FindFirst(declared.Members, member => CompareMember(PathOf(path, member), member, stored));
+        return FindFirst(stored, old => CompareDiscriminators(path, declared, old))
+            ?? FindFirst(declared.Members, member => CompareMember(PathOf(path, member), member, stored));
     }
 
     /// <summary>A typed ID may be introduced or dropped, but not exchanged for another.</summary>
@@ -203,7 +204,7 @@ internal sealed class SchemaComparison
         Enqueue(path, member.Type, stored.Select(static old => old.Type));
         if (member.Role == MemberRole.DerivedType)
         {
-            return FindFirst(owners, owner => CompareDiscriminator(path, member, owner));
+            return null;
         }
 
         // The removal of a property can be rolled back, also where no value ever had it.

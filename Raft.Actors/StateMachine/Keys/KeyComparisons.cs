@@ -55,7 +55,7 @@ internal static class KeyComparisons
         }
 
         var isBlockPlain = true;
-        foreach (var (code, token) in FieldWrites.InstructionsOf(method.GetMethodBody()?.GetILAsByteArray() ?? []))
+        foreach (var (code, token) in InstructionsOf(method))
         {
             var called = code.OperandType == OperandType.InlineMethod ? (MethodBase)FieldWrites.Resolve(method, token) : null;
             isBlockPlain &= called is null
@@ -71,6 +71,27 @@ internal static class KeyComparisons
         }
 
         return !method.IsAbstract;
+    }
+
+    /// <summary>Omits the counters that a coverage tool injects: calls that take a constant, and return nothing.</summary>
+    private static List<(OpCode Code, int Token)> InstructionsOf(MethodBase method)
+    {
+        var instructions = new List<(OpCode Code, int Token)>();
+        foreach (var (code, token) in FieldWrites.InstructionsOf(method.GetMethodBody()?.GetILAsByteArray() ?? []))
+        {
+            var called = code == OpCodes.Call ? FieldWrites.Resolve(method, token) as MethodInfo : null;
+            if (called is { IsStatic: true } && called.ReturnType == typeof(void) && called.GetParameters() is [_]
+                && instructions[^1].Code.Name!.StartsWith("ldc.i4", StringComparison.Ordinal))
+            {
+                instructions.RemoveAt(instructions.Count - 1);
+            }
+            else
+            {
+                instructions.Add((code, token));
+            }
+        }
+
+        return instructions;
     }
 
     private static bool IsPlainCall(MethodBase called, CompositeKey key, HashSet<MethodBase> visited)

@@ -138,6 +138,7 @@ public sealed class KeySemanticsTests
 
         public int CompareTo(object? obj)
         {
+            CountCoverage(line: 42);
             if (!_isValid)
             {
                 Fail("it is not valid");
@@ -145,6 +146,8 @@ public sealed class KeySemanticsTests
 
             return Value.CompareTo(((GeneratedId)obj!).Value);
         }
+
+        private static void CountCoverage(int line) => Assert.Equal(42, line);
 
         [DoesNotReturn]
         private static void Fail(string reason) => throw new InvalidOperationException(reason);

@@ -13,6 +13,7 @@ public sealed class DeclaredSchemaTests
         Jpy,
     }
 
+    [PayloadName("Currency")]
     private enum Inserted
     {
         Usd,
@@ -57,6 +58,14 @@ public sealed class DeclaredSchemaTests
             where TOld : struct
             where TNew : struct => Deploy<TNew, int>(Start(default(TOld), 1));
     }
+
+    [Fact]
+    public void Derived_type_that_takes_over_the_discriminator_of_another_is_refused() =>
+        Assert.Contains("Deposit in the whole value is stored as (1), but is (2)", Change<IBooking, IRenumbered>(new Deposit(5)));
+
+    [Fact]
+    public void Renumbered_enum_behind_an_unchanged_converter_is_refused() =>
+        Assert.Contains("'Item.Jpy' is stored as 1", Change<Coded<Currency>, Coded<Inserted>>(new(Currency.Jpy)));
 
     [Fact]
     public void Default_is_fixed_once_a_release_has_read_old_rows_with_it()
@@ -164,6 +173,27 @@ public sealed class DeclaredSchemaTests
     private readonly record struct CustomerId(int Value);
 
     private readonly record struct OrderId(int Value);
+
+    [JsonDerivedType(typeof(Deposit), 1)]
+    private interface IBooking;
+
+    [JsonDerivedType(typeof(Fee), 1)]
+    [JsonDerivedType(typeof(Deposit), 2)]
+    private interface IRenumbered;
+
+    private sealed record Deposit(int Amount) : IBooking, IRenumbered;
+
+    private sealed record Fee(int Amount) : IRenumbered;
+
+    private sealed record Coded<T>([property: JsonConverter(typeof(Codes))] T Item);
+
+    private sealed class Codes : JsonConverterFactory
+    {
+        public override bool CanConvert(Type type) => type.IsEnum;
+
+        public override JsonConverter CreateConverter(Type type, JsonSerializerOptions options) =>
+            JsonSerializerOptions.Default.GetConverter(type);
+    }
 
     private sealed record Row<T>(T Item);
 
