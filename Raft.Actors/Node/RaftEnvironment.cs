@@ -38,6 +38,9 @@ internal sealed record RaftEnvironment(
     /// <summary>Where the state machine's outbox is delivered. By default every attempt fails for lack of a handler.</summary>
     public OutboxTarget Outbox { get; init; } = OutboxHandlers.NoneFor(Settings.Group);
 
+    /// <summary>What the partition map allows this server's release; null outside of a partition.</summary>
+    public ReleaseApproval? Approval { get; init; }
+
     /// <summary>
     /// Whether the list of servers may be that of an existing group, so that an empty server first listens for its survivors. A
     /// partition has no need to: the map bootstraps each ID only once.

@@ -171,6 +171,9 @@ internal sealed partial class RaftNode
             case DiskReserveRuleFound found:
                 _machine.DiskReserveRule = found.Rule;
                 return true;
+            case DataChecked result:
+                _machine.Release.OnChecked(result);
+                return true;
             case VersionSupported supported:
                 _machine.OnVersionReported(supported.Version);
                 return true;

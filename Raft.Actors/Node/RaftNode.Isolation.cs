@@ -26,6 +26,12 @@ internal sealed partial class RaftNode
                 _machine.HasTransactions = created.HasTransactions;
                 _machine.ReplaysCommands = created.ReplaysCommands;
                 _machine.ReplayCheck.LastStop = created.LastStop;
+                if (created.HasTransactions)
+                {
+                    _machine.Release.RequireCheck();
+                    _machine.Approval = _environment.Approval;
+                }
+
                 break;
             case HashingProbed probed:
                 integrity.IsHashable ??= probed.IsHashable;

@@ -80,7 +80,7 @@ internal sealed partial class RaftNode
 
             // 6. The state machine. Rebuilding its state may restart the node.
             _machine.QueryVersionIfUnsupported();
-            _machine.CheckEffectsIfCaughtUp();
+            _machine.CheckDataIfCaughtUp();
             IsolateIfDamaged();
             _faults.RebuildIfSkipped();
         }

@@ -169,6 +169,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         {
             RunHandlers = _environment.RunHandlers,
             RowMemory = _environment.RowMemory,
+            Approval = _environment.Approval,
             GroupClock = _machine.GroupClock,
             Queries = _machine.Queries,
             MaxEntryBytes = FrameSizeCheck.GetMaxFrameSize(Context.System) - FrameSizeCheck.Overhead,

@@ -46,7 +46,7 @@ internal sealed record PeerIdentity(GroupIdentity Group, JournalIdentity Sender,
 internal static class ProtocolVersion
 {
     /// <summary>The protocol version that this library sends.</summary>
-    public const byte Current = 11;
+    public const byte Current = 12;
 
     /// <summary>Returns whether this library can read messages of the given protocol version.</summary>
     public static bool IsSupported(byte version) => version == Current;
@@ -178,6 +178,9 @@ internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessag
 
     /// <summary>The index of the last entry that the leader has applied, by which the follower measures its lag.</summary>
     public long LeaderApplied { get; init; }
+
+    /// <summary>The lowest <see cref="ReleaseFitness.Findings"/> of a member that can serve; 0 while it is unknown.</summary>
+    public long FewestFindings { get; init; }
 }
 
 /// <summary>The response to <see cref="Heartbeat"/>.</summary>

@@ -10,11 +10,8 @@ internal sealed record StateReport(long LastApplied, long StoppedAt)
     /// <summary>The reason why the follower does not keep up; null if it does.</summary>
     public string? Lagging { get; init; }
 
-    /// <summary>Whether the follower's release cannot read some of the stored rows, timers or messages.</summary>
-    public bool HasReleaseConflict { get; init; }
-
-    /// <summary>Whether the follower has yet to catch up, and to find that it can read all timers and messages.</summary>
-    public bool IsEffectCheckDue { get; init; }
+    /// <summary>How well the follower's release fits the data; null if its state machine is not typed.</summary>
+    public ReleaseFitness? Release { get; init; }
 
     /// <summary>The follower's <c>raft.leader-priority</c>.</summary>
     public int LeaderPriority { get; init; }

@@ -84,6 +84,7 @@ internal sealed class HeartbeatActor(
             KnownReport = wantsReports ? _report?.Revision ?? 0 : null,
             IsLeaderUntrusted = !leader.IsTrusted,
             LeaderApplied = leader.LastApplied,
+            FewestFindings = leader.FewestFindings,
             ClaimsLease = link.ClaimsLease,
         };
         link.Peer.Tell(heartbeat, Self);

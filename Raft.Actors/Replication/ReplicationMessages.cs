@@ -35,7 +35,8 @@ internal sealed record BeginRound(long Round);
 /// <summary>Tells the heartbeat actors what to announce about the leader's own state.</summary>
 /// <param name="IsTrusted">Whether the state can be trusted to repair other replicas.</param>
 /// <param name="LastApplied">The index of the last applied entry.</param>
-internal sealed record LeaderReport(bool IsTrusted, long LastApplied);
+/// <param name="FewestFindings">See <see cref="Heartbeat.FewestFindings"/>.</param>
+internal sealed record LeaderReport(bool IsTrusted, long LastApplied, long FewestFindings = 0);
 
 /// <summary>Notifies the heartbeat actors of reloaded timing settings.</summary>
 /// <param name="Interval">The heartbeat interval.</param>

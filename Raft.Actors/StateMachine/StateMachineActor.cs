@@ -31,7 +31,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private readonly StoredMarks _marks;
     private readonly TimedCommands _timedCommands;
     private readonly OutboxRelay _relay;
-    private readonly EffectCheck _effectCheck;
+    private readonly DataChecker _dataChecker;
     private readonly BackgroundReaders _readers;
     private readonly StateScrubs _scrubs;
     private readonly StateQuarantine _quarantine;
@@ -62,13 +62,13 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _marks = new(_replica);
         _timedCommands = new(_replica, _condition, _state);
         _relay = new(_replica);
-        _effectCheck = new(_replica, _condition, _state);
+        _dataChecker = new(_replica, _condition, _state);
         _readers = new(_replica, _state);
         _scrubs = new(_replica, _condition, _state, _readers);
         _quarantine = new(_replica, _condition, _state, _marks, _readers);
         _checks = new(_replica, _condition, _state, _marks, _readers, _scrubs, _quarantine);
         _replayHashes = new(_replica, _condition, _state, _marks, _readers);
-        _queries = new(_replica, _condition, _state);
+        _queries = new(_replica, _condition, _state, _dataChecker);
         _exports = new(_replica, _condition, _state, _readers);
         _witnesses = new(_replica, _condition, _state, _marks, _readers, _exports);
         _senders = new(_replica, _state);
@@ -81,8 +81,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _held = new(_replica);
         _logReader = new(environment.Settings, Context.Parent, Context.ActorOf);
         _handlerFaults = new(_replica);
-        _evaluator = new(_replica, _condition, _state, _handlerFaults);
-        _upkeep = new(_replica, _condition, _state, _handlerFaults);
+        _evaluator = new(_replica, _condition, _state, _handlerFaults, _dataChecker);
+        _upkeep = new(_replica, _condition, _state, _handlerFaults, _dataChecker);
         _applier = new(_replica, _condition, _state, _timedCommands, _checks, _replayHashes, _witnesses, _logReader, _evaluator);
     }
 
@@ -187,6 +187,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _queries.RefuseWaiting();
         _state.Quota.SetUsed(0);
         _replica.Metrics.HandlerProblem = null;
+        _replica.Metrics.ReleaseConflict = null;
         _replica.Metrics.Effects = null;
         using (_state.Disk)
         {
@@ -246,8 +247,9 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     {
         var isTrusted = _condition is { Fault: null, IsUnavailable: false };
         _relay.Run(isTrusted && _state.IsLeader ? _state.Router : null, _state.LastApplied);
+        var hasChecked = _dataChecker.Run();
         _queries.OnOtherWork();
-        _upkeep.Run();
+        _upkeep.Run(hasChecked);
         _evaluator.Run();
     }
 
@@ -383,8 +385,11 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             case ResumeOutbox:
                 _relay.EndDrain();
                 return true;
-            case CheckEffects check:
-                _effectCheck.Continue(check);
+            case BeginDataCheck:
+                _dataChecker.Begin();
+                return true;
+            case ReplicaTick.CheckData:
+                _dataChecker.OnTick();
                 return true;
             case UpkeepEnded ended:
                 _upkeep.OnEnded(ended);
@@ -493,7 +498,6 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     {
         var hasQuota = _state.Router is not null || (_state.Machine as IQuotaReporter)?.Quota is not null;
         _replica.Metrics.Quota = hasQuota ? QuotaLevel.Unknown : null;
-        _replica.Metrics.IsEffectCheckDue = _state.Router is not null;
         if (_state.Machine is IDiskReserveRule rule)
         {
             Context.Parent.Tell(new DiskReserveRuleFound(rule));

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting;
+using Raft.TestKit;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
@@ -58,6 +59,31 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(isPartitioned ? 7 : 6, live.Length);
         Assert.Equal(live.Order(), Lines(await RunAsync("table export --backup", file)).Order());
         await RefuseAsync("table export notes --backup", "only of .state, Notes", file);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Release_is_checked_against_a_backup(bool isPartitioned)
+    {
+        using var directory = new TemporaryDirectory();
+        await using var app = await StartAsync(directory, isPartitioned, "shop");
+        await ApplyAsync(3, new Put(1, "first"));
+        await RunAsync("outbox pause");
+        await ApplyAsync(3, new Plan("audit", Days: 1), new Mail("ann", 1));
+        await ApplyAsync(900, new Put(5, ""));
+        var file = Path.Combine(directory.Path, "backup");
+        await RunAsync("backup create", file);
+        var check = new ReleaseCheck(file);
+
+        await check.ReadBackupAsync("shop", static () => new Shop(), [typeof(Receipt)]);
+
+        var unfit = await Assert.ThrowsAsync<StateMachineCheckException>(() => check.ReadBackupAsync("shop", () => new Unfit()));
+        Assert.Contains("cannot compute the index initial for the row '(ann, 5)' of Notes", unfit.Message, Ordinal);
+        Assert.Contains("cannot fire the timer 'audit'", unfit.Message, Ordinal);
+        Assert.Contains("cannot deliver the message", unfit.Message, Ordinal);
+        await Assert.ThrowsAsync<StateMachineCheckException>(() => check.ReadBackupAsync("shop", () => new Renamed()));
+        await Assert.ThrowsAsync<InvalidDataException>(() => check.ReadBackupAsync("bank", static () => new Shop()));
     }
 
     [Theory]
@@ -302,6 +328,13 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
 
         public Table<(string, int), string> Notes { get; } = new();
     }
+
+    internal sealed class Unfit : TypedStateMachine<Stock>
+    {
+        public Unfit() => Index(static stock => stock.Notes, "initial", static note => note[0]);
+    }
+
+    internal sealed class Renamed : TypedStateMachine<Table<(string, int), string>>;
 
     internal sealed class Shop : TypedStateMachine<Stock>
     {

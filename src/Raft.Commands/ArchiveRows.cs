@@ -23,9 +23,7 @@ internal static class ArchiveRows
                     select (one.Name, part);
         foreach (var (name, part) in parts)
         {
-            // A slot's image has a head, and then a marker before each of its state machine's blocks.
-            var blocks = reader.BlocksOfAsync(part, cancellationToken)
-                .Where((_, position) => part.Slot is null || (position > 0 && position % 2 == 0));
+            var blocks = reader.StateBlocksOfAsync(part, cancellationToken);
             await foreach (var row in ReadPartAsync(blocks, part.Slot))
             {
                 yield return (name, row);

@@ -9,7 +9,9 @@ namespace Raft.TestKit;
 /// Checks that the current release of an application can deserialize, without data loss, the commands, queries and results
 /// written by earlier releases.
 /// </summary>
-/// <param name="file">The path of the samples file, usually next to your tests. It is created if it does not exist.</param>
+/// <param name="file">
+/// The path of the samples file, usually next to your tests, which is created if it does not exist; or that of a backup archive.
+/// </param>
 /// <remarks>
 /// The first run writes your samples to the file. Later runs append each sample whose JSON shape is new. Commit the file with
 /// each release, and never edit its lines.
@@ -127,6 +129,27 @@ public sealed class ReleaseCheck(string file)
         }
 
         RequireNone(File.ReadLines(file).Select(recording.FindProblem).OfType<string>());
+    }
+
+    /// <summary>
+    /// Checks this release of a <see cref="TypedStateMachine{TState}"/> against a backup, as a new server checks its data: the
+    /// declared types, and every key, row, migration, index value, timer and outbox message (docs/guide/releases.md).
+    /// </summary>
+    /// <param name="group">The name of the group in the archive, which is this check's file. It may be partitioned.</param>
+    /// <param name="factory">Creates an empty state machine.</param>
+    /// <param name="messageTypes">The types of the outbox messages, as their handlers declare them; by default none.</param>
+    /// <param name="cancellationToken">Cancels the check.</param>
+    /// <exception cref="StateMachineCheckException">The release would be refused. The message names the findings.</exception>
+    /// <exception cref="InvalidDataException">The archive is damaged, or has no typed state machine of that name.</exception>
+    /// <exception cref="FileNotFoundException">The archive does not exist.</exception>
+    /// <remarks>It holds the group's rows in memory, or those of one slot at a time. It does not know your quota.</remarks>
+    public async Task ReadBackupAsync(
+        string group, Func<TypedStateMachine> factory, IEnumerable<Type>? messageTypes = null,
+        CancellationToken cancellationToken = default)
+    {
+        using var archive = File.OpenRead(file);
+        var check = new BackupCheck(factory, messageTypes ?? []);
+        RequireNone(await check.RunAsync(archive, group, cancellationToken).ConfigureAwait(false));
     }
 
     private void RequireFileInCI()

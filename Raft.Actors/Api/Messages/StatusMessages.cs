@@ -100,8 +100,26 @@ public sealed record RaftStatus(
     /// </summary>
     public string? ClockProblem { get; init; }
 
-    /// <summary>Describes stored rows, timers or messages that this server's release cannot read; otherwise null.</summary>
+    /// <summary>Describes stored rows, timers or messages that this server's release cannot use; otherwise null.</summary>
     public string? ReleaseConflict { get; init; }
+
+    /// <summary>
+    /// Whether <see cref="ReleaseConflict"/> keeps the server from becoming ready, which stops a rolling deploy. Otherwise it
+    /// only degrades the server's health (docs/guide/releases.md).
+    /// </summary>
+    public bool IsReleaseRefused { get; init; }
+
+    /// <summary>The data check, index builds and migrations of a typed state machine that are not finished.</summary>
+    public ImmutableArray<DataProgress> DataProgress { get; init; } = [];
+
+    /// <summary>Whether the server's readiness waits for its data check.</summary>
+    internal bool IsReleaseUnchecked { get; init; }
+
+    /// <summary>Changes with the schemas of a typed partition's data; 0 in any other group, and while it is unknown.</summary>
+    internal ulong SchemaDigest { get; init; }
+
+    /// <summary>On a leader, the highest command version for which all members have passed the data check; otherwise 0.</summary>
+    internal int ConfirmedVersion { get; init; }
 
     /// <summary>
     /// Whether the state machine has been blocked on this server alone for <c>raft.health.max-blocked</c>, which fails the

@@ -77,20 +77,11 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>Why this leader fails to fire a timed command; null if it does not.</summary>
     public string? TimerFailure { get; set; }
 
-    /// <summary>Whether the replica has yet to find that this release can read all pending timers and messages.</summary>
-    public bool IsEffectCheckDue { get; set; }
-
-    /// <summary>Describes a timer or message that this release cannot read; null if none was found.</summary>
-    public string? UnreadableEffect { get; set; }
-
     /// <summary>Describes a handler that hangs, or a backfill that fails; null if there is none.</summary>
     public string? HandlerProblem { get; set; }
 
-    /// <summary>Why this release cannot use the stored rows; null if it can.</summary>
-    public string? SchemaConflict { get; set; }
-
     /// <summary>Why this release cannot read the stored rows, timers or messages; null if it can.</summary>
-    public string? ReleaseConflict => SchemaConflict ?? UnreadableEffect;
+    public string? ReleaseConflict { get; set; }
 
     /// <summary>The result of the last replica consistency check, and any unrepaired damage or divergence.</summary>
     public IntegrityStatus Integrity { get; private set; } = new();

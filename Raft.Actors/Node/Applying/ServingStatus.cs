@@ -20,6 +20,9 @@ internal sealed class ServingStatus(NodeState state, GroupBootstrapper bootstrap
         ?? (machine.IsBlockedBySkip ? "it waits to learn whether an unapplied entry is skipped" : null)
         ?? machine.ReplayCheck.UncheckedReason;
 
+    /// <inheritdoc cref="ReleaseReadiness.IsSettled"/>
+    public bool IsReleaseSettled => machine.Release.IsSettled;
+
     /// <summary>Describes a journal whose writes are slow; otherwise null.</summary>
     public string? SlowDiskReason
     {
@@ -63,7 +66,12 @@ internal sealed class ServingStatus(NodeState state, GroupBootstrapper bootstrap
             }
 
             var isFollowing = state.Role == RaftRole.Follower && !state.Leader.Id.IsNone;
-            return isFollowing && !machine.Lag.IsMeasured ? "it has not caught up with the leader since it started" : null;
+            if (isFollowing && !machine.Lag.IsMeasured)
+            {
+                return "it has not caught up with the leader since it started";
+            }
+
+            return state.Leader.Id.IsNone ? null : machine.Release.CheckingReason;
         }
     }
 }

@@ -21,7 +21,7 @@ internal sealed class StateMachineProxy(
     private IActorRef _actor = ActorRefs.Nobody;
     private string? _loadFailure;
     private bool _hasQueriedVersion;
-    private bool _hasRequestedEffectCheck;
+    private bool _hasBegunDataCheck;
     private TimeSpan _loadStartedAt;
 
     // The last command that this server has passed on for a response.
@@ -41,6 +41,12 @@ internal sealed class StateMachineProxy(
 
     /// <summary>Tracks whether the replica's state is damaged or has diverged.</summary>
     public ReplicaIntegrity Integrity => integrity;
+
+    /// <summary>Tracks whether this server's release can use the data.</summary>
+    public ReleaseReadiness Release { get; } = new();
+
+    /// <summary>What the partition map allows that release; null outside of a partition.</summary>
+    public ReleaseApproval? Approval { get; set; }
 
     /// <summary>Serializes commands and queries.</summary>
     public PayloadCodec Codec => codec;
@@ -473,18 +479,18 @@ internal sealed class StateMachineProxy(
     /// <summary>Records that there is no state, and nothing local to rebuild it from.</summary>
     public void MarkStateMissing() => HasState = false;
 
-    /// <summary>Requests the check of the pending timers and messages once, when the state has caught up.</summary>
-    public void CheckEffectsIfCaughtUp()
+    /// <summary>Begins the data check of a typed state machine, when the state has caught up.</summary>
+    public void CheckDataIfCaughtUp()
     {
-        if (_hasRequestedEffectCheck || !HasTransactions || !HasState || IsReplaying)
+        if (_hasBegunDataCheck || !HasTransactions || !HasState || IsReplaying)
         {
             return;
         }
 
         if (state.Role == RaftRole.Leader ? state.Log.TermAt(LastApplied) == state.Term : Lag.IsMeasured)
         {
-            _hasRequestedEffectCheck = true;
-            Tell(new CheckEffects());
+            _hasBegunDataCheck = true;
+            Tell(new BeginDataCheck());
         }
     }
 

@@ -197,6 +197,7 @@ internal sealed class AppendEntriesHandler(
         }
 
         machine.CompareWith(heartbeat.LeaderApplied);
+        machine.Release.CompareWith(heartbeat.FewestFindings);
         machine.Integrity.TrustedLeaderTerm = heartbeat.IsLeaderUntrusted ? 0 : state.Term;
         if (state.HardState.DurableTerm == state.Term)
         {
@@ -236,8 +237,7 @@ internal sealed class AppendEntriesHandler(
             State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0)
             {
                 Lagging = serving.LagReason ?? machine.StallReason,
-                HasReleaseConflict = state.Metrics.ReleaseConflict is not null,
-                IsEffectCheckDue = state.Metrics.IsEffectCheckDue,
+                Release = machine.Release.Fitness,
                 LeaderPriority = state.Settings.LeaderPriority,
                 UnreachablePeers = countUnreachablePeers(),
                 WallClock = state.WallClock().ToUnixTimeMilliseconds(),

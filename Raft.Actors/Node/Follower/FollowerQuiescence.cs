@@ -22,7 +22,7 @@ internal sealed class FollowerQuiescence(
     /// </summary>
     public bool CanQuiesce =>
         effects.HeartbeatCoalescer is not null && serving.NotServingReason is null && !snapshots.NeedsLeaderSnapshot
-        && state.Disk.Shortage is null && serving.LagReason is null;
+        && state.Disk.Shortage is null && serving.LagReason is null && serving.IsReleaseSettled;
 
     /// <summary>Enters quiescence at the request of the current leader.</summary>
     public void Quiesce(ulong token)

@@ -2,6 +2,7 @@ using Akka.Event;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
+using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Leader;
 
@@ -15,6 +16,10 @@ internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, S
     /// <summary>Whether every member supports a higher version, which has not been appended yet.</summary>
     public bool IsRaiseDue => FindCommonVersion() > state.Configuration.StateMachineVersion;
 
+    /// <inheritdoc cref="RaftStatus.ConfirmedVersion"/>
+    public int ConfirmedVersion =>
+        IsRaiseDue && FindUnconfirmedRelease() is null ? FindCommonVersion() : state.Configuration.StateMachineVersion;
+
     /// <summary>
     /// Returns a configuration with the highest version that every member has recently announced, or null if that is not
     /// above the current version, or if a member may still have to be rolled back.
@@ -22,8 +27,8 @@ internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, S
     public Configuration? NextConfiguration()
     {
         var configuration = state.Configuration;
-        var next = FindCommonVersion();
-        if (next <= configuration.StateMachineVersion || FindUnconfirmedRelease() is not null)
+        var next = Math.Min(ConfirmedVersion, machine.Approval?.Version ?? int.MaxValue);
+        if (next <= configuration.StateMachineVersion)
         {
             return null;
         }
@@ -57,6 +62,12 @@ internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, S
                 + "check that server's readiness";
         }
 
+        if (ConfirmedVersion >= required && machine.Approval?.Version < required)
+        {
+            return $"the command requires state machine version {required}, but the partition stays at "
+                + $"{configuration.StateMachineVersion} until all others have passed the data check too; see 'raftctl status'";
+        }
+
         var behind = configuration.Servers
             .Select(server => (server.Id, Supported: SupportedBy(server.Id)))
             .Where(server => !(server.Supported >= required))
@@ -79,9 +90,11 @@ internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, S
     }
 
     // A release that cannot read the state must be rolled back, and the earlier one would not support a higher version.
-    private Server? FindUnconfirmedRelease() => state.Configuration.Servers.FirstOrDefault(server => server.Id == state.Self
-        ? state.Metrics is { IsEffectCheckDue: true } or { ReleaseConflict: not null }
-        : followers.Find(server.Id)?.State is { IsEffectCheckDue: true } or { HasReleaseConflict: true });
+    private Server? FindUnconfirmedRelease() =>
+        state.Configuration.Servers.FirstOrDefault(server => FitnessOf(server.Id)?.IsConfirmedIn(state.Term) == false);
+
+    private ReleaseFitness? FitnessOf(ServerId server) =>
+        server == state.Self ? machine.Release.Fitness : followers.Find(server)?.State?.Release;
 
     /// <summary>
     /// Returns the version that a member's state machine supports, or null if it has not announced one recently.

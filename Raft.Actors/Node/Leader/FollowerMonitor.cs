@@ -5,6 +5,7 @@ using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Observation;
 using Raft.Actors.Node.State;
+using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leader;
@@ -81,6 +82,23 @@ internal sealed class FollowerMonitor(
         }
 
         return follower.Progress?.State == ProgressState.Replicate ? null : "it has yet to store the leader's entries";
+    }
+
+    /// <inheritdoc cref="Heartbeat.FewestFindings"/>
+    public long FindFewestFindings()
+    {
+        // The findings of a check that still runs can only grow, so the others wait for it if it may end better.
+        var fewest = machine.Release.Fitness?.Findings ?? 0;
+        foreach (var follower in followers.Members)
+        {
+            var silence = TimeSinceContactWith(follower) ?? state.Now - _since;
+            if (silence < state.Settings.MaxLag && follower.NotServing is null)
+            {
+                fewest = Math.Min(fewest, follower.State?.Release?.Findings ?? 0);
+            }
+        }
+
+        return fewest;
     }
 
     /// <summary>Returns the replication status of each follower.</summary>

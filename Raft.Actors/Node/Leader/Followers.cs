@@ -260,6 +260,9 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
     /// <summary>Announces in the heartbeats how far this leader has applied its log.</summary>
     public void AnnounceApplied(long index) => Announce(announced with { LastApplied = index });
 
+    /// <summary>Announces in the heartbeats how well the best member's release fits the data.</summary>
+    public void AnnounceFewestFindings(long findings) => Announce(announced with { FewestFindings = findings });
+
     /// <summary>Applies the configured heartbeat interval to all followers.</summary>
     public void SetHeartbeatInterval()
     {

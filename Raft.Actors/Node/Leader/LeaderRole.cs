@@ -116,6 +116,9 @@ internal sealed class LeaderRole
     /// </summary>
     public long? StepDownTerm { get; private set; }
 
+    /// <inheritdoc cref="RaftStatus.ConfirmedVersion"/>
+    public int ConfirmedVersion => _versionGate.ConfirmedVersion;
+
     /// <summary>Whether there are entries, a new commit index, a heartbeat round or admitted proposals to send.</summary>
     public bool HasPendingSends => Followers.HasUnpublishedChanges || Reads.IsRoundDue || _evaluation.HasUnsent;
 
@@ -381,13 +384,14 @@ internal sealed class LeaderRole
             MaintainMembership();
             Admission.ProbeIfEvaluationStalls();
             CompareApplied();
+            CompareReleases();
             Followers.PublishWriteTimes();
             Clocks.Compare();
             Drain.OnTick();
             TransferInitiator.OnTick();
             Checks.OnTick();
             Monitor.OnTick();
-            if (!TransferInitiator.MayTransferSoon && !_versionGate.IsRaiseDue)
+            if (!TransferInitiator.MayTransferSoon && !_versionGate.IsRaiseDue && _machine.Release.IsSettled)
             {
                 Quiescence.QuiesceIfIdle();
             }
@@ -400,6 +404,14 @@ internal sealed class LeaderRole
         Followers.AnnounceApplied(_machine.LastApplied);
         var furthest = Followers.Members.Max(static follower => follower.State?.LastApplied) ?? 0;
         _machine.CompareWith(Math.Min(furthest, _state.CommitIndex));
+    }
+
+    /// <summary>Lets each member decide whether another one's release fits the data better than its own.</summary>
+    private void CompareReleases()
+    {
+        var fewest = Monitor.FindFewestFindings();
+        Followers.AnnounceFewestFindings(fewest);
+        _machine.Release.CompareWith(fewest);
     }
 
     private void MaintainMembership()

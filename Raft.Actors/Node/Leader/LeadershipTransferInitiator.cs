@@ -92,6 +92,11 @@ internal sealed class LeadershipTransferInitiator(
             return $"the release of server {to} cannot read the state; see 'raftctl status', and roll it back";
         }
 
+        if (followers.Find(to)?.State is { Release.IsChecking: true, Lagging: { } lag } && machine.Release.IsSettled)
+        {
+            return $"server {to} has not finished its data check ({lag}); wait until it is ready";
+        }
+
         return null;
     }
 
@@ -100,22 +105,24 @@ internal sealed class LeadershipTransferInitiator(
 
     private static bool IsUndamaged(FollowerActors follower) => follower.Report?.IsDamaged != true;
 
-    private static bool HasReleaseConflict(FollowerActors follower) => follower.State?.HasReleaseConflict == true;
+    private static long FindingsOf(FollowerActors follower) => follower.State?.Release?.Findings ?? 0;
 
-    private bool HasWorseRelease(FollowerActors follower) =>
-        HasReleaseConflict(follower) && state.Metrics.ReleaseConflict is null;
+    private bool HasWorseRelease(FollowerActors follower) => FindingsOf(follower) > machine.Release.Fitness?.Findings;
 
+    // A new build that wins an election before its check has ended cannot use its indexes yet.
     private bool HasBetterRelease(FollowerActors follower) =>
-        state.Metrics.ReleaseConflict is not null && !HasReleaseConflict(follower) && IsHealthy(follower);
+        follower.State?.Release is { IsChecking: false } release
+        && (release.Findings < machine.Release.Fitness?.Findings || machine.Release.CheckingReason is not null)
+        && IsHealthy(follower);
 
     // The first of equally good candidates wins.
     private ServerId SelectTargetFrom(IEnumerable<FollowerActors> candidates) =>
         candidates.Where(IsCandidate).MaxBy(RankOf)?.Server.Id ?? default;
 
     // The most important criterion comes first. A follower that has stored everything may still need minutes to apply it.
-    private (bool, bool, bool, bool, bool, bool, bool, int, long, long) RankOf(FollowerActors follower) => (
+    private (bool, long, bool, bool, bool, bool, bool, int, long, long) RankOf(FollowerActors follower) => (
         IsHealthy(follower),
-        !HasReleaseConflict(follower),
+        -FindingsOf(follower),
         IsUndamaged(follower),
         follower.State?.Lagging is null,
         follower.Progress?.State == ProgressState.Replicate,
@@ -280,7 +287,8 @@ internal sealed class LeadershipTransferInitiator(
             follower => HasBetterRelease(follower) && state.Now - follower.HealthySince >= state.Settings.HeartbeatTimeout);
         if (SelectTargetFrom(readers) is { IsNone: false } reader)
         {
-            effects.Logger.Warning("{Server} yielded to {Target}: {Conflict}", state.Name, reader, state.Metrics.ReleaseConflict);
+            var conflict = machine.Release.Result?.Conflict ?? machine.Release.CheckingReason;
+            effects.Logger.Warning("{Server} yielded to {Target}: {Conflict}", state.Name, reader, conflict);
             Attempt(reader);
             return;
         }

@@ -37,7 +37,7 @@ internal static class EffectFormat
         [FireTimerTag, ..] => ReadFireTimer(bytes.ToArray()) is not null,
         [EffectChangeFormat.ChangeTag, ..] => EffectChangeFormat.ReadChanges(bytes.ToArray()) is not null,
         [EffectChangeFormat.PauseTag, ..] => EffectChangeFormat.ReadPause(bytes) is not null,
-        [UpkeepTag, ..] => ReadUpkeep(bytes.ToArray()) is not null,
+        [UpkeepTag, 0 or 1] => true,
         _ => false,
     };
 
@@ -47,7 +47,8 @@ internal static class EffectFormat
         [FireTimerTag, ..] => "(timer)",
         [EffectChangeFormat.ChangeTag, ..] => "(attempts)",
         [EffectChangeFormat.PauseTag, ..] => "(pause or resume)",
-        _ => ReadUpkeep(command) is { Length: > 0 } table ? $"(backfill of {table})" : "(epoch)",
+        [UpkeepTag, 1] => "(backfill)",
+        _ => "(epoch)",
     };
 
     public static byte[] WriteFireTimer(TimerId id, string name) => Write(FireTimerTag, writer =>
@@ -59,10 +60,11 @@ internal static class EffectFormat
     public static (TimerId Id, string Name)? ReadFireTimer(ReadOnlyMemory<byte> bytes) =>
         TryRead<(TimerId, string)?>(FireTimerTag, bytes, static reader => (ReadTimerId(reader), ReadString(reader)));
 
-    /// <summary>Writes the command for the next step of a table's backfill, or, without a name, for a due epoch.</summary>
-    public static byte[] WriteUpkeep(string table) => Write(UpkeepTag, writer => WriteString(writer, table));
+    /// <summary>Writes the command for the next step of the backfill, or else for a due epoch and new schemas.</summary>
+    public static byte[] WriteUpkeep(bool isBackfill) => [UpkeepTag, isBackfill ? (byte)1 : (byte)0];
 
-    public static string? ReadUpkeep(ReadOnlyMemory<byte> bytes) => TryRead(UpkeepTag, bytes, ReadString);
+    /// <summary>Returns whether such a command is for the backfill; null for any other command.</summary>
+    public static bool? ReadUpkeep(ReadOnlyMemory<byte> bytes) => bytes.Span is [UpkeepTag, var kind] ? kind == 1 : null;
 
     public static ReadOnlyMemory<byte> WriteTables(IReadOnlyCollection<TableListEntry> tables) =>
         Write(ListTablesTag, writer => WriteAll(writer, tables, static (writer, table) =>

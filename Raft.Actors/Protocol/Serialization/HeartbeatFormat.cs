@@ -11,6 +11,7 @@ internal static class HeartbeatFormat
         writer.Bool(message.IsLeaderUntrusted);
         writer.Bool(message.ClaimsLease);
         writer.Index(message.LeaderApplied);
+        writer.Index(message.FewestFindings);
     }
 
     public static Heartbeat ReadHeartbeat(ref WireReader reader, PeerHeader header) => new(header, reader.Index())
@@ -20,6 +21,7 @@ internal static class HeartbeatFormat
         IsLeaderUntrusted = reader.Bool(),
         ClaimsLease = reader.Bool(),
         LeaderApplied = reader.Index(),
+        FewestFindings = reader.Index(),
     };
 
     public static void Write(ref WireWriter writer, HeartbeatResponse message)
@@ -42,8 +44,7 @@ internal static class HeartbeatFormat
             writer.Index(state.LastApplied);
             writer.Index(state.StoppedAt);
             writer.OptionalText(state.Lagging);
-            writer.Bool(state.HasReleaseConflict);
-            writer.Bool(state.IsEffectCheckDue);
+            WriteFitness(ref writer, state.Release);
             writer.Index(state.LeaderPriority);
             writer.Index(state.UnreachablePeers);
             writer.Signed(state.WallClock);
@@ -86,6 +87,16 @@ internal static class HeartbeatFormat
 
     public static Pace ReadPace(ref WireReader reader) => new(new TimeSpan(reader.Index()), new TimeSpan(reader.Index()));
 
+    private static void WriteFitness(ref WireWriter writer, ReleaseFitness? fitness)
+    {
+        writer.Bool(fitness is not null);
+        if (fitness is { } known)
+        {
+            writer.Index(known.CheckedTerm);
+            writer.Index(known.Findings);
+        }
+    }
+
     private static void WriteRevision(ref WireWriter writer, ulong? revision)
     {
         writer.Bool(revision is not null);
@@ -103,8 +114,7 @@ internal static class HeartbeatFormat
     private static StateReport ReadState(ref WireReader reader) => new(reader.Index(), reader.Index())
     {
         Lagging = reader.OptionalText(),
-        HasReleaseConflict = reader.Bool(),
-        IsEffectCheckDue = reader.Bool(),
+        Release = reader.Bool() ? new ReleaseFitness(reader.Index(), reader.Index()) : null,
         LeaderPriority = reader.Int(),
         UnreachablePeers = reader.Int(),
         WallClock = reader.Signed(),

@@ -10,7 +10,7 @@ namespace Raft.Actors.Protocol.Serialization;
 internal static class ReplyFormat
 {
     /// <summary>The version that this library writes.</summary>
-    public const byte Version = 6;
+    public const byte Version = 7;
 
     private const byte WithPayload = 0;
     private const byte WithoutPayload = 1;
@@ -146,6 +146,11 @@ internal static class ReplyFormat
         HeartbeatFormat.WritePace(ref writer, message.Pace);
         writer.OptionalText(message.ClockProblem);
         writer.OptionalText(message.ReleaseConflict);
+        writer.Bool(message.IsReleaseRefused);
+        writer.Bool(message.IsReleaseUnchecked);
+        WriteDataProgress(ref writer, message.DataProgress);
+        writer.Hash(message.SchemaDigest);
+        writer.Index(message.ConfirmedVersion);
         writer.Bool(message.NeedsRestart);
         writer.Duration(message.QueryDuration);
         writer.Bool(message.HasQueryBacklog);
@@ -201,6 +206,11 @@ internal static class ReplyFormat
         Pace = HeartbeatFormat.ReadPace(ref reader),
         ClockProblem = reader.OptionalText(),
         ReleaseConflict = reader.OptionalText(),
+        IsReleaseRefused = reader.Bool(),
+        IsReleaseUnchecked = reader.Bool(),
+        DataProgress = ReadDataProgress(ref reader),
+        SchemaDigest = reader.Hash(),
+        ConfirmedVersion = reader.Int(),
         NeedsRestart = reader.Bool(),
         QueryDuration = reader.Duration(),
         HasQueryBacklog = reader.Bool(),
@@ -214,6 +224,30 @@ internal static class ReplyFormat
         IsQuiescent = reader.Bool(),
         IsDiskFull = reader.Bool(),
     };
+
+    private static void WriteDataProgress(ref WireWriter writer, ImmutableArray<DataProgress> all)
+    {
+        writer.Index(all.Length);
+        foreach (var progress in all)
+        {
+            writer.Byte((byte)progress.Activity);
+            writer.OptionalText(progress.Table);
+            writer.Index(progress.Rows);
+            writer.Index(progress.TotalRows);
+        }
+    }
+
+    private static ImmutableArray<DataProgress> ReadDataProgress(ref WireReader reader)
+    {
+        var all = new DataProgress[reader.Count(minimumSize: 4)];
+        for (var i = 0; i < all.Length; i++)
+        {
+            var activity = (DataActivity)reader.Choice((byte)DataActivity.Migration, "activity");
+            all[i] = new DataProgress(activity, reader.OptionalText(), reader.Index(), reader.Index());
+        }
+
+        return [.. all];
+    }
 
     private static void WriteServers(ref WireWriter writer, ImmutableArray<ServerId> servers)
     {

@@ -12,7 +12,7 @@ internal static class TransactionFormat
     /// <summary>An upper bound on the size of all but the writes and the result, in bytes.</summary>
     public const int MaxOverhead = 80 + (3 * (MaxNameLength + MaxNameLength + MaxReasonLength));
 
-    private const byte Version = 2;
+    private const byte Version = 3;
 
     // One byte each for the key's length and the value's presence.
     private const int MinimumWriteSize = 2;

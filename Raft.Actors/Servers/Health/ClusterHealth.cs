@@ -47,9 +47,15 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
             var verdict = Troubled is { } group
                 ? $"{State}: {DescribeTolerance()}. In {group.Name}, {(group with { Recovery = ChooseRecovery() }).Problem}."
                 : $"{State}: {DescribeTolerance()}.";
-            return FailedCheck is null ? verdict : $"{verdict} {FailedCheck}";
+            return string.Join(' ', Backfills.Prepend(verdict).Append(FailedCheck).OfType<string>());
         }
     }
+
+    /// <summary>A sentence about each kind of work on the leaders' data. Partitions are added up.</summary>
+    private IEnumerable<string> Backfills => Groups.SelectMany(static group => group.Leader?.DataProgress ?? [])
+        .GroupBy(static progress => progress with { Rows = 0, TotalRows = 0 })
+        .Select(static all => all.Key with { Rows = all.Sum(one => one.Rows), TotalRows = all.Sum(one => one.TotalRows) })
+        .Select(static progress => $"In progress: {progress}.");
 
     // The usual advice for one group is to replace a server, which could destroy the only right state of another.
     private GroupHealth? Troubled => Groups.Where(static group => group.Problem is not null)
@@ -61,7 +67,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         // A server whose release cannot read the state still votes, so the quorum alone would not stop a rolling deploy. That
         // server must be restarted, even if it is the only one that can read another group.
         var needsRollback = Groups.SelectMany(static group => group.Members)
-            .Any(member => member.Server.Id == server && member.Status?.ReleaseConflict is not null);
+            .Any(member => member.Server.Id == server && member.Status?.IsReleaseRefused == true);
         return Groups.Where(group => group.Needs(server) || (!needsRollback && group.NeedsReleaseOf(server)));
     }
 

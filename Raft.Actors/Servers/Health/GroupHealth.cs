@@ -134,9 +134,11 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     private IEnumerable<string> Transfers => (Leader?.Followers ?? []).Where(static follower => follower.Transfer is not null)
         .Select(static follower => $". {Label(follower.ServerId)} has received {ProgressText.Describe(follower.Transfer!)}");
 
-    /// <summary>Describes a member whose release cannot read the state. A rolling deploy must stop there.</summary>
+    /// <summary>Describes a member whose release cannot use some data, preferably one at which a deploy must stop.</summary>
     private string? ReleaseConflict => Members.Where(static member => member.Status?.ReleaseConflict is not null)
-        .Select(static member => $"{member.Label} is not ready: {member.Status!.ReleaseConflict}")
+        .OrderBy(static member => !member.Status!.IsReleaseRefused)
+        .Select(static member =>
+            $"{member.Label} {(member.Status!.IsReleaseRefused ? "is not ready" : "reports")}: {member.Status.ReleaseConflict}")
         .FirstOrDefault();
 
     /// <summary>Describes the members that are slow; null if there are none.</summary>
@@ -251,8 +253,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     /// <summary>Returns whether less than a majority could read the state if a server got the release that cannot.</summary>
     public bool NeedsReleaseOf(ServerId server)
     {
-        var readers = Members.RemoveAll(static one => !one.CountsTowardQuorum || one.Status!.ReleaseConflict is not null);
-        return ReleaseConflict is not null
+        var readers = Members.RemoveAll(static one => !one.CountsTowardQuorum || one.Status!.IsReleaseRefused);
+        return Members.Any(static member => member.Status?.IsReleaseRefused == true)
             && readers.Length <= Quorum.SizeOf(Voters)
             && readers.Any(member => member.Server.Id == server);
     }

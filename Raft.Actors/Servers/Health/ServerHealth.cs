@@ -39,7 +39,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
             HealthCheckKind.Integrity => await CheckStatusAsync(static status => status.Integrity.Problem),
             HealthCheckKind.Quota => await CheckAdditionalAsync() ?? FindFullTables(),
             HealthCheckKind.Outbox => FindInReplicas(FindEffectProblem),
-            HealthCheckKind.Handlers => FindReleaseConflict() ?? FindInReplicas(static replica => replica.HandlerProblem),
+            HealthCheckKind.Handlers => FindInReplicas(static replica => replica.ReleaseConflict ?? replica.HandlerProblem),
             HealthCheckKind.Backup => await CheckAdditionalAsync(),
             HealthCheckKind.Members => await FindMemberProblemAsync(timeout, cancellationToken),
             _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "There is no such health check."),
@@ -65,7 +65,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
     public string? FindReadinessProblem(RaftStatus status) => Registry.IsStopping
         ? "the server is stopping"
-        : FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status) ?? FindReleaseConflict() ?? FindDueCheck();
+        : FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status);
 
     /// <summary>
     /// Returns whether the server is a member: its own configuration lists it, and no other server has reported that it was
@@ -106,14 +106,6 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
         .Where(static level => level is { IsOfRows: true, Utilization: >= 0.9 })
         .Select(static level => $"the tables use {100 * level!.Utilization:0}% of raft.transactions.quota")
         .FirstOrDefault();
-
-    /// <summary>Such a server is not ready, so that a rolling deploy stops at the first one.</summary>
-    private string? FindReleaseConflict() => FindInReplicas(static replica => replica.ReleaseConflict);
-
-    /// <summary>A partition's replica does not count, because it may start at any time, and on a server that is in use.</summary>
-    private string? FindDueCheck() => FindInReplicas(replica => replica.IsEffectCheckDue && replica.Group == group
-        ? "the node is still checking that it can read the pending timers and messages"
-        : null);
 
     private string? FindInReplicas(Func<ServerMetrics, string?> problemOf) =>
         Extension?.MetricsOf(group).Select(problemOf).OfType<string>().FirstOrDefault();

@@ -12,7 +12,8 @@ namespace Raft.Actors.StateMachine.Evaluating;
 /// applied rows and the pending writes, and its transaction names its predecessor. Replicas apply only an unbroken chain, so a
 /// wrong guess here costs retries, but never a wrong state.
 /// </summary>
-internal sealed class Evaluator(ReplicaContext replica, StateCondition condition, AppliedState state, HandlerFaults faults)
+internal sealed class Evaluator(
+    ReplicaContext replica, StateCondition condition, AppliedState state, HandlerFaults faults, DataChecker checker)
 {
     // Committed entries and queries get their turn between two batches.
     private const int MaxBatchSize = 256;
@@ -83,7 +84,7 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
     /// <exception cref="StateDamagedException">A handler has read a damaged row. Its command is not decided.</exception>
     public void Run()
     {
-        if (_round is null || _isScheduled)
+        if (_round is null || _isScheduled || checker.DelaysCommands)
         {
             return;
         }
@@ -274,7 +275,7 @@ internal sealed class Evaluator(ReplicaContext replica, StateCondition condition
             MaxOutboxBytes = proposal.IsFromOutbox ? 2 * settings.Outbox.MaxBytes : 0,
             MaxTimerAttempts = settings.Timers.MaxAttempts,
             TraceParent = proposal.TraceParent,
-            SchemaConflict = replica.Metrics.SchemaConflict,
+            SchemaConflict = checker.SchemaConflict,
         };
     }
 

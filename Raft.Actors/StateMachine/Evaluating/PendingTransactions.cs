@@ -26,8 +26,8 @@ internal sealed class PendingTransactions
 
     /// <summary>Returns the rows of a state as they will be after these transactions.</summary>
     public IRowReader GetRows(TransactionTarget target) => _writesBySlot.TryGetValue(target.Slot, out var writes)
-        ? new RowOverlay(writes, target.Machine.Rows.Store)
-        : target.Machine.Rows.Store;
+        ? new RowOverlay(writes, target.Machine.Rows.Reader)
+        : target.Machine.Rows.Reader;
 
     public void Add(TransactionId id, int slot, CommandSession? session, Evaluation evaluation, int bytes)
     {

@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Common.Logging;
 using Raft.Actors.StateMachine.Replica;
 
 namespace Raft.Actors.StateMachine.Evaluating;
@@ -12,21 +11,21 @@ internal sealed record UpkeepEnded(string Step, long Attempt, object Response) :
 /// Proposes the transactions that no client asks for, while this server leads: the start of an epoch, and the backfill of indexes
 /// and migrations. One runs at a time, so the clients' commands keep their share.
 /// </summary>
-internal sealed class Upkeep(ReplicaContext replica, StateCondition condition, AppliedState state, HandlerFaults faults)
+internal sealed class Upkeep(
+    ReplicaContext replica, StateCondition condition, AppliedState state, HandlerFaults faults, DataChecker checker)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FailureInterval = TimeSpan.FromSeconds(10);
 
-    private readonly LogRateLimiter _logLimiter = new();
-
-    // A step that fails waits here, so that the other tables and slots go on.
+    // A step that fails waits here, so that the other slots go on.
     private readonly SortedDictionary<string, (TimeSpan RetryAt, string Reason)> _failed = new(StringComparer.Ordinal);
     private long _attempt;
     private bool _isWaiting;
     private long? _checkedIndex;
 
     /// <summary>Proposes the next step, if one is due. Called after each message.</summary>
-    public void Run()
+    /// <param name="hasChecked">Whether the data check has advanced, on which the backfill depends.</param>
+    public void Run(bool hasChecked)
     {
         if (state.Router is not { } router)
         {
@@ -39,10 +38,10 @@ internal sealed class Upkeep(ReplicaContext replica, StateCondition condition, A
             faults.SetUpkeepFailure(null);
             OnTick();
         }
-        else if (!_isWaiting && _checkedIndex != state.LastApplied)
+        else if (!_isWaiting && (hasChecked || _checkedIndex != state.LastApplied))
         {
             _checkedIndex = state.LastApplied;
-            ProposeNext(router.GetUpkeep(state.Level));
+            ProposeNext(router.GetUpkeep(state.Level, mayBackfill: checker.SchemaConflict is null));
         }
     }
 
@@ -56,9 +55,8 @@ internal sealed class Upkeep(ReplicaContext replica, StateCondition condition, A
     {
         switch (ended.Response)
         {
-            case Applied applied:
+            case Applied:
                 _failed.Remove(ended.Step);
-                WarnOfDuplicate(applied.Result as string);
                 break;
             case RaftFailure failure when failure.IsPermanent || failure is CommandNotSupported:
                 _failed[ended.Step] = (replica.Clock.HighResMonotonicClock + FailureInterval, failure.Message);
@@ -109,15 +107,5 @@ internal sealed class Upkeep(ReplicaContext replica, StateCondition condition, A
         var attempt = ++_attempt;
         var replyTo = new WrappingRef(replica.Self, "upkeep", response => new UpkeepEnded(Identify(step), attempt, response));
         replica.Node.Tell(new CommandDue(step), replyTo);
-    }
-
-    private void WarnOfDuplicate(string? duplicate)
-    {
-        if (duplicate is not null && _logLimiter.ShouldLog(replica.Clock.HighResMonotonicClock, out var suppressed))
-        {
-            replica.Log.Warning(
-                "{Server} found that {Duplicate}. They were written without it, and stay until a command changes one{Suppressed}",
-                replica.Settings.PersistenceId, duplicate, LogRateLimiter.FormatSuppressed(suppressed));
-        }
     }
 }

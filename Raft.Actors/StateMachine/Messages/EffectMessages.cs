@@ -9,6 +9,3 @@ internal sealed record DrainOutbox(long Term, TimeSpan StartedAt) : IDeadLetterS
 
 /// <summary>From the node: this server keeps leading after all.</summary>
 internal sealed record ResumeOutbox : IDeadLetterSuppression;
-
-/// <summary>From the node: the state has caught up, so check that this release can read its timers and messages.</summary>
-internal sealed record CheckEffects : IDeadLetterSuppression;

@@ -3,6 +3,7 @@ using Raft.Actors.Api.Schemas;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Evaluating;
 using Raft.Actors.StateMachine.Inspection;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Replica;
@@ -17,7 +18,7 @@ namespace Raft.Actors.StateMachine.Queries;
 /// Runs queries, each after the entries that were committed before it; a disk worker may complete it. Queries yield after a
 /// time slice, and commands may then take as long as the slice did, so that neither can starve the other.
 /// </summary>
-internal sealed class QueryRunner(ReplicaContext replica, StateCondition condition, AppliedState state)
+internal sealed class QueryRunner(ReplicaContext replica, StateCondition condition, AppliedState state, DataChecker checker)
 {
     private static readonly TimeSpan TimeSlice = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan NotableDelay = TimeSpan.FromMilliseconds(20);
@@ -28,7 +29,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
     private readonly List<DiskWork> _startedQueries = [];
     private readonly List<(IActorRef Client, IRaftReply Response)> _queryResponses = [];
 
-    // The queries that wait for the transaction that begins an epoch, and the applied index at which they last ran.
+    // The queries that wait for the start of an epoch or for the check of an index, and the applied index at which they last ran.
     private readonly List<QueuedQuery> _waiting = [];
     private long _waitingAt;
 
@@ -290,6 +291,8 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
                 return null;
             }
 
+            checker.PrepareQuery();
+
             // A lazy result still uses indexes when it is copied.
             using var culture = state.Router is null ? default : InvariantCultureScope.Enter();
             var result = state.Machine.Query(query);
@@ -300,6 +303,10 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             }
 
             return replica.Decoder.WithResult(response, result);
+        }
+        catch (CommandRefusedException refused)
+        {
+            return TryWait(queued) ? null : refused.Refusal;
         }
         catch (EpochDueException due)
         {

@@ -14,6 +14,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 {
     private bool _isCommitDue;
     private long _lastSkip;
+    private long _loads;
     private TimeSpan _applyTime;
     private string? _build;
 
@@ -53,7 +54,10 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public RowQuota Quota { get; } = new(replica.Settings.Transactions.Quota, replica.RowMemory);
 
-    public SchemaLevel Level => new(Version, _build ??= replica.FixedBuild ?? ServerBuilds.Describe(Machine, "").Build);
+    public SchemaLevel Level => new(Version, _build ??= replica.FixedBuild ?? DescribeBuild());
+
+    /// <summary>Changes whenever the state does. A load may replace it without changing the index.</summary>
+    public (long Index, long Loads) Position => (LastApplied, _loads);
 
     public long Revision => LastApplied + Sessions.RevisionOffset;
 
@@ -195,19 +199,13 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
         Quota.SetUsed(router.RowBytes);
         replica.Metrics.Quota = Quota.GetLevel();
-        var conflict = router.FindConflict(replica.Outbox);
-        if (conflict is not null && replica.Metrics.SchemaConflict is null)
-        {
-            replica.Log.Warning("{Server} became unready: {Conflict}", replica.Settings.PersistenceId, conflict);
-        }
-
-        replica.Metrics.SchemaConflict = conflict;
         replica.Metrics.Effects = Effects.Measure(router.Targets);
     }
 
     /// <summary>Reports that the state was replaced. The change feed has then missed the commands up to its revision.</summary>
     public void NotifyRestored()
     {
+        _loads++;
         (Machine as IRestoreObserver)?.OnRestored(Revision);
         replica.Changes?.Restored(Revision);
     }
@@ -222,6 +220,9 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     }
 
     public void PublishDispute() => replica.Node.Tell(new DisputeChanged(Sessions.Dispute?.Check, Sessions.ConfirmedBuild));
+
+    // Another version of .NET may compute other index values, for example with newer Unicode data.
+    private string DescribeBuild() => $"{ServerBuilds.Describe(Machine, string.Empty).Build} {Environment.Version.Major}";
 
     private static IStateMachine NewMachine(ReplicaContext replica) =>
         TypedStateMachine.Attach(replica.Factory(), replica.Changes);

@@ -47,6 +47,9 @@ internal record ReplicaEnvironment(
 
     /// <summary>The size of the largest entry that can be replicated, in bytes.</summary>
     public long MaxEntryBytes { get; init; } = long.MaxValue;
+
+    /// <summary>What the partition map allows this server's release; null outside of a partition.</summary>
+    public ReleaseApproval? Approval { get; init; }
 }
 
 /// <summary>The environment and the actor's services, which all components of a <see cref="StateMachineActor"/> use.</summary>
@@ -120,4 +123,5 @@ internal enum ReplicaTick
     Evaluate,
     Upkeep,
     CheckHandlers,
+    CheckData,
 }

@@ -38,6 +38,9 @@ internal enum RowKind : byte
 
     /// <summary>The one row that says whether timers and the outbox are paused.</summary>
     EffectControl = 11,
+
+    /// <summary>The one row that names the build which wrote last, and how far it has verified and backfilled the rows.</summary>
+    Writer = 12,
 }
 
 /// <summary>Creates the keys of rows.</summary>

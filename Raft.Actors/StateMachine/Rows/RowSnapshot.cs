@@ -12,9 +12,9 @@ internal sealed class RowSnapshot(IStoreView view) : ICanonicalSnapshot
 {
     private const int BlockBytes = 48 * 1024;
 
-    public string Format => "rows/2";
+    public string Format => "rows/3";
 
-    private static ReadOnlySpan<byte> Signature => "rows/2\n"u8;
+    private static ReadOnlySpan<byte> Signature => "rows/3\n"u8;
 
     public static bool IsFirstBlock(ReadOnlySpan<byte> block) => block.StartsWith(Signature);
 

@@ -91,6 +91,16 @@ internal readonly struct StoredRow(byte[] array, int offset, int length)
         return row;
     }
 
+    /// <exception cref="ArgumentException">A key of this length is too long.</exception>
+    public static void RequireKeyLength(int bytes)
+    {
+        if (bytes > MaxKeyBytes)
+        {
+            throw new ArgumentException(
+                $"a key has {bytes} bytes, but the limit is {MaxKeyBytes}; use a shorter one, such as its hash");
+        }
+    }
+
     public bool IsSameInstance(StoredRow other) => _array == other._array && _offset == other._offset;
 
     public StoredRow Copy() => new(Span.ToArray());
@@ -131,12 +141,7 @@ internal readonly struct StoredRow(byte[] array, int offset, int length)
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static StoredRow Create(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int flags)
     {
-        if (key.Length > MaxKeyBytes)
-        {
-            throw new ArgumentException(
-                $"a key has {key.Length} bytes, but the limit is {MaxKeyBytes}; use a shorter one, such as its hash");
-        }
-
+        RequireKeyLength(key.Length);
         var bytes = new byte[KeyOffset + key.Length + value.Length];
         var row = new StoredRow(bytes);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(LengthOffset), (ushort)(key.Length | flags));

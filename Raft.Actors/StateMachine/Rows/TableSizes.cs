@@ -13,6 +13,8 @@ internal sealed class TableSizes
         .Where(static table => table.Rows > 0)
         .Select(static table => (RowKeys.TableOf(table.Prefix), table.Rows, table.Bytes));
 
+    public long CountRows(byte[] prefix) => _tables.Find(table => table.Prefix.AsSpan().SequenceEqual(prefix)).Rows;
+
     public void Add(StoredRow row) => Count(row.KeySpan, row.MemoryBytes, sign: 1);
 
     public void Remove(ReadOnlySpan<byte> key, int bytes) => Count(key, bytes, sign: -1);

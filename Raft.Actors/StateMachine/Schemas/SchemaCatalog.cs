@@ -37,6 +37,9 @@ internal sealed record SchemaCatalog
     /// <summary>The tables that a release has declared together, so that one is not the other's new name.</summary>
     public ImmutableArray<(string Table, string Sibling)> Siblings { get; }
 
+    /// <summary>Is equal for equal catalogs.</summary>
+    public ulong Id => field == 0 ? field = Capabilities.Hash(Bytes) : field;
+
     private byte[] Bytes => field ??= Encode();
 
     /// <summary>Returns the union of some catalogs.</summary>
@@ -90,5 +93,5 @@ internal sealed record SchemaCatalog
 
     public bool Equals(SchemaCatalog? other) => other is not null && Bytes.AsSpan().SequenceEqual(other.Bytes);
 
-    public override int GetHashCode() => Capabilities.Hash(Bytes).GetHashCode();
+    public override int GetHashCode() => Id.GetHashCode();
 }

@@ -10,13 +10,12 @@ namespace Raft.Actors.StateMachine.Tables;
 internal sealed partial class IndexDefinition
 {
     private readonly Func<object, object?> _keyOf;
-    private readonly Lazy<ulong> _id;
 
     /// <param name="table">The table.</param>
     /// <param name="name">The index's name.</param>
     /// <param name="keyType">The type of the indexed values.</param>
     /// <param name="keyOf">Returns a row's indexed value, or null to leave the row out.</param>
-    /// <param name="source">The source code of that function. If a release changes it, the old entries are of no use.</param>
+    /// <param name="source">The source code of that function.</param>
     /// <param name="isUnique">Whether two rows must not have the same value.</param>
     public IndexDefinition(
         TableDefinition table, string name, Type keyType, Func<object, object?> keyOf, string source, bool isUnique)
@@ -26,10 +25,7 @@ internal sealed partial class IndexDefinition
         Name = name;
         IsUnique = isUnique;
         Keys = KeyCodec.Of(Nullable.GetUnderlyingType(keyType) ?? keyType);
-
-        // The table's migrations may be declared after its indexes.
-        _id = new(() => Capabilities.Hash(Encoding.UTF8.GetBytes(FormattableString.Invariant(
-            $"{table.Name}\n{name}\n{Keys.Signature}\n{Normalize(source)}\n{table.Rows.GetVersionOfIndex(name)}"))));
+        Id = Capabilities.Hash(Encoding.UTF8.GetBytes($"{table.Name}\n{name}\n{Keys.Signature}"));
     }
 
     public string Name { get; }
@@ -46,8 +42,8 @@ internal sealed partial class IndexDefinition
 
     public KeyCodec Keys { get; }
 
-    /// <summary>Differs between two releases that may give a row different values, as far as their declarations show.</summary>
-    public ulong Id => _id.Value;
+    /// <summary>Identifies the stored entries. Whether they fit this release's function is checked row by row.</summary>
+    public ulong Id { get; }
 
     public byte[] Prefix => field ??= CreatePrefix();
 

@@ -24,7 +24,8 @@ internal sealed class IndexScan(OpenTable table, IndexDefinition index, IRowRead
     /// <summary>Remembers a row's entry, before the row is saved.</summary>
     public void OnSaving(TrackedRow row)
     {
-        if (!_saved.Add(row) || row.Stored is not { } stored || table.Indexes.FindSavedKey(index, stored) is not { } key)
+        if (!_saved.Add(row) || row.Stored is not { } stored
+            || table.Indexes.FindSavedKey(index, row.Key.Span, stored) is not { } key)
         {
             return;
         }

@@ -10,8 +10,6 @@ namespace Raft.Actors.StateMachine.Tables;
 /// </summary>
 internal sealed class OpenTable
 {
-    private const int MaxRowsPerBackfill = 512;
-
     private readonly Transaction _transaction;
     private readonly Dictionary<ReadOnlyMemory<byte>, TrackedRow> _tracked = new(BytesComparer.Instance);
 
@@ -47,10 +45,6 @@ internal sealed class OpenTable
 
     /// <summary>The number of times that the transaction has added a row.</summary>
     public int Additions { get; private set; }
-
-    private CatalogEntry Target => Definition.GetTarget(_transaction.Level);
-
-    public bool IsComplete(IndexDefinition index) => _catalog?.CompleteIndexes.Contains(index.Id) != false;
 
     public bool Contains(byte[] key) => _transaction.Seek(key, SeekMode.At) is not null;
 
@@ -138,7 +132,6 @@ internal sealed class OpenTable
             Indexes.Update(key.Span, stored, after: null);
         }
 
-        AdoptPlan();
         _transaction.Delete(key.Span);
         AddToCount(-1);
         return true;
@@ -186,41 +179,17 @@ internal sealed class OpenTable
         }
     }
 
-    /// <summary>Migrates and indexes the next rows that an earlier release has written.</summary>
-    /// <param name="maxBytes">The size of the rows after which to stop.</param>
-    /// <param name="isTimeUp">Returns whether to stop, because the application's functions may be slow.</param>
-    public void Backfill(int maxBytes, Func<bool> isTimeUp)
-    {
-        AdoptPlan();
-        var count = 0;
-        var readBytes = 0L;
-        foreach (var row in _catalog!.BackfillFrom is { } from ? Read(KeyRange.All.StartingAt(from)) : [])
-        {
-            readBytes += row.Bytes.Length;
-            var isFull = count == MaxRowsPerBackfill || Math.Max(readBytes, _transaction.Bytes) > maxBytes;
-            if (count > 0 && (isFull || isTimeUp()))
-            {
-                SetCatalog(_catalog with { BackfillFrom = row.KeySpan[Definition.Prefix.Length..].ToArray() });
-                return;
-            }
-
-            Backfill(row);
-            count++;
-        }
-
-        SetCatalog(Target);
-    }
-
-    private void Backfill(StoredRow row)
+    /// <summary>Stores a row with this release's index entries, and converts it if its migration has begun.</summary>
+    public void Backfill(StoredRow row)
     {
         var stored = RowValue.Decode(row.Value);
         var version = _transaction.Level.Version;
         var isMigrationDue = stored.Version < Definition.Rows.GetWrittenVersion(version);
-        var value = isMigrationDue || Definition.Indexes.Count > 0 ? Decode(row) : null;
         try
         {
-            var next = isMigrationDue ? Definition.Rows.Convert(value!, stored, version)!.Value : stored;
-            next = next with { IndexKeys = value is null ? [] : Indexes.GetKeys(value) };
+            var next = isMigrationDue ? Definition.Rows.Convert(Definition.Rows.Read(stored), stored, version)!.Value : stored;
+            var keys = Indexes.GetListedKeys(row.KeySpan, stored);
+            next = next with { IndexKeys = Array.FindAll(keys, key => Definition.FindIndex(key.Span) is not null) };
             var bytes = next.Encode();
             if (!row.Value.Span.SequenceEqual(bytes))
             {
@@ -228,8 +197,6 @@ internal sealed class OpenTable
                 RecordSchema(next);
                 _transaction.Put(row.KeySpan, bytes);
             }
-
-            Indexes.NoteDuplicates(next);
         }
         catch (Exception cause)
         {
@@ -266,7 +233,8 @@ internal sealed class OpenTable
             }
 
             var value = index.IsPure ? row.Value : Definition.Rows.CopyIfChanged(row.Value, stored);
-            return value is not null && !index.FindKey(value).AsSpan().SequenceEqual(Indexes.FindSavedKey(index, stored));
+            return value is not null
+                && !index.FindKey(value).AsSpan().SequenceEqual(Indexes.FindSavedKey(index, row.Key.Span, stored));
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
@@ -313,10 +281,9 @@ internal sealed class OpenTable
         var needsCopy = Definition.Indexes.Exists(static index => !index.IsPure) && Definition.Rows.Codec.MayChangeWhenRead;
         var next = changed with { IndexKeys = Indexes.GetKeys(needsCopy ? Definition.Rows.Read(changed) : row.Value) };
         Indexes.OnSaving(row);
-        AdoptPlan();
+        RecordKeyType();
         RecordSchema(next);
         Indexes.Update(row.Key.Span, row.Stored, next);
-        Indexes.CheckLater(row.Stored, next);
         _transaction.Put(row.Key.Span, next.Encode());
         row.OnSaved(next);
     }
@@ -338,24 +305,14 @@ internal sealed class OpenTable
         _transaction.Put(Definition.CountKey, count);
     }
 
-    /// <summary>Records in the catalog how this server writes rows. Every change of a row begins with it.</summary>
-    private void AdoptPlan()
+    private void RecordKeyType()
     {
         // The key's type can differ only if the table was empty.
         if (_catalog?.KeyType != Definition.KeyType)
         {
-            SetCatalog(Target);
+            _catalog = new CatalogEntry(Definition.KeyType);
+            _transaction.Put(Definition.CatalogKey, _catalog.Encode());
         }
-        else if (_catalog.Plan != Target.Plan)
-        {
-            SetCatalog(_catalog.SwitchTo(Target));
-        }
-    }
-
-    private void SetCatalog(CatalogEntry entry)
-    {
-        _transaction.Put(Definition.CatalogKey, entry.Encode());
-        _catalog = entry;
     }
 
     private sealed class BytesComparer : IEqualityComparer<ReadOnlyMemory<byte>>

@@ -93,12 +93,13 @@ internal sealed class PageCursor(OpenTable table, IndexDefinition? index, KeyRan
 
     private bool HasMoved(ReadOnlyMemory<byte> key, long rowChecksum, long valueChecksum)
     {
-        if (table.FindSaved([.. table.Definition.Prefix, .. key.Span]) is not { } row || Crc32C.Of(row.Json.Span) != rowChecksum)
+        byte[] rowKey = [.. table.Definition.Prefix, .. key.Span];
+        if (table.FindSaved(rowKey) is not { } row || Crc32C.Of(row.Json.Span) != rowChecksum)
         {
             return false;
         }
 
-        return table.Indexes.FindSavedKey(index!, row) is not { } indexKey
+        return table.Indexes.FindSavedKey(index!, rowKey, row) is not { } indexKey
             || Crc32C.Of(indexKey.AsSpan(index!.Prefix.Length)) != valueChecksum;
     }
 }

@@ -11,11 +11,11 @@ namespace Raft.Actors.StateMachine.Tables;
 internal sealed record RowMigration(
     int Version, Type OldType, Type NewType, Func<object, object?> Up, Func<object, object?> Down)
 {
-    /// <summary>The names of the indexes in which every row keeps its value.</summary>
-    public ImmutableArray<string> UnchangedIndexes { get; init; } = [];
-
     /// <summary>Whether <see cref="Up"/> may discard data, so that <see cref="Down"/> cannot restore the old row.</summary>
     public bool IsLossy { get; init; }
+
+    /// <summary>The names of the application's two methods.</summary>
+    public string Functions { get; init; } = string.Empty;
 }
 
 /// <summary>
@@ -160,10 +160,6 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
 
     /// <summary>Returns whether another table's stored rows mean the same here.</summary>
     public bool StoresLike(RowType other) => other == this || (other.Type == type && other.LatestVersion + LatestVersion == 0);
-
-    /// <summary>Returns the last migration that may have changed the values in an index; 0 if there is none.</summary>
-    public int GetVersionOfIndex(string index) =>
-        _migrations.FindLast(migration => !migration.UnchangedIndexes.Contains(index))?.Version ?? 0;
 
     /// <summary>Converts a row, unless the function has forgotten a part of it. Once stored, that could not be undone.</summary>
     private object ConvertUp(object old, int stage)

@@ -1,7 +1,9 @@
 using System.Collections;
 using System.Reflection;
+using System.Text;
 using Raft.Actors.Api.Json;
 using Raft.Actors.Api.Schemas;
+using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Schemas;
 
@@ -76,6 +78,29 @@ internal sealed class StateSchema
         Tables.Select(static table => table.Schemas).Prepend(_rootSchemas).OfType<StoredSchemas>();
 
     private IEnumerable<RowType> RowTypes => Tables.Select(static table => table.Rows).Append(Root).OfType<RowType>();
+
+    /// <summary>Returns the table to which a row's key belongs; null if this release declares none.</summary>
+    public TableDefinition? FindTable(ReadOnlySpan<byte> key)
+    {
+        foreach (var table in Tables)
+        {
+            if (key.StartsWith(table.Prefix))
+            {
+                return table;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Identifies some code together with these declarations, which a setting may choose within one assembly.</summary>
+    public ulong IdentifyBuild(string code)
+    {
+        var indexes = Tables.SelectMany(static table => table.Indexes, static (_, one) => (one.Id, one.SourceHash, one.IsUnique));
+        var migrations = RowTypes.SelectMany(static type => type.Migrations, static (_, one) => (one.Functions, one.IsLossy));
+        var text = $"{code} {Catalog.Id} {string.Concat(indexes)} {string.Concat(migrations)}";
+        return Capabilities.Hash(Encoding.UTF8.GetBytes(text));
+    }
 
     /// <summary>Returns the table that a function selects from the state; null if it is none of the state's.</summary>
     public TableHandle? Select(Func<object, object> selector)

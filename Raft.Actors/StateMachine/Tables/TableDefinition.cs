@@ -14,7 +14,6 @@ internal readonly record struct SchemaLevel(int Version, string Build);
 /// <summary>A table as this release declares it. It changes only in the state machine's constructor.</summary>
 internal sealed class TableDefinition(string name, Type keyType, Type rowType)
 {
-    private Target? _target;
     private DecodedEntry? _lastRead;
 
     public string Name => name;
@@ -41,9 +40,6 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
 
     public byte[] CountKey { get; } = RowKeys.Named(RowKind.Count, name);
 
-    /// <summary>Returns the catalog entry that the table has once all its rows are as this server writes them.</summary>
-    public CatalogEntry GetTarget(SchemaLevel level) => FindTarget(level).Entry;
-
     /// <summary>Returns the table's catalog entry; null if it has never had a row.</summary>
     public CatalogEntry? ReadCatalog(IRowReader rows)
     {
@@ -61,8 +57,32 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
         return last.Entry;
     }
 
-    public bool NeedsBackfill(IRowReader rows, SchemaLevel level) => ReadCatalog(rows) is { } entry
-        && (entry.BackfillFrom is not null || entry.Plan != GetTarget(level).Plan || entry.KeyType != KeyType);
+    /// <summary>Returns the index to which the key of an entry belongs; null if this table declares none with that ID.</summary>
+    public IndexDefinition? FindIndex(ReadOnlySpan<byte> key)
+    {
+        foreach (var index in Indexes)
+        {
+            if (key.StartsWith(index.Prefix))
+            {
+                return index;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Describes two rows that have one value in a unique index; null if there are none.</summary>
+    public string? FindDuplicate(IRowReader entries, IndexDefinition index, byte[] key)
+    {
+        if (KeyRange.All.Read(entries, key).Take(2).ToList() is not [var first, var second])
+        {
+            return null;
+        }
+
+        return $"the rows {Keys.Describe(IndexDefinition.RowKeyOf(first))} and "
+            + $"{Keys.Describe(IndexDefinition.RowKeyOf(second))} of {name} both have "
+            + $"{index.Keys.Describe(key.AsSpan(index.Prefix.Length))} in the unique index {index.Name}";
+    }
 
     /// <summary>Returns why this table may be a stored one's new name, so that it would look empty; null if it is not.</summary>
     public string? FindRename(SchemaCatalog catalog)
@@ -89,25 +109,6 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
     }
 
     public string DescribeRow(ReadOnlySpan<byte> key) => $"the row {Keys.Describe(key[Prefix.Length..])} of {name}";
-
-    private static ulong HashOf(string text) => Capabilities.Hash(Encoding.UTF8.GetBytes(text));
-
-    private Target FindTarget(SchemaLevel level)
-    {
-        if (_target is { } known && known.Level == level)
-        {
-            return known;
-        }
-
-        // An index's function may call code that another build has changed, so each build verifies the entries once.
-        ImmutableArray<ulong> indexes = [.. Indexes.Select(static index => index.Id).Order()];
-        var build = indexes.IsEmpty ? null : level.Build;
-        var plan = FormattableString.Invariant($"{Rows.GetWrittenVersion(level.Version)} {string.Join(' ', indexes)} {build}");
-        var entry = new CatalogEntry(KeyType, indexes, HashOf(plan), BackfillFrom: null);
-        return _target = new Target(level, entry);
-    }
-
-    private sealed record Target(SchemaLevel Level, CatalogEntry Entry);
 
     private sealed record DecodedEntry(StoredRow Row, CatalogEntry Entry);
 }

@@ -34,6 +34,9 @@ internal sealed class Transaction : IRowReader
 
     public SchemaLevel Level { get; }
 
+    /// <summary>How the rows' index entries relate to this build; null if it has written them all.</summary>
+    public ILocalIndexes? LocalIndexes { get; init; }
+
     /// <summary>Whether the handler is a query's.</summary>
     public bool IsReadOnly { get; set; }
 

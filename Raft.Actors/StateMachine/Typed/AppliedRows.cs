@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Releases;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Schemas;
 using Raft.Actors.StateMachine.Tables;
@@ -28,8 +29,16 @@ internal sealed class AppliedRows
 
     public EffectControl Control { get; private set; }
 
-    /// <summary>The level at which no table was found to need a backfill; null since the catalog last changed.</summary>
-    public SchemaLevel? BackfilledFor { get; set; }
+    public WriterStamp? Stamp { get; private set; }
+
+    /// <summary>What this server's build knows about these rows; null since they were loaded, until it is needed.</summary>
+    public DataCheck? Check { get; set; }
+
+    /// <inheritdoc cref="DataCheck.Rows"/>
+    public IRowReader Reader => Check?.Rows ?? Store;
+
+    /// <summary>Whether this release's schemas were found among the stored ones since those last changed.</summary>
+    public bool AreSchemasRecorded { get; set; }
 
     public SchemaUsage Schemas { get; private set; } = new();
 
@@ -89,7 +98,9 @@ internal sealed class AppliedRows
             Sizes = loaded.Sizes;
             Header = loaded.Header;
             Control = loaded.Control;
-            BackfilledFor = null;
+            Stamp = loaded.Stamp;
+            Check = null;
+            AreSchemasRecorded = false;
             Schemas = loaded.Schemas;
         });
     }
@@ -132,12 +143,15 @@ internal sealed class AppliedRows
             case RowKind.Catalog:
                 // A backup with an unreadable entry is rejected here, before it replaces the state.
                 _ = CatalogEntry.Decode(row.Value);
-                BackfilledFor = null;
+                AreSchemasRecorded = false;
                 break;
             case RowKind.Schema:
                 SchemaRows.Validate(row);
                 Schemas.OnSchemaStored(row);
-                BackfilledFor = null;
+                AreSchemasRecorded = false;
+                break;
+            case RowKind.Writer:
+                Stamp = WriterStamp.Decode(row.Value);
                 break;
             case RowKind.Count:
                 Schemas.OnCountStored(row);

@@ -35,8 +35,9 @@ internal sealed class CommandRun
     public CommandRun(TypedStateMachine machine, TransactionInput input)
     {
         _machine = machine;
-        _input = machine.Observer is { } observer ? input with { Rows = observer.OnEvaluating(input) } : input;
-        _transaction = machine.Begin(new Transaction(_input.Rows, input.Level, input.MaxBytes));
+        var check = machine.GetCheck(input.Level.Build);
+        _input = machine.Observer is { } observer ? input with { Rows = observer.OnEvaluating(machine, input) } : input;
+        _transaction = machine.Begin(new Transaction(_input.Rows, input.Level, input.MaxBytes) { LocalIndexes = check });
         _timer = FindDueTimer();
         _context = new CommandContext(_transaction, machine.Handlers, input, _timer);
         Name = Truncate(FindName(), TransactionFormat.MaxNameLength);
@@ -84,6 +85,11 @@ internal sealed class CommandRun
             // A lazy result still reads rows, and may even change them.
             var result = EncodeResult(IsLibraryCommand ? RunLibraryCommand() : RunHandler(DecodeCommand()));
             _machine.Schema.Save(_transaction);
+            if (_transaction.Bytes > 0)
+            {
+                _machine.GetBackfill(_input.Level).Stamp(_transaction);
+            }
+
             _transaction.AddBytes(result.Length);
             evaluation = new Evaluation(Name, _transaction.GetWrites(), result)
             {
@@ -160,26 +166,28 @@ internal sealed class CommandRun
             return null;
         }
 
-        return EffectFormat.ReadUpkeep(_input.Command.Bytes) is { } table ? RunUpkeep(table) : null;
-    }
-
-    /// <summary>Returns what the operator should know about the step, or null.</summary>
-    private string? RunUpkeep(string name)
-    {
-        if (_machine.Schema.Tables.Find(table => table.Name == name) is not { } definition)
+        switch (EffectFormat.ReadUpkeep(_input.Command.Bytes))
         {
-            _machine.RunDueEpoch(_transaction, _input);
-            _machine.Schema.Record(_transaction);
-            return null;
+            case true:
+                RunBackfill();
+                break;
+            case false:
+                _machine.RunDueEpoch(_transaction, _input);
+                _machine.Schema.Record(_transaction);
+                break;
         }
 
+        return null;
+    }
+
+    private void RunBackfill()
+    {
         _isBackfill = true;
-        var table = _transaction.Open(definition);
 
         // The last row of a step may grow, and gains index entries.
+        var maxBytes = Math.Min(MaxBackfillBytes, _input.MaxBytes / 4);
         var end = _input.Clock?.HighResMonotonicClock + MaxBackfillDuration;
-        table.Backfill(Math.Min(MaxBackfillBytes, _input.MaxBytes / 4), () => _input.Clock?.HighResMonotonicClock >= end);
-        return table.Indexes.OldDuplicate is { } duplicate ? Truncate(duplicate, TransactionFormat.MaxReasonLength) : null;
+        _machine.GetBackfill(_input.Level).Run(_transaction, maxBytes, () => _input.Clock?.HighResMonotonicClock >= end);
     }
 
     private void Fire(PendingTimer timer)
@@ -248,14 +256,16 @@ internal sealed class CommandRun
         foreach (var row in evaluation.Writes)
         {
             // The outbox has its own limit, and a deletion that sends a message must work when the quota is used up.
-            if (RowKeys.KindOf(row.KeySpan) is not (RowKind.Outbox or RowKind.Schema))
+            if (RowKeys.KindOf(row.KeySpan) is not (RowKind.Outbox or RowKind.Schema or RowKind.Writer))
             {
                 growth += row.IsTombstone ? 0 : row.MemoryBytes;
                 growth -= _input.Rows.Seek(row.KeySpan, SeekMode.At)?.MemoryBytes ?? 0;
             }
         }
 
-        if (growth > 0 && _input.Quota is { } quota && quota.UsedBytes + growth > quota.QuotaBytes)
+        // The backfill frees the local indexes, so those must not stop it.
+        var reclaimable = _isBackfill ? _machine.Rows.Check!.Bytes : 0;
+        if (growth > 0 && _input.Quota is { } quota && quota.UsedBytes - reclaimable + growth > quota.QuotaBytes)
         {
             var exceeded = new QuotaExceeded(quota.UsedBytes, growth, quota.QuotaBytes);
             return Fail(new CommandRefusedException(exceeded), hasHung: false);

@@ -30,7 +30,7 @@ internal interface ITransactionRouter
     /// <summary>Whether the application's state machine is typed. If not, no other member is used.</summary>
     bool HasTransactions { get; }
 
-    /// <summary>The memory that all applied rows take, in bytes.</summary>
+    /// <summary>The memory that all applied rows and their local indexes take, in bytes.</summary>
     long RowBytes { get; }
 
     /// <summary>Sees the transactions in a test; null in production.</summary>
@@ -49,11 +49,17 @@ internal interface ITransactionRouter
     TransactionTarget? FindTarget(ReadOnlySpan<byte> extensions);
 
     /// <summary>Returns the library's commands that are due: those that begin an epoch, and the steps of backfills.</summary>
-    IEnumerable<Apply> GetUpkeep(Tables.SchemaLevel level);
+    /// <param name="level">How this server stores rows.</param>
+    /// <param name="mayBackfill">False for a release with a schema conflict, which must leave the data as it is.</param>
+    IEnumerable<Apply> GetUpkeep(Tables.SchemaLevel level, bool mayBackfill);
 
     /// <summary>Returns why this release cannot use the rows as they are stored; null if it can.</summary>
     /// <param name="outbox">This release's handlers of messages. It must be the same in each call.</param>
     string? FindConflict(OutboxTarget? outbox);
+
+    /// <inheritdoc cref="RaftStatus.SchemaDigest"/>
+    static ulong GetSchemaDigest(ITransactionRouter router) =>
+        router.Targets.Select(static one => one.Machine.Rows.Catalog.Id).Distinct().Aggregate(1UL, static (sum, id) => sum + id);
 
     static ITransactionRouter? Of(IStateMachine? machine) =>
         machine is ITransactionRouter { HasTransactions: true } router ? router : null;
@@ -63,7 +69,7 @@ internal interface ITransactionRouter
 internal interface ITransactionObserver
 {
     /// <summary>Returns the reader through which a transaction reads its rows. The transaction may never be applied.</summary>
-    IRowReader OnEvaluating(TransactionInput input);
+    IRowReader OnEvaluating(TypedStateMachine machine, TransactionInput input);
 
     /// <summary>Called on every replica, and in every replay, just before a transaction's writes are applied.</summary>
     void OnApplying(TypedStateMachine machine, TransactionRecord transaction);

@@ -65,8 +65,8 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
     }
 
     /// <summary>
-    /// Declares a secondary index. Call this method in the constructor. A release may add, change or remove an index; the leader
-    /// then builds it in the background (docs/guide/tables.md, Indexes).
+    /// Declares a secondary index. Call this method in the constructor. A release may add, change or remove an index, and use
+    /// it at once (docs/guide/tables.md, Indexes).
     /// </summary>
     /// <typeparam name="TKey">The type of the table's keys.</typeparam>
     /// <typeparam name="TRow">The type of its rows.</typeparam>
@@ -78,7 +78,7 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
     /// Whether a command fails, with a <see cref="System.Data.ConstraintException"/>, if it gives a row the value of another. A
     /// partitioned group refuses to start with a unique index, because it would hold only within each slot.
     /// </param>
-    /// <param name="source">Leave this to the compiler. The index is rebuilt when the function's text changes.</param>
+    /// <param name="source">Leave this to the compiler. A page's cursor is refused once the function's text has changed.</param>
     /// <returns>The index, for use in handlers.</returns>
     /// <exception cref="RaftConfigurationException">The name is in use, or the value's type cannot be a key.</exception>
     protected TableIndex<TValue, TKey, TRow> Index<TKey, TRow, TValue>(
@@ -110,8 +110,9 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
 
     /// <summary>
     /// Declares that a table's rows have changed their type. Call this method in the constructor. Handlers see only the new type
-    /// from the start. Once all servers have the migration, the stored rows are converted in the background, and the release can
-    /// no longer be rolled back; <c>raft.state-machine.max-version</c> holds that back (docs/guide/releases.md).
+    /// from the start. Once all servers have found that they can convert all rows, the stored ones are converted in the
+    /// background, and the release can no longer be rolled back; <c>raft.state-machine.max-version</c> holds that back
+    /// (docs/guide/releases.md).
     /// </summary>
     /// <typeparam name="TKey">The type of the table's keys.</typeparam>
     /// <typeparam name="TRow">The type of its rows in this release.</typeparam>
@@ -124,26 +125,20 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
     /// Converts a row back, without changing its argument, so that writing goes on while old servers run. A row that would lose
     /// something in that is refused with <see cref="CommandNotSupported"/> until the migration has begun.
     /// </param>
-    /// <param name="unchangedIndexes">
-    /// The names of the indexes in which every row keeps its value. The table's other indexes are built again, and on a large
-    /// table they are unavailable meanwhile.
-    /// </param>
     /// <param name="lossy">
     /// Whether <paramref name="up"/> may discard data. By default, a row that <paramref name="down"/> would not restore exactly
-    /// stays as it is, and its requests fail.
+    /// fails the data check, and the migration does not begin.
     /// </param>
     protected void Migrate<TKey, TRow, TOld, TNew>(
         Func<TState, Table<TKey, TRow>> table,
         int version,
         Func<TOld, TNew> up,
         Func<TNew, TOld> down,
-        IEnumerable<string>? unchangedIndexes = null,
         bool lossy = false)
         where TKey : notnull
         where TRow : notnull
     {
-        var migration = CreateMigration(version, up, down, lossy) with { UnchangedIndexes = [.. unchangedIndexes ?? []] };
-        Select(table).Definition.Rows.Add(migration);
+        Select(table).Definition.Rows.Add(CreateMigration(version, up, down, lossy));
     }
 
     /// <summary>
@@ -151,7 +146,7 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
     /// </summary>
     /// <typeparam name="TOld">A type with the earlier members.</typeparam>
     /// <typeparam name="TNew"><typeparamref name="TState"/>, or the old type of the next migration.</typeparam>
-    /// <inheritdoc cref="Migrate{TKey, TRow, TOld, TNew}" path="/param[@name!='table' and @name!='unchangedIndexes']"/>
+    /// <inheritdoc cref="Migrate{TKey, TRow, TOld, TNew}" path="/param[@name!='table']"/>
     /// <exception cref="RaftConfigurationException">The state is a table.</exception>
     protected void Migrate<TOld, TNew>(int version, Func<TOld, TNew> up, Func<TNew, TOld> down, bool lossy = false)
     {
@@ -168,6 +163,7 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
         return new(version, typeof(TOld), typeof(TNew), WithInvariantCulture(up), WithInvariantCulture(down))
         {
             IsLossy = isLossy,
+            Functions = $"{up.Method.Name} {down.Method.Name}",
         };
     }
 

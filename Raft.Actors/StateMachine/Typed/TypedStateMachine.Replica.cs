@@ -1,5 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Releases;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Schemas;
 using Raft.Actors.StateMachine.Tables;
@@ -26,7 +27,7 @@ public abstract partial class TypedStateMachine
 
     bool ITransactionRouter.HasTransactions => true;
 
-    long ITransactionRouter.RowBytes => Rows.Store.Bytes;
+    long ITransactionRouter.RowBytes => Rows.Store.Bytes + (Rows.Check?.Bytes ?? 0);
 
     ITransactionObserver? ITransactionRouter.Observer => Observer;
 
@@ -75,6 +76,7 @@ public abstract partial class TypedStateMachine
         }
 
         _feed?.Publish(command.Revision);
+        Rows.Check?.OnApplied(transaction.Writes, Rows.Stamp);
         Observer?.OnApplied(this, transaction);
         return transaction.Failure ?? CopyResult(transaction.Result);
     }
@@ -140,14 +142,15 @@ public abstract partial class TypedStateMachine
 
     TransactionTarget? ITransactionRouter.FindTarget(ReadOnlySpan<byte> extensions) => new(this);
 
-    IEnumerable<Apply> ITransactionRouter.GetUpkeep(SchemaLevel level)
+    IEnumerable<Apply> ITransactionRouter.GetUpkeep(SchemaLevel level, bool mayBackfill)
     {
-        if (!IsEpochDue && Rows.BackfilledFor == level)
+        Rows.AreSchemasRecorded = Rows.AreSchemasRecorded || !Schema.IsUnrecorded(Rows.Store);
+        if (IsEpochDue || (mayBackfill && !Rows.AreSchemasRecorded))
         {
-            return [];
+            return [new Apply(EffectFormat.WriteUpkeep(isBackfill: false))];
         }
 
-        return FindUpkeep(level);
+        return mayBackfill && GetBackfill(level).IsDue ? [new Apply(EffectFormat.WriteUpkeep(isBackfill: true))] : [];
     }
 
     string? ITransactionRouter.FindConflict(OutboxTarget? outbox)
@@ -216,6 +219,14 @@ public abstract partial class TypedStateMachine
         return transaction.GetWrites();
     });
 
+    /// <summary>Returns the check of the applied rows, and begins it if they are new.</summary>
+    /// <param name="build">See <see cref="SchemaLevel.Build"/>. It must be the same in each call.</param>
+    internal DataCheck GetCheck(string build) => Rows.Check ??= CreateCheck(build);
+
+    internal DataCheck CreateCheck(string build) => new(Rows.Store, Schema, Schema.IdentifyBuild($"{build} {GetType()}"));
+
+    internal Backfill GetBackfill(SchemaLevel level) => new(Schema, GetCheck(level.Build), level.Version);
+
     /// <summary>Makes a transaction the one that the state and its tables use.</summary>
     internal Transaction Begin(Transaction transaction)
     {
@@ -227,7 +238,7 @@ public abstract partial class TypedStateMachine
     /// <summary>Begins a read-only transaction on the applied rows.</summary>
     internal Transaction BeginRead()
     {
-        var transaction = Begin(new Transaction(Rows.Store, LocalLevel));
+        var transaction = Begin(new Transaction(Rows.Reader, LocalLevel) { LocalIndexes = Rows.Check });
         if (!Rows.Header.IsInitialized)
         {
             Schema.WriteInitialState(transaction);
@@ -273,16 +284,4 @@ public abstract partial class TypedStateMachine
         PayloadFormat.Bytes => result.Bytes,
         _ => result with { Bytes = result.Bytes.ToArray() },
     };
-
-    private List<Apply> FindUpkeep(SchemaLevel level)
-    {
-        if (IsEpochDue || Schema.IsUnrecorded(Rows.Store))
-        {
-            return [new Apply(EffectFormat.WriteUpkeep(table: string.Empty))];
-        }
-
-        var tables = Schema.Tables.FindAll(table => table.NeedsBackfill(Rows.Store, level));
-        Rows.BackfilledFor = tables.Count == 0 ? level : null;
-        return tables.ConvertAll(static table => new Apply(EffectFormat.WriteUpkeep(table.Name)));
-    }
 }

@@ -37,7 +37,9 @@ public sealed class PartitionFormatTests
         """{"$type":"reset","Id":1,"Changed":2}""",
         """{"$type":"found","Found":{"Map":"ab","Partitions":[1],"Terms":[3]},"Server":"a"}""",
         """{"$type":"adopt"}""",
-        """{"$type":"rebuilt","Owners":[1],"Partitions":[],"Fence":9}""");
+        """{"$type":"rebuilt","Owners":[1],"Partitions":[],"Fence":9}""",
+        """{"$type":"version","Generation":4,"Version":2}""",
+        """{"$type":"schemas","Generation":4,"Packed":"AAAA"}""");
 
     [Fact]
     public void Commands_for_splittable_partitions_omit_the_fixed_partition_fields()
@@ -80,7 +82,8 @@ public sealed class PartitionFormatTests
             """{"$type":"members"}""",
             """{"$type":"changes","Slot":1,"From":2,"Prefix":"AQ=="}""",
             """{"$type":"check","Copy":{"Move":1,"Length":2,"Hash":"AB","Version":3,"State":{"Format":4,"Value":5}}}""",
-            """{"$type":"owned"}""");
+            """{"$type":"owned"}""",
+            """{"$type":"schemas"}""");
         AssertRoundTrips<StepResult>("""{"IsDone":true,"Taken":1}""");
         AssertRoundTrips<ReadMap>("""{"Known":1}""");
         AssertRoundTrips<MapResult>("""{"Map":null,"Refusal":"no"}""");

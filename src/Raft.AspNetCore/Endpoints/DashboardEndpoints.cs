@@ -92,6 +92,8 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             IsForwarded = Remote is not null,
             Server = own?.ServerId.Value,
             own?.NotServing,
+            own?.ReleaseConflict,
+            DataProgress = own?.DataProgress.Select(static progress => progress.ToString()),
             Integrity = IntegrityOf(own, leader) is { } integrity ? VerifyEndpoints.Show(integrity) : null,
 
             // An empty log means that the server is waiting to be added, not that it was removed.

@@ -147,6 +147,9 @@ internal sealed class StatusEndpoints(
             status.NotServing,
             status.Lagging,
             status.Slow,
+            status.ReleaseConflict,
+            DataProgress = status.DataProgress.Select(static one =>
+                new { Activity = Name(one.Activity), one.Table, one.Rows, one.TotalRows }),
             status.LeaderPriority,
             UnreachablePeers = status.UnreachablePeers.Select(static peer => peer.Value),
             status.Software,

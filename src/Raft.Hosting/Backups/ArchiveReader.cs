@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
+using Raft.Partitions.Messages;
 
 namespace Raft.Backups;
 
@@ -83,6 +84,12 @@ internal sealed class ArchiveReader(Stream input)
             }
         }
     }
+
+    /// <summary>Enumerates a part like <see cref="BlocksOfAsync"/>, but only the blocks of its state machine.</summary>
+    public IAsyncEnumerable<ReadOnlyMemory<byte>> StateBlocksOfAsync(BackupPart part, CancellationToken cancellationToken) =>
+        part.Slot is null
+            ? BlocksOfAsync(part, cancellationToken)
+            : SlotImage.UnwrapAsync(BlocksOfAsync(part, cancellationToken));
 
     /// <summary>Reads the next record, and returns its kind.</summary>
     public async ValueTask<RecordKind> ReadAsync(CancellationToken cancellationToken)

@@ -46,7 +46,7 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
 
     public TransactionTarget? FindTarget(ReadOnlySpan<byte> extensions) => Router.FindTarget(extensions);
 
-    public IEnumerable<Apply> GetUpkeep(SchemaLevel level) => Router.GetUpkeep(level);
+    public IEnumerable<Apply> GetUpkeep(SchemaLevel level, bool mayBackfill) => Router.GetUpkeep(level, mayBackfill);
 
     public string? FindConflict(OutboxTarget? outbox) => Router.FindConflict(outbox);
 

@@ -1,7 +1,9 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication.Quiescence;
+using Raft.Actors.StateMachine.Workers;
 using Raft.Partitions;
+using Raft.Partitions.Model;
 using Raft.Partitions.Serving;
 using Raft.Partitions.StateMachine;
 using Raft.Settings;
@@ -19,6 +21,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
 {
     private readonly HashSet<(int Partition, long Changed)> _recovered = [];
     private readonly List<Incarnation> _incarnations = [];
+    private readonly ReleaseApproval _approval = new();
     private IActorRef? _coalescedHeartbeat;
     private TimeSpan _clockOffset;
 
@@ -131,6 +134,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
     {
         var codec = RaftSerialization.CodecOf(state.World.System);
         DiskOf(partition).Map ??= map.Identity;
+        _approval.Update(map.ApprovedVersion, PackedSchemas.Unpack(map.Schemas));
         Start(partition, initialConfiguration, () => new PartitionMachine(state.NewSlot, codec));
     }
 
@@ -190,6 +194,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             SeededRandom.Stream(state.World.Seed, incarnation.Name).Next(int.MaxValue))
         {
             HeartbeatCoalescer = _coalescedHeartbeat,
+            Approval = partition == Partition.MapId ? null : _approval,
             MeasureDisk = () => (IsDiskFull ? reserve / 2 : 10 * reserve, 20 * reserve),
         });
         server.StateMachine = null;

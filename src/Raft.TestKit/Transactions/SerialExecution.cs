@@ -16,7 +16,7 @@ internal sealed class SerialExecution(Action<CheckFailure> report) : ITransactio
 
     // A group that is bootstrapped again repeats the terms of the lost one, and thus its IDs.
     private readonly Dictionary<TransactionId, List<ReadSet>> _evaluations = [];
-    private readonly HashSet<TransactionId> _unapplied = [];
+    private readonly Dictionary<TransactionId, string> _unappliedBuilds = [];
     private long _scanBudget;
 
     /// <summary>Observes a state machine if it is typed, and returns it.</summary>
@@ -26,13 +26,13 @@ internal sealed class SerialExecution(Action<CheckFailure> report) : ITransactio
         return machine;
     }
 
-    public IRowReader OnEvaluating(TransactionInput input)
+    public IRowReader OnEvaluating(TypedStateMachine machine, TransactionInput input)
     {
         var reads = new ReadSet();
         _evaluations.TryAdd(input.Id, []);
         _evaluations[input.Id].Add(reads);
-        _unapplied.Add(input.Id);
-        return new RecordingReader(input.Rows, reads);
+        _unappliedBuilds[input.Id] = input.Level.Build;
+        return new RecordingReader(input.Rows, reads, skipsIndexes: machine.Rows.Check!.HasCorrections);
     }
 
     public void OnApplying(TypedStateMachine machine, TransactionRecord transaction) => Check(() =>
@@ -46,7 +46,7 @@ internal sealed class SerialExecution(Action<CheckFailure> report) : ITransactio
 
     public void OnApplied(TypedStateMachine machine, TransactionRecord transaction)
     {
-        if (!_unapplied.Remove(transaction.Id))
+        if (!_unappliedBuilds.Remove(transaction.Id, out var build))
         {
             return;
         }
@@ -55,9 +55,13 @@ internal sealed class SerialExecution(Action<CheckFailure> report) : ITransactio
         if (_scanBudget >= machine.Rows.Store.Bytes)
         {
             _scanBudget = 0;
-            Check(() => TableAudit.FindMismatch(machine, $"After {transaction.Name}"));
+            Check(() => TableAudit.FindMismatch(machine, $"After {transaction.Name}", build));
         }
     }
+
+    /// <summary>A search beyond the end of a range may find an index entry, which only means that the range has ended.</summary>
+    private static StoredRow? KeepIfSameKind(StoredRow? row, ReadOnlySpan<byte> key) =>
+        row is { } found && RowKeys.KindOf(found.KeySpan) == RowKeys.KindOf(key) ? row : null;
 
     private void Check(Func<CheckFailure?> find)
     {
@@ -80,7 +84,7 @@ internal sealed class SerialExecution(Action<CheckFailure> report) : ITransactio
         {
             foreach (var (key, mode, read) in this)
             {
-                var held = rows.Seek(key, mode);
+                var held = KeepIfSameKind(rows.Seek(key, mode), key);
                 if (!(held?.Bytes ?? default).Span.SequenceEqual((read?.Bytes ?? default).Span))
                 {
                     var (one, other) = TextDifference.Between(TableAudit.Describe(read), TableAudit.Describe(held));
@@ -92,12 +96,17 @@ internal sealed class SerialExecution(Action<CheckFailure> report) : ITransactio
         }
     }
 
-    private sealed class RecordingReader(IRowReader rows, ReadSet reads) : IRowReader
+    // Other replicas lack the leader's local index entries. The audit compares those with the rows instead.
+    private sealed class RecordingReader(IRowReader rows, ReadSet reads, bool skipsIndexes) : IRowReader
     {
         public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
         {
             var row = rows.Seek(key, mode);
-            reads.Add((key.ToArray(), mode, row));
+            if (!skipsIndexes || RowKeys.KindOf(key) != RowKind.Index)
+            {
+                reads.Add((key.ToArray(), mode, KeepIfSameKind(row, key)));
+            }
+
             return row;
         }
     }

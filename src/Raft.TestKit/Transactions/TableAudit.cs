@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Raft.Actors.StateMachine.Releases;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 using Raft.TestKit.Checking;
@@ -12,7 +13,7 @@ internal static class TableAudit
     private const string Rule = "an index or a count does not match its rows";
 
     /// <exception cref="StateDamagedException">A row is damaged.</exception>
-    public static CheckFailure? FindMismatch(TypedStateMachine machine, string location)
+    public static CheckFailure? FindMismatch(TypedStateMachine machine, string location, string build = "")
     {
         var store = machine.Rows.Store;
         using var view = store.TakeView();
@@ -22,7 +23,9 @@ internal static class TableAudit
             return new CheckFailure(Rule, location, [mismatch], CheckFailure.LibraryBug);
         }
 
-        return machine.Schema.Tables.SelectMany(table => FindWrongValues(store, table)).FirstOrDefault() is { } value
+        // A slot gets its check only after its first transaction.
+        var check = machine.Rows.Check ?? machine.CreateCheck(build);
+        return machine.Schema.Tables.SelectMany(table => FindWrongValues(check, table)).FirstOrDefault() is { } value
             ? new CheckFailure(Rule, location, [value], "An index's function must depend only on what its row stores.")
             : null;
     }
@@ -67,25 +70,37 @@ internal static class TableAudit
         return entries.Count == 0 ? null : $"no row belongs to {Describe(entries.Values.First())}";
     }
 
-    /// <summary>Runs the functions of this release's indexes, if the catalog calls them complete.</summary>
-    private static IEnumerable<string> FindWrongValues(IRowReader store, TableDefinition table)
+    /// <summary>Runs the functions of the indexes that this server would let a handler use, and reads them as it would.</summary>
+    private static IEnumerable<string> FindWrongValues(DataCheck check, TableDefinition table)
     {
-        var complete = store.Seek(table.CatalogKey, SeekMode.At) is { } entry
-            ? CatalogEntry.Decode(entry.Value).CompleteIndexes
-            : [];
-        var indexes = table.Indexes.FindAll(index => complete.Contains(index.Id));
-        foreach (var row in indexes.Count == 0 ? [] : KeyRange.All.Read(store, table.Prefix))
+        if (!check.IsChecked(table))
         {
-            var stored = RowValue.Decode(row.Value);
-            var value = table.Rows.Read(stored);
-            foreach (var index in indexes)
+            yield break;
+        }
+
+        foreach (var index in table.Indexes.Where(index => check.FindMissingRow(table, index) is null))
+        {
+            var entries = KeyRange.All.Read(check.Rows, index.Prefix).ToLookup(
+                static entry => Convert.ToHexString(IndexDefinition.RowKeyOf(entry)),
+                static entry => Convert.ToHexString(entry.KeySpan[..^IndexDefinition.RowKeyOf(entry).Length]));
+            var listedRows = 0;
+            foreach (var row in KeyRange.All.Read(check.Rows, table.Prefix))
             {
-                var listed = Array.Find(stored.IndexKeys, key => key.Span.StartsWith(index.Prefix));
-                if (!listed.Span.SequenceEqual(index.FindKey(value)))
+                var listed = entries[Convert.ToHexString(row.KeySpan[table.Prefix.Length..])];
+                listedRows += listed.Any() ? 1 : 0;
+                if (!check.HasFinding(row.KeySpan) && string.Concat(listed) != ComputeKey(table, index, row))
                 {
                     yield return $"the index {index.Name} does not list {table.DescribeRow(row.KeySpan)} under its value";
                 }
             }
+
+            if (listedRows != entries.Count)
+            {
+                yield return $"the index {index.Name} lists a row that {table.Name} lacks";
+            }
         }
     }
+
+    private static string ComputeKey(TableDefinition table, IndexDefinition index, StoredRow row) =>
+        Convert.ToHexString(index.FindKey(table.Rows.Read(RowValue.Decode(row.Value))) ?? []);
 }

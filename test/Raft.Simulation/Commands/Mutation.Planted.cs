@@ -7,13 +7,13 @@ internal sealed partial record Mutation
 {
     private static IEnumerable<Mutation> Planted =>
     [
-        ForTyped("planted: backfill keeps its cursor when the plan changes", "StateMachine/Tables/CatalogEntry.cs",
-            "BackfillFrom = [] };", "BackfillFrom = BackfillFrom ?? [] };", "release"),
+        ForTyped("planted: backfill keeps its cursor when the plan changes", "StateMachine/Releases/Backfill.cs",
+            "VerifiedBuilds = stamp.VerifiedBuilds,",
+            "VerifiedBuilds = stamp.VerifiedBuilds, BackfillFrom = stamp.BackfillFrom ?? [],", "release"),
         ForTyped("planted: row saved twice forgets its first save", "StateMachine/Tables/TrackedRow.cs",
             "Stored = next;", "Stored ??= next;"),
         ForTyped("planted: updates skip the unique check while the index is built", "StateMachine/Tables/OpenIndexes.cs",
-            "ComputeKey(index, old).AsSpan().SequenceEqual(key)",
-            "ComputeKey(index, old) is not null", "release"),
+            "if (isNewValue && Definition", "if (isNewValue && listed == stored && Definition", "release"),
         ForTyped("planted: range starting at a pending deletion returns the deleted row", "StateMachine/Rows/RowOverlay.cs",
             "stored = below.Seek(last.Span, onward);", "stored = below.Seek(last.Span, mode);"),
         ForTyped("planted: backfill leaves old index entries behind", "StateMachine/Tables/OpenTable.cs",

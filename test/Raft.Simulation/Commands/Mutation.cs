@@ -524,6 +524,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "if (commands.Length < 0 && RefusalOf(commands.Sum("),
         ForKeys("quota omitted from snapshots", "_quota, _minVersion", "KeyValueQuota.DefaultBytes, _minVersion"),
         .. Queries,
+        .. Releases,
         .. Planted,
         .. Outbox,
         .. TypedTimers,

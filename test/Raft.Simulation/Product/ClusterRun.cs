@@ -139,7 +139,12 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             await CheckIdleClientAsync(ledger, bound);
         }
 
-        if (_random.Chance(0.3))
+        if (Services is [TypedService released] && _random.Chance(0.5))
+        {
+            await released.Unfit.CheckAsync(_random);
+            await CheckReplicasAsync(released, bound);
+        }
+        else if (_random.Chance(0.3))
         {
             await CheckWithoutOneServerAsync(bound);
         }

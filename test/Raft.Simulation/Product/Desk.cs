@@ -51,6 +51,8 @@ internal sealed class Drawer<TFolder>
 
     public Table<(string Key, int Number), Card> Cards { get; } = new();
 
+    public Table<string, Permit> Permits { get; } = new();
+
     public long LastTicket { get; set; }
 }
 
@@ -69,7 +71,7 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
     private readonly TableIndex<int, (string Key, int Number), Card>? _byColor;
     private readonly int _release;
 
-    protected Desk(TypedService service, int release)
+    protected Desk(TypedService service, int release, Defect defect)
     {
         _service = service;
         _release = release;
@@ -77,6 +79,8 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
         Command<ReplyToMemo>(static (reply, context) =>
             context.Send(new Memo(reply.Key, reply.Write, IsReply: true), orderingKey: $"{reply.Write}"));
         Query<GetWrites, long[]>(query => [.. State.Folders.GetValueOrDefault(query.Key)?.Writes ?? []]);
+        Command<SetPermit>(set => OnSetPermit(set, defect));
+        DeclarePermits(defect);
         if (release > 0)
         {
             Index(static drawer => drawer.Cards, "seat", static card => card.Seat, unique: HasUniqueSeats);
@@ -131,6 +135,49 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
     protected abstract void Announce(string key, long[] list, CommandContext context);
 
     protected abstract IRaftCommand NewRing(string key, long write, long run);
+
+    private static Permit RequireGradeOtherThan(int grade, Permit permit) =>
+        permit.Grade == grade ? throw new ArithmeticException($"a permit has the grade {grade}") : permit;
+
+    private void DeclarePermits(Defect defect)
+    {
+        if (defect == Defect.FailingIndex)
+        {
+            Index(static all => all.Permits, "grade", static permit => RequireGradeOtherThan(Permit.Unindexable, permit).Grade);
+        }
+
+        if (defect == Defect.Retyped)
+        {
+            Migrate(
+                static all => all.Permits,
+                version: _release == 2 ? 2 : 1,
+                up: static (RetypedPermit old) => new Permit(old.Grade.Length),
+                down: static permit => new RetypedPermit(new string('*', permit.Grade)));
+        }
+        else if (_release == 2)
+        {
+            Migrate(
+                static all => all.Permits,
+                version: 2,
+                up: static (Permit old) => RequireGradeOtherThan(Permit.Unconvertible, old),
+                down: static permit => permit);
+        }
+    }
+
+    private void OnSetPermit(SetPermit set, Defect defect)
+    {
+        if (defect != Defect.Retyped || _service.Unfit.ArePermitsKnown)
+        {
+            var permit = new Permit(set.Grade);
+            State.Permits[set.Key] = _release == 2 ? RequireGradeOtherThan(Permit.Unconvertible, permit) : permit;
+        }
+
+        if (set.IsRepair)
+        {
+            var duplicates = State.Cards.GroupBy(static card => card.Value.Seat).SelectMany(static same => same.Skip(1));
+            duplicates.ToList().ForEach(card => State.Cards.Remove(card.Key));
+        }
+    }
 
     private void MayThrow(double rate)
     {

@@ -12,8 +12,8 @@ internal static class FirstRelease
 
     internal sealed class Desk : Desk<Page>
     {
-        public Desk(TypedService service)
-            : base(service, release: 0) =>
+        public Desk(TypedService service, Defect defect)
+            : base(service, release: 0, defect) =>
             Command<Ring>((ring, context) => OnRing(ring.Key, ring.Write, ring.Run, context));
 
         protected override void Announce(string key, long[] list, CommandContext context) =>
@@ -39,7 +39,7 @@ internal static class SecondRelease
         public string? Label { get; set; }
     }
 
-    internal sealed class Desk(TypedService service) : LabellingDesk<Page>(service, release: 1)
+    internal sealed class Desk(TypedService service, Defect defect) : LabellingDesk<Page>(service, release: 1, defect)
     {
         protected override string SetLabel(Page page, string label) => page.Label = label;
     }
@@ -47,8 +47,8 @@ internal static class SecondRelease
     internal abstract class LabellingDesk<TPage> : Desk<TPage>
         where TPage : Folder, new()
     {
-        protected LabellingDesk(TypedService service, int release)
-            : base(service, release)
+        protected LabellingDesk(TypedService service, int release, Defect defect)
+            : base(service, release, defect)
         {
             Command<Alarm>((alarm, context) => OnRing(alarm.Name, alarm.Write, alarm.Run, context));
             Command<AppendLabelled, Receipt>((append, context) =>
@@ -82,8 +82,8 @@ internal static class ThirdRelease
 
     internal sealed class Desk : SecondRelease.LabellingDesk<Page>
     {
-        public Desk(TypedService service)
-            : base(service, release: 2) =>
+        public Desk(TypedService service, Defect defect)
+            : base(service, release: 2, defect) =>
             Migrate<string, Page, SecondRelease.Page, Page>(static drawer => drawer.Folders, version: 1, Up, Down);
 
         protected override string SetLabel(Page page, string label)

@@ -44,6 +44,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("scale", IsFault: false, RoutineActions.ScaleAsync),
         new("deploy", IsFault: false, RoutineActions.DeployAsync),
         new("release", IsFault: false, TypedSteps.ReleaseAsync),
+        new("unfit release", IsFault: false, TypedSteps.DeployUnfitReleaseAsync),
         new("unversioned release", IsFault: false, UnversionedRelease.RunAsync),
         new("abandon", IsFault: false, AbandonedActions.RunAsync),
         new("restore", IsFault: false, RecoveryActions.RestoreAsync),

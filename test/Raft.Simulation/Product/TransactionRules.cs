@@ -112,6 +112,7 @@ internal sealed class TransactionRules(TypedService service)
             return;
         }
 
+        service.Permits.OnWritten(write);
         var key = write.Key.Span;
         if (key.StartsWith(FolderPrefix))
         {
@@ -136,7 +137,8 @@ internal sealed class TransactionRules(TypedService service)
         _failures.Add(failure.Reason);
         Cluster.Coverage.Add(kind);
         var type = failure.ExceptionType.Split('.')[^1];
-        Require(InjectedFailures.Contains(type), $"{failure.Reason}; a {kind} with {type}");
+        var isUnfit = type == nameof(NotSupportedException) && failure.Reason.Contains(Permits.Table, StringComparison.Ordinal);
+        Require(isUnfit || InjectedFailures.Contains(type), $"{failure.Reason}; a {kind} with {type}");
     }
 
     /// <summary>A leader cannot foresee the end of a session. Any other rejection must follow from such a one.</summary>
@@ -165,10 +167,10 @@ internal sealed class TransactionRules(TypedService service)
     private sealed class Observer(TransactionRules rules, EffectRules effects, Replica replica, SerialExecution serial)
         : ITransactionObserver
     {
-        public IRowReader OnEvaluating(TransactionInput input)
+        public IRowReader OnEvaluating(TypedStateMachine machine, TransactionInput input)
         {
             effects.Evaluating = replica;
-            return serial.OnEvaluating(input);
+            return serial.OnEvaluating(machine, input);
         }
 
         public void OnApplying(TypedStateMachine machine, TransactionRecord transaction)

@@ -1,5 +1,6 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Releases;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Actors.StateMachine.Typed;
@@ -18,7 +19,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     public const int MigratingRelease = 3;
 
     private static readonly Type[] FirstTypes =
-        [typeof(AppendWrite), typeof(ReplyToMemo), typeof(GetWrites), typeof(Receipt), typeof(long[])];
+        [typeof(AppendWrite), typeof(ReplyToMemo), typeof(SetPermit), typeof(GetWrites), typeof(Receipt), typeof(long[])];
 
     private static readonly Type[] SecondTypes = [.. FirstTypes, typeof(AppendLabelled)];
 
@@ -47,6 +48,10 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     public EffectOperator Operator => field ??= new EffectOperator(this);
 
     public DeliveryRules Deliveries => field ??= new DeliveryRules(this);
+
+    public Permits Permits => field ??= new Permits(this);
+
+    public UnfitReleases Unfit => field ??= new UnfitReleases(this);
 
     public EffectRules Effects => field ??= new EffectRules(this);
 
@@ -115,6 +120,9 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         }
     }
 
+    public Task<bool> TrySendAsync(SetPermit command) =>
+        Cluster.TryAsync(_clients[0](command.Key).ApplyAsync(command, TimeSpan.FromSeconds(2)));
+
     public override string? FindUnfinished()
     {
         if (DataGroups.Exists(static group => TargetsOf(group.Leader!).Any(static one => one.Machine.Rows.Outbox.Count > 0)))
@@ -136,6 +144,11 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
                 return $"a timer has not fired; {key.Name}";
             }
 
+            if (machine.Rows.Check is { Stamp.IsVerified: false } or { Bytes: > 0 })
+            {
+                return $"a data check has not ended; {key.Name}: {machine.Rows.Check.Findings.Example}";
+            }
+
             if (machine.Schema.Tables.Find(table => !IsBackfilled(machine.Rows.Store, table)) is { } table)
             {
                 return $"a backfill has not ended; {table.Name} of {key.Name}";
@@ -154,11 +167,12 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
 
     protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed)
     {
+        var defect = replica is null ? Defect.None : Unfit.DefectOf(replica.Id);
         TypedStateMachine machine = (replica is null ? Release : Releases[replica.Id]) switch
         {
-            0 => new FirstRelease.Desk(this),
-            1 => new SecondRelease.Desk(this),
-            _ => new ThirdRelease.Desk(this),
+            0 => new FirstRelease.Desk(this, defect),
+            1 => new SecondRelease.Desk(this, defect),
+            _ => new ThirdRelease.Desk(this, defect),
         };
         machine.Observer = replica is null ? null : Transactions.CreateObserver(replica);
         return machine;
@@ -167,7 +181,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     protected override RaftEnvironment Customize(Replica replica, RaftEnvironment environment) => environment with
     {
         Codec = TypedPayloads.CodecOf(Releases[replica.Id] == 0 ? FirstTypes : SecondTypes),
-        FixedBuild = $"{environment.FixedBuild}.{Releases[replica.Id]}",
+        FixedBuild = $"{environment.FixedBuild}.{Releases[replica.Id]}{Unfit.BuildOf(replica.Id)}",
         Outbox = Couriers.CreateTarget(replica),
         Settings = environment.Settings with
         {
@@ -189,6 +203,8 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         AddKeys();
         _clients.AddRange(Enumerable.Range(0, Callers).Select(_ => Connect(ClientSettings)));
         Cluster.Spawn(Operator.RunAsync);
+        Cluster.Spawn(Permits.RunAsync);
+        Cluster.Spawn(Permits.WatchMigrationAsync);
         Cluster.Spawn(async () =>
         {
             while (!await Cluster.TryAsync(WatchAsync(Keys[0])))
@@ -232,8 +248,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     private bool IsBackfilled(IRowReader rows, TableDefinition table)
     {
         var version = Release == MigratingRelease ? table.Rows.LatestVersion : 0;
-        var catalog = rows.Seek(table.CatalogKey, SeekMode.At) is { } entry ? CatalogEntry.Decode(entry.Value) : null;
-        return catalog?.BackfillFrom is null && KeyRange.All.Read(rows, table.Prefix)
+        return WriterStamp.Read(rows)?.BackfillFrom is null && KeyRange.All.Read(rows, table.Prefix)
             .Select(static row => RowValue.Decode(row.Value))
             .All(row => row.Version == version && row.IndexKeys.Length == table.Indexes.Count);
     }

@@ -15,14 +15,19 @@ internal static class TypedSteps
     /// <summary>Restarts the servers in turn with the next release, or with the previous one until the migration.</summary>
     public static async Task ReleaseAsync(StepRun run)
     {
-        if (FindService(run) is not { Release: < TypedService.MigratingRelease } service
-            || run.Cluster.Coverage.Running.Contains("release"))
+        if (FindService(run) is not { Release: < TypedService.MigratingRelease } service || IsDeploying(run))
         {
             return;
         }
 
         var isRollback = service.Release > 0 && run.Random.Chance(0.4);
         service.Release += isRollback ? -1 : 1;
+        if (service.Release == TypedService.MigratingRelease - 1 && run.Random.Chance(0.4))
+        {
+            // Without the setting, the migration is due as soon as the last old leader has stopped.
+            service.Release = TypedService.MigratingRelease;
+        }
+
         run.Begin($"{service.Release}");
         run.Cluster.Coverage.Add(isRollback ? "rollback" : "upgrade");
         var rollout = RoutineActions.RestartInTurnAsync(run, server => service.Releases[server] = service.Release);
@@ -39,6 +44,9 @@ internal static class TypedSteps
 
         await rollout;
     }
+
+    public static Task DeployUnfitReleaseAsync(StepRun run) =>
+        FindService(run) is { } service && !IsDeploying(run) ? service.Unfit.RunAsync(run) : Task.CompletedTask;
 
     /// <summary>Flips a bit in a row for a while, mostly on a leader. It prefers a digit, which leaves the JSON valid.</summary>
     public static async Task DamageRowAsync(StepRun run)
@@ -222,6 +230,9 @@ internal static class TypedSteps
 
         return response.Task;
     }
+
+    private static bool IsDeploying(StepRun run) =>
+        run.Cluster.Coverage.Running.Any(static one => one is "release" or "unfit release");
 
     private static TypedService? FindService(StepRun run) => run.Cluster.Services.OfType<TypedService>().FirstOrDefault();
 

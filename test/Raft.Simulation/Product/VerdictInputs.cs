@@ -76,7 +76,7 @@ internal static class VerdictInputs
         var clock = new Input("clocks", Reason, static status => status with { ClockProblem = Reason });
         yield return (clock.Name, Warns(leader, clock));
 
-        var deployed = Change(health, followers, static status => status with { ReleaseConflict = Reason });
+        var deployed = Change(health, followers, static one => one with { ReleaseConflict = Reason, IsReleaseRefused = true });
         yield return ("the last usable release", deployed.NeedsReleaseOf(leader) && !deployed.NeedsReleaseOf(follower));
 
         var stopped = Change(health, [leader], static status => status with { NotServing = Reason });

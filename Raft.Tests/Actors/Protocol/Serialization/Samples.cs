@@ -327,8 +327,7 @@ internal static class Samples
             Capabilities = new Capabilities("1.2.3", 10, [5]),
             State = new StateReport(300, 301)
             {
-                HasReleaseConflict = true,
-                IsEffectCheckDue = true,
+                Release = new ReleaseFitness(CheckedTerm: 7, Findings: 3),
                 Lagging = "it is slow",
                 LeaderPriority = 2,
                 UnreachablePeers = 1,
@@ -446,6 +445,11 @@ internal static class Samples
             NeedsRestart = true,
             QueryDuration = TimeSpan.FromSeconds(4),
             HasQueryBacklog = true,
+            IsReleaseRefused = true,
+            IsReleaseUnchecked = true,
+            DataProgress = [new(DataActivity.Migration, "Orders", 5, 9)],
+            SchemaDigest = 77,
+            ConfirmedVersion = 2,
             OwnQueryWait = TimeSpan.FromSeconds(2),
             LeaderPriority = 2,
             UnreachablePeers = [new ServerId("n2")],

@@ -132,6 +132,7 @@ public sealed class VerdictTests
             Statuses.Of(server.Id.Value, server == all[^1] ? RaftRole.Leader : RaftRole.Follower, 2, all) with
             {
                 ReleaseConflict = hasConflict(position + 1) ? "it cannot read a row" : null,
+                IsReleaseRefused = hasConflict(position + 1),
             })).ToImmutableArray();
         return new GroupHealth(group, members[^1].Status, members);
     }

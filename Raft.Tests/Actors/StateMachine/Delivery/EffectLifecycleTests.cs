@@ -100,12 +100,12 @@ public sealed class EffectLifecycleTests
 
         office.Restart();
         office.Group.Advance(seconds: 5);
-        Assert.Contains($"{office.Attempts[0].Id}: a message of type", office.Group.Metrics.UnreadableEffect);
+        Assert.Contains($"{office.Attempts[0].Id}: a message of type", office.Group.Status.ReleaseConflict);
 
         office.ChangeOldest(EffectAction.Remove);
         office.Group.Advance(seconds: 1);
-        Assert.Null(office.Group.Metrics.UnreadableEffect);
-        Assert.False(office.Group.Metrics.IsEffectCheckDue);
+        Assert.Null(office.Group.Status.ReleaseConflict);
+        Assert.False(office.Group.Status.IsReleaseUnchecked);
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public sealed class EffectLifecycleTests
         group.Deploy(static () => new Scripted<Agenda>());
         group.Advance(seconds: 5);
 
-        Assert.Contains("cannot fire the timer 'next year'", group.Metrics.UnreadableEffect);
+        Assert.Contains("cannot fire the timer 'next year'", group.Status.ReleaseConflict);
     }
 
     /// <summary>Creates a group with a message whose attempt hangs, and a timer that sends another after five seconds.</summary>

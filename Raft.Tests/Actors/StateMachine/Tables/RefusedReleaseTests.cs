@@ -65,9 +65,9 @@ public sealed class RefusedReleaseTests
     }
 
     [Theory]
-    [InlineData(null, "")]
-    [InlineData("it cannot read a row", "2 to n1")]
-    public void Refused_release_also_loses_the_partitions_that_it_can_read(string? conflict, string transfers)
+    [InlineData(false, "")]
+    [InlineData(true, "2 to n1")]
+    public void Refused_release_also_loses_the_partitions_that_it_can_read(bool isRefused, string transfers)
     {
         Server[] servers = [new(new("n1"), "akka.tcp://raft@n1:1"), new(new("n2"), "akka.tcp://raft@n2:1")];
         var first = new Partition(1) { Replicas = ["n1", "n2"], Wanted = ["n1", "n2"] };
@@ -81,7 +81,7 @@ public sealed class RefusedReleaseTests
         survey.Record(Partition.MapId, Statuses.Of("n1", RaftRole.Leader, 2, servers));
         survey.Record(Partition.MapId, Statuses.Of("n2", RaftRole.Follower, 2, servers));
         survey.Record(1, Statuses.Of("n1", RaftRole.Leader, 2, servers));
-        survey.Record(1, Statuses.Of("n2", RaftRole.Follower, 2, servers) with { ReleaseConflict = conflict });
+        survey.Record(1, Statuses.Of("n2", RaftRole.Follower, 2, servers) with { IsReleaseRefused = isRefused });
         survey.Record(2, Statuses.Of("n1", RaftRole.Follower, 3, servers));
         survey.Record(2, Statuses.Of("n2", RaftRole.Leader, 3, servers));
         survey.EndRound(map, TimeSpan.FromSeconds(1));
@@ -112,7 +112,7 @@ public sealed class RefusedReleaseTests
     }
 
     [Fact]
-    public void Migration_waits_for_the_release_check_of_the_last_server()
+    public void Migration_waits_for_a_timer_of_the_last_old_leader()
     {
         var group = new ScriptedGroup(3, static () => new Reminding());
         var last = group.Leader;
@@ -120,7 +120,6 @@ public sealed class RefusedReleaseTests
         group.Deploy(static () => new Migrating<int>(), others);
         group.MakeLeader(last);
         group.Do<Reminding>(static (_, context) => context.Schedule("late", TimeSpan.FromDays(1), new Reminder()));
-        group.MakeLeader(others[0]);
 
         group.Deploy(static () => new Migrating<int>(), last);
         group.Advance(seconds: 30);
@@ -128,7 +127,7 @@ public sealed class RefusedReleaseTests
         Assert.Equal(0, group.Status.Configuration.StateMachineVersion);
         var early = new Apply(Scripts.Command<Migrating<int>>(static (_, _) => "")) { MinimumVersion = 1 };
         var refused = Assert.IsType<CommandNotSupported>(group.Ask(early));
-        Assert.Contains($"until {last.Id} has found", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("has found that its release can read", refused.Message, StringComparison.Ordinal);
         group.Do<Migrating<int>>(static (_, context) => context.Cancel("late"));
         group.Advance(seconds: 5);
         Assert.Equal(1, group.Status.Configuration.StateMachineVersion);

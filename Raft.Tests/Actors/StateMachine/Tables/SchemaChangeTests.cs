@@ -1,4 +1,5 @@
 using Raft.Actors.Servers.Health;
+using Raft.Actors.StateMachine.Releases;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Tests.Actors.StateMachine.Typed;
@@ -81,6 +82,7 @@ public sealed class SchemaChangeTests
         group.Advance(seconds: 5);
         group.Configure = ScriptedGroup.With(settings => settings with { StateMachineMaxVersion = isHeldBack ? 0 : null });
         group.Deploy(static () => new Rescaled());
+        AwaitCheck(group);
 
         var duplicate = group.Fail(static (Rescaled release) => release.Prices.Add(-1, new(199_900)));
 
@@ -93,8 +95,14 @@ public sealed class SchemaChangeTests
         var rows = ((TypedStateMachine)Start(servers: 1, rows: 10).Leader.StateMachine!).Rows.Store;
         var transaction = new Transaction(rows, new SchemaLevel(1, "build"));
         var checks = 0;
+        var schema = new Migrated().Schema;
+        var check = new DataCheck(rows, schema, build: 1);
+        while (!check.IsComplete)
+        {
+            check.TryStep(row => RowCheck.Run(schema, row, long.MaxValue));
+        }
 
-        transaction.Open(new Migrated().Schema.Tables[0]).Backfill(int.MaxValue, isTimeUp: () => ++checks == 3);
+        new Backfill(schema, check, version: 1).Run(transaction, int.MaxValue, isTimeUp: () => ++checks == 3);
 
         Assert.Equal(3, transaction.GetWrites().Count(static row => RowKeys.KindOf(row.KeySpan) == RowKind.Table));
     }
@@ -160,9 +168,9 @@ public sealed class SchemaChangeTests
 
             group.Deploy(static () => new Release<TNew>());
             Assert.Contains(reason, group.Fail((Release<TNew> release) => release.Prices[1] = next).Reason);
-            Assert.Contains(reason, group.Metrics.SchemaConflict);
+            Assert.Contains(reason, group.Status.ReleaseConflict);
             Assert.Contains(reason, GroupHealth.Of("test", [group.Status]).Problem);
-            Assert.Contains(group.Log, static log => $"{log.Message}".Contains("became unready"));
+            Assert.Contains(group.Log, static log => $"{log.Message}".Contains("failed its data check"));
 
             // An empty table may change freely.
             group.Deploy(static () => new Release<TOld>());
@@ -170,7 +178,7 @@ public sealed class SchemaChangeTests
             group.Deploy(static () => new Release<TNew>());
             group.Do((Release<TNew> release) => release.Prices[1] = next);
             Assert.Single(ValuesOf<TNew>(group));
-            Assert.Null(group.Metrics.SchemaConflict);
+            Assert.Null(group.Status.ReleaseConflict);
         }
     }
 
@@ -194,7 +202,7 @@ public sealed class SchemaChangeTests
         group.Deploy(static () => new Forgetful(isLossy: false));
         group.Advance(seconds: 5);
 
-        Assert.Contains("migration 1 would lose 'Note'", group.Metrics.HandlerProblem);
+        Assert.Contains("migration 1 would lose 'Note'", group.Status.ReleaseConflict);
         Assert.Equal(0, RowValue.Decode(Assert.Single(group.RowsOf(RowKind.Table)).Value).Version);
 
         group.Deploy(static () => new Forgetful(isLossy: true));
@@ -221,10 +229,11 @@ public sealed class SchemaChangeTests
     }
 
     [Fact]
-    public void Small_table_is_scanned_until_its_index_is_built()
+    public void New_index_is_used_before_its_entries_are_stored()
     {
         var group = Start(servers: 1, rows: 3000);
         group.Deploy(static () => new Indexed());
+        AwaitCheck(group);
 
         var failure = group.Fail(static (Indexed indexed) =>
         {
@@ -235,20 +244,6 @@ public sealed class SchemaChangeTests
 
         Assert.InRange(group.RowsOf(RowKind.Index).Count, 0, 2000);
         Assert.Contains("'-1' and '2998'", failure.Reason);
-    }
-
-    [Fact]
-    [Trait("Category", LongTest.Category)]
-    public void Index_of_a_large_table_is_unavailable_until_it_is_built_even_if_the_handler_catches_that()
-    {
-        var group = Start(servers: 1, rows: OpenIndexes.MaxScannedRows + 1);
-        group.Deploy(static () => new Indexed());
-
-        var early = group.Try(static (Indexed indexed) => Record.Exception(() => indexed.ByAmount.Contains(10_000)));
-        group.Advance(seconds: 5);
-
-        Assert.Contains("by-amount of Prices is not built yet", Assert.IsAssignableFrom<RaftFailure>(early).Message);
-        Assert.True(group.Get(static (Indexed indexed) => indexed.ByAmount.Contains(10_000)));
     }
 
     [Fact]
@@ -310,13 +305,13 @@ public sealed class SchemaChangeTests
         group.Deploy(static () => new Migrated());
         group.Advance(seconds: 5);
 
-        Assert.Contains("the row '1' of Prices cannot be read", group.Metrics.HandlerProblem);
+        Assert.Contains("cannot read the row '1' of Prices", group.Status.ReleaseConflict);
         Assert.Equal(200, group.Get(static (Migrated release) => release.Prices[2].Value));
 
         group.Do(static (Migrated release) => release.Prices.Remove(1));
         group.Advance(seconds: 15);
 
-        Assert.Null(group.Metrics.HandlerProblem);
+        Assert.Null(group.Status.ReleaseConflict);
     }
 
     [Fact]
@@ -342,6 +337,9 @@ public sealed class SchemaChangeTests
         group.Do((Release<Euros> release) => release.Add(rows, static key => new Euros(key)));
         return group;
     }
+
+    private static void AwaitCheck(ScriptedGroup group) =>
+        group.RunUntil(() => group.Group.Leader?.StateMachine is TypedStateMachine { Rows.Check.IsComplete: true });
 
     private static List<TRow> ValuesOf<TRow>(ScriptedGroup group)
         where TRow : notnull => group.Get(static (Release<TRow> release) => release.Prices.Values.ToList());

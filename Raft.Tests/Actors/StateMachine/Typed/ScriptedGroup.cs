@@ -110,7 +110,12 @@ internal sealed class ScriptedGroup
 
     public void Do<TMachine>(Action<TMachine, CommandContext> handler) => RequireSuccess(Try(handler));
 
-    public CommandFailed Fail<TMachine>(Action<TMachine> handler) => Assert.IsType<CommandFailed>(Try(handler));
+    public CommandFailed Fail<TMachine>(Action<TMachine> handler)
+    {
+        var response = Try(handler);
+        Assert.True(response is CommandFailed, $"expected a failed command, but got {response}");
+        return (CommandFailed)response;
+    }
 
     public object Try<TMachine>(Action<TMachine> handler) => Try<TMachine>((machine, _) => handler(machine));
 

@@ -178,6 +178,8 @@ function showServer(data) {
   }
   if (data.disk) facts.push(['Disk', `${bytes(data.disk.free)} free of ${bytes(data.disk.total)}`]);
   if (data.restore) facts.push(['Restore', `${bytes(data.restore.bytesReceived)} of ${bytes(data.restore.bytes)}`]);
+  data.dataProgress?.forEach(progress => facts.push(['In progress', progress]));
+  if (data.releaseConflict) facts.push(['Data check', data.releaseConflict]);
   if (data.notServing) facts.push(['Not serving', data.notServing]);
   find('server').replaceChildren(...facts.flatMap(([name, value]) => [element('dt', name), element('dd', value)]));
 }

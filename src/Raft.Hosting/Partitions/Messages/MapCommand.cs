@@ -29,6 +29,8 @@ namespace Raft.Partitions.Messages;
 [JsonDerivedType(typeof(ReportReplicas), "found")]
 [JsonDerivedType(typeof(AdoptReplicas), "adopt")]
 [JsonDerivedType(typeof(CompleteRebuild), "rebuilt")]
+[JsonDerivedType(typeof(ApproveVersion), "version")]
+[JsonDerivedType(typeof(PublishSchemas), "schemas")]
 internal abstract record MapCommand;
 
 internal sealed record InitializeMap(int Partitions) : MapCommand
@@ -107,6 +109,12 @@ internal sealed record CompleteRebuild(ImmutableArray<int> Owners, ImmutableArra
     /// <summary>The fence that the partitions were given, and so the lowest generation with which the map may continue.</summary>
     public long Fence { get; init; }
 }
+
+/// <summary>Sets <see cref="PartitionMap.ApprovedVersion"/>, if the map still has a generation.</summary>
+internal sealed record ApproveVersion(long Generation, int Version) : MapCommand;
+
+/// <summary>Sets <see cref="PartitionMap.Schemas"/>, if the map still has a generation.</summary>
+internal sealed record PublishSchemas(long Generation, string Packed) : MapCommand;
 
 /// <summary>Reads the partition map. The result contains the map only if it differs from the caller's cached one.</summary>
 /// <param name="Known">The generation of the cached map.</param>

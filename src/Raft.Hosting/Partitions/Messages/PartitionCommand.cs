@@ -70,6 +70,7 @@ internal sealed record StepResult(bool IsDone, long Taken = 0);
 [JsonDerivedType(typeof(ReadSlotChanges), "changes")]
 [JsonDerivedType(typeof(CheckSlotCopy), "check")]
 [JsonDerivedType(typeof(ReadOwnership), "owned")]
+[JsonDerivedType(typeof(ReadSchemas), "schemas")]
 internal abstract record PartitionQuery;
 
 /// <summary>
@@ -99,6 +100,14 @@ internal sealed record ReadMembers : PartitionQuery;
 
 /// <summary>Reads a partition's <see cref="Ownership"/>.</summary>
 internal sealed record ReadOwnership : PartitionQuery;
+
+/// <summary>Reads the <see cref="PartitionSchemas"/> of a typed state machine.</summary>
+internal sealed record ReadSchemas : PartitionQuery;
+
+/// <summary>The schemas of the data in a partition's slots.</summary>
+/// <param name="Digest">See <see cref="RaftStatus.SchemaDigest"/>.</param>
+/// <param name="Packed">See <see cref="Model.PackedSchemas"/>.</param>
+internal sealed record PartitionSchemas(ulong Digest, string Packed);
 
 /// <summary>What a partition knows of the partition map.</summary>
 /// <param name="Served">The slots that it serves.</param>

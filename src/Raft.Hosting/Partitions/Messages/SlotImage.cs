@@ -39,6 +39,22 @@ internal static class SlotImage
             _ => throw new InvalidDataException("a block of the backup has no slot number"),
         };
 
+    /// <summary>Returns the state machine's blocks in the image of one slot.</summary>
+    /// <exception cref="InvalidDataException">A head or a marker is missing.</exception>
+    public static async IAsyncEnumerable<ReadOnlyMemory<byte>> UnwrapAsync(IAsyncEnumerable<ReadOnlyMemory<byte>> image)
+    {
+        var followsMarker = false;
+        await foreach (var block in image.ConfigureAwait(false))
+        {
+            if (followsMarker)
+            {
+                yield return block;
+            }
+
+            followsMarker = !followsMarker && Read(block.Span).Clock is null;
+        }
+    }
+
     /// <summary>Encodes a set of slots as a bitmap.</summary>
     public static byte[] Select(IEnumerable<int> slots)
     {

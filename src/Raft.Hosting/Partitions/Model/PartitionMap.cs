@@ -36,6 +36,19 @@ public sealed record PartitionMap
     [JsonInclude]
     internal ImmutableArray<PartitionServer> Departed { get; init; } = [];
 
+    /// <summary>
+    /// The command version up to which the partitions of a typed state machine may migrate. It is null, and limits nothing, until
+    /// the first partition of a new group has a leader.
+    /// </summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal int? ApprovedVersion { get; init; }
+
+    /// <summary>The <see cref="PackedSchemas"/> of the data in all partitions; null until they are known.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal string? Schemas { get; init; }
+
     /// <summary>The partitions, ordered by ID.</summary>
     public ImmutableArray<Partition> Partitions { get; init; } = [];
 

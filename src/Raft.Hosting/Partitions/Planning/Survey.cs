@@ -23,6 +23,9 @@ internal sealed class Survey(TimeSpan startedAt)
     /// <summary>The time at which the last polling round ended.</summary>
     public TimeSpan Now => _now ?? startedAt;
 
+    /// <summary>Whether some replica's release could not use its data in the last round.</summary>
+    public bool HasFindings => _lastRound.Values.Any(static status => status.ReleaseConflict is not null);
+
     /// <summary>
     /// Returns the replicas to poll in a round. The replicas of the partition map's group are included, because their
     /// responses show which servers are up.
@@ -41,7 +44,7 @@ internal sealed class Survey(TimeSpan startedAt)
             .Distinct()
             .ToDictionary(static server => server, server => _slowRounds.GetValueOrDefault(server) + 1);
         _releaseConflicts =
-            [.. _currentRound.Where(static one => one.Value.ReleaseConflict is not null).Select(static one => one.Key.Server)];
+            [.. _currentRound.Where(static one => one.Value.IsReleaseRefused).Select(static one => one.Key.Server)];
         _lastRound = _currentRound;
         _currentRound = [];
         _now = now;
@@ -65,7 +68,7 @@ internal sealed class Survey(TimeSpan startedAt)
     /// </summary>
     public bool IsSlow(string server) => _slowRounds.GetValueOrDefault(server) >= RoundsUntilSlow;
 
-    /// <summary>Whether a server's release cannot read the state of one of its replicas.</summary>
+    /// <summary>Whether a server's release was refused by the data check of one of its replicas.</summary>
     public bool HasReleaseConflict(string server) => _releaseConflicts.Contains(server);
 
     /// <summary>Returns a partition's leader; null if no leader responded in the last round.</summary>
@@ -90,6 +93,7 @@ internal sealed class Survey(TimeSpan startedAt)
     public bool CouldLead(int partition, string server) =>
         LeaderOf(partition) is { } leadership && leadership.Status.Configuration.IsVoter(new ServerId(server))
         && _lastRound.GetValueOrDefault((partition, server)) is { NotServing: null, Lagging: null } status
+        && (status.ReleaseConflict is null || leadership.Status.ReleaseConflict is not null)
         && status.LastApplied >= leadership.CommittedBefore;
 
     /// <summary>Whether a replica is so much slower than its leader that it would give the leadership back.</summary>

@@ -23,6 +23,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
     private readonly ReplicaDirectories _directories;
     private readonly Func<string, (Func<IStateMachine> StateMachine, ChangeFeed? Changes)> _newReplica;
     private readonly bool _arePeersAuthenticated;
+    private readonly ReleaseApproval _approval = new();
     private readonly Lock _gate = new();
     private readonly Dictionary<int, GroupStorage> _running = [];
     private readonly HashSet<(int Partition, long Changed)> _recovered = [];
@@ -77,6 +78,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
     public void Start(PartitionMap map, int partition, Configuration initialConfiguration)
     {
         _map = map;
+        _approval.Update(map.ApprovedVersion, PackedSchemas.Unpack(map.Schemas));
         lock (_gate)
         {
             if (_isShuttingDown || _running.ContainsKey(partition))
@@ -102,6 +104,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
             {
                 Changes = changes,
                 Outbox = Outbox,
+                Approval = _approval,
                 StateDirectory = () => _directories.CreateStateDirectory(partition),
                 HeartbeatCoalescer = RaftExtension.Get(_system).GetHeartbeatCoalescer(_settings),
                 Elections = RaftExtension.Get(_system).Process.Elections,

@@ -24,6 +24,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     // The time since which each partition has been waiting to be bootstrapped or retired.
     private Dictionary<(int Id, long Changed), TimeSpan> _waiting = [];
     private Survey? _survey;
+    private ReleasePlan _releases = new();
     private bool _isLeader;
     private TimeSpan _noTransfersUntil;
     private int _lastChanged;
@@ -89,6 +90,11 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             case (RereadingMap rereading, _):
                 ChangeMembers(rereading.Survey, rereading.Partition, rereading.Members, rereading.Job);
                 break;
+            case (ReadingSchemas reading, ReadResult read)
+                when PartitionJson.TryRead<PartitionSchemas>(read.Result) is { } schemas:
+                _releases.Record(reading.Job.Partition, schemas);
+                _runningJobs.Remove(reading.Job);
+                break;
             case (Requesting requesting, RaftFailure failure):
                 Fail(requesting.Job, $"partition {requesting.Partition}: {failure.Message}");
                 break;
@@ -129,6 +135,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         if (!_isLeader)
         {
             _survey = null;
+            _releases = new ReleasePlan();
             _waiting = [];
             BeginRound();
             return;
@@ -156,6 +163,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             PlaceNew(survey, placing);
         }
 
+        ReviewReleases(survey);
         BootstrapAndRetire(survey);
         if (TryBegin("moving a replica", Partition.MapId) is { } moving)
         {
@@ -206,6 +214,24 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             "Chose servers for {Partition}: {Servers}, because {Reason}",
             Partition.GroupOf(Name, partition.Id), string.Join(", ", servers), reason);
         Change(new WantReplicas(partition.Id, partition.Changed, servers), next);
+    }
+
+    private void ReviewReleases(Survey survey)
+    {
+        if (_releases.Next(Map, survey) is { } change && TryBegin("recording a release", Partition.MapId) is { } recording)
+        {
+            Change(change, new LastStep(recording));
+        }
+
+        foreach (var leader in _releases.ListOutdated(Map, survey))
+        {
+            if (Map.FindServer(leader.Server) is { } server && TryBegin("reading schemas", leader.Partition) is { } job)
+            {
+                // A linearizable read would wake a quiescent partition. The digest shows whether the result is current.
+                var read = new Read(PartitionJson.Write<PartitionQuery>(new ReadSchemas()), ReadConsistency.Stale);
+                AskOnce(leader.Partition, server.Address, read, new ReadingSchemas(job));
+            }
+        }
     }
 
     private void BootstrapAndRetire(Survey survey)
@@ -375,6 +401,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     private sealed record ReadingMembers(Job Job, Survey Survey, Partition Partition) : JobStep(Job);
 
     private sealed record RereadingMap(Job Job, Survey Survey, Partition Partition, Members Members) : JobStep(Job);
+
+    private sealed record ReadingSchemas(Job Job) : JobStep(Job);
 
     private sealed record Requesting(Job Job, int Partition) : JobStep(Job);
 }

@@ -24,8 +24,8 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
 
     /// <summary>
     /// Returns why the server is not ready, or null. Readiness, and so a rolling restart, waits until each replica has caught
-    /// up once. Later problems are ignored, because one moving or leaderless partition must not take the server out of
-    /// service for all others.
+    /// up and passed its data check once. Later problems are ignored, because one moving or leaderless partition must not take
+    /// the server out of service for all others.
     /// </summary>
     public async Task<string?> FindReadinessProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -54,13 +54,30 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
         var localPartitions = OwnPartitions(map).Where(id => before is null || before.Contains(id)).ToList();
         var query = PartitionJson.Write<PartitionQuery>(new ReadMembers());
         var responses = await Task.WhenAll(localPartitions.Select(id => ReadAsync(id, query))).ConfigureAwait(false);
-        int[] behind = [.. localPartitions.Where((_, index) => responses[index] is null)];
+        var checks = await Task.WhenAll(localPartitions.Select((id, index) =>
+            responses[index] is null ? Task.FromResult<string?>(null) : FindReleaseProblemAsync(id))).ConfigureAwait(false);
+        int[] behind = [.. localPartitions.Where((_, index) => responses[index] is null || checks[index] is not null)];
         if (_behind is not [])
         {
             _behind = behind;
         }
 
+        if (checks.OfType<string>().FirstOrDefault() is { } problem)
+        {
+            return problem;
+        }
+
         return behind is [] ? null : $"the replicas of these partitions have not caught up yet: {string.Join(", ", behind)}";
+
+        async Task<string?> FindReleaseProblemAsync(int partition) =>
+            await AskAsync(partition, new GetStatus(), timeout / 2, cancellationToken).ConfigureAwait(false) switch
+            {
+                RaftStatus { IsReleaseRefused: true } refused => $"in partition {partition}, {refused.ReleaseConflict}",
+                RaftStatus { IsReleaseUnchecked: true } status =>
+                    $"the replica of partition {partition} is not ready: {status.Lagging ?? "it has no known leader"}",
+                RaftStatus => null,
+                _ => $"the replica of partition {partition} does not respond",
+            };
 
         // A follower read completes only after the replica has applied everything that its leader had committed.
         async Task<ReadResult?> ReadAsync(int partition, byte[] serializedQuery) =>

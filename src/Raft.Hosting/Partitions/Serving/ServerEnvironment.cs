@@ -39,7 +39,7 @@ internal interface IReplicas
     /// <summary>Throws if the disk holds a replica that belongs to a different partition map.</summary>
     void VerifyOwnership(PartitionMap map);
 
-    /// <summary>Starts a replica from its data on disk, unless it is already running.</summary>
+    /// <summary>Starts a replica from its data on disk, unless it is already running, and passes the map on to it.</summary>
     /// <param name="map">The map that assigns the replica to this server.</param>
     /// <param name="partition">The partition's ID.</param>
     /// <param name="initialConfiguration">The bootstrap configuration; empty if the group is already bootstrapped.</param>

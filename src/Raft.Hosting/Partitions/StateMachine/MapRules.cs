@@ -33,7 +33,11 @@ internal static partial class MapRules
             SplitPartition split => Split(map with { ReshapingError = null }, split.Id),
             MergePartitions merge => Merge(map with { ReshapingError = null }, merge),
 
-            AdoptReplicas => Adopt(map, timestamp),
+            ApproveVersion approve when approve.Generation == before.Generation =>
+                new(map with { ApprovedVersion = approve.Version }),
+            PublishSchemas publish when publish.Generation == before.Generation && PackedSchemas.IsValid(publish.Packed) =>
+                new(map with { Schemas = publish.Packed }),
+            AdoptReplicas => Adopt(map with { ApprovedVersion = 0 }, timestamp),
             CompleteRebuild rebuild => Complete(map with { Generation = Math.Max(map.Generation, rebuild.Fence) }, rebuild),
             CancelReshaping => new(DetachMove(map) with { Reshaping = null, ReshapingError = null }),
             AbandonReshaping abandon when map is { Reshaping: not null, Move: { IsCommitted: false } move }

@@ -1,7 +1,9 @@
 using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Schemas;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Actors.StateMachine.Typed;
 using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
 
 namespace Raft.Partitions.StateMachine;
 
@@ -55,7 +57,7 @@ internal sealed partial class PartitionMachine : ITransactionRouter
         return new TransactionTarget(FindTyped(slot.Machine ?? _blank)!, number, slot.TimeOffset);
     }
 
-    public IEnumerable<Apply> GetUpkeep(SchemaLevel level)
+    public IEnumerable<Apply> GetUpkeep(SchemaLevel level, bool mayBackfill)
     {
         for (var number = 0; number < _slots.Length; number++)
         {
@@ -64,7 +66,7 @@ internal sealed partial class PartitionMachine : ITransactionRouter
                 continue;
             }
 
-            foreach (var step in slot.GetUpkeep(level))
+            foreach (var step in slot.GetUpkeep(level, mayBackfill))
             {
                 if (Serves(number))
                 {
@@ -83,6 +85,12 @@ internal sealed partial class PartitionMachine : ITransactionRouter
     {
         FindTyped(machine)?.IsInitializedLazily = true;
         return machine;
+    }
+
+    private PartitionSchemas GetSchemas()
+    {
+        var schemas = SchemaCatalog.Merge(Targets.Select(static target => target.Machine.Rows.Catalog));
+        return new PartitionSchemas(ITransactionRouter.GetSchemaDigest(this), PackedSchemas.Pack(schemas));
     }
 
     private bool HasVaryingInitialState() =>

@@ -109,6 +109,7 @@ internal sealed partial class PartitionMachine
         {
             ReadSlotChunk read => PartitionJson.Write(ReadChunk(read)),
             ReadOwnership => PartitionJson.Write(GetOwnership()),
+            ReadSchemas when HasTransactions => PartitionJson.Write(GetSchemas()),
             CheckSlotCopy check => PartitionJson.Write(CheckCopy(check.Copy)),
             ReadSlotChanges read when !Serves(read.Slot) => SlotEnvelope.Refusal,
             ReadSlotChanges read => SlotEnvelope.WrapResult(SlotChanges.Write(

@@ -1,0 +1,22 @@
+using Akka.Event;
+using Raft.Actors.Protocol;
+
+namespace Raft.Actors.StateMachine.Messages;
+
+/// <summary>From the node: the state has caught up, so check from now on that this release can use it.</summary>
+internal sealed record BeginDataCheck : IDeadLetterSuppression;
+
+/// <summary>To the node: the present result of that check.</summary>
+/// <param name="Fitness">The part that the leader learns.</param>
+/// <param name="Conflict">Describes a finding, with its remedy; null if there is none.</param>
+internal sealed record DataChecked(ReleaseFitness Fitness, string? Conflict) : IDeadLetterSuppression
+{
+    /// <summary>Whether this build was verified earlier on each state that now has a finding, as after a rollback.</summary>
+    public bool WasVerified { get; init; }
+
+    /// <summary>The checks, index builds and migrations that are not finished.</summary>
+    public ImmutableArray<DataProgress> Progress { get; init; } = [];
+
+    /// <summary>Identifies the schemas of a partition's data; 0 in any other group.</summary>
+    public ulong SchemaDigest { get; init; }
+}

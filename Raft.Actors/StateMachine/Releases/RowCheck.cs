@@ -1,0 +1,136 @@
+using Raft.Actors.Common.Logging;
+using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.StateMachine.Tables;
+
+namespace Raft.Actors.StateMachine.Releases;
+
+/// <summary>What this build makes of one stored row, timer or message.</summary>
+/// <param name="Finding">Why it cannot use it, with the remedy; null if it can.</param>
+internal readonly record struct RowVerdict(string? Finding)
+{
+    /// <summary>Whether the row did not become an object, so that none of its index values is known.</summary>
+    public bool IsUnreadable { get; init; }
+
+    /// <summary>The indexes whose functions failed for the row; null if none did.</summary>
+    public List<IndexDefinition>? FailedIndexes { get; init; }
+
+    /// <summary>This build's index keys of the row; null if the stored ones are right for all of its indexes.</summary>
+    public ReadOnlyMemory<byte>[]? LocalKeys { get; init; }
+}
+
+/// <summary>
+/// Does to a stored row all that a request or the backfill might do. It runs the application's code, and changes nothing, so it
+/// may be abandoned at any point.
+/// </summary>
+internal static class RowCheck
+{
+    /// <summary>Checks the root row, or a row of a declared table.</summary>
+    /// <param name="schema">This build's declarations.</param>
+    /// <param name="row">The row.</param>
+    /// <param name="maxBytes">The size limit of the transaction that will store a migrated row.</param>
+    public static RowVerdict Run(StateSchema schema, StoredRow row, long maxBytes)
+    {
+        var table = schema.FindTable(row.KeySpan);
+        var type = table?.Rows ?? schema.Root!;
+        RowValue stored;
+        object value;
+        try
+        {
+            stored = RowValue.Decode(row.Value);
+            value = type.Read(stored);
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            return new RowVerdict(Describe("read", table, row, cause)) { IsUnreadable = true };
+        }
+
+        var verdict = table is null ? default : CheckIndexes(table, row, stored, value);
+        try
+        {
+            RequireSameKey(table, row);
+            type.CodecOf(stored).RequireUnaltered(stored.Json.Span);
+            RequireConvertible(type, stored, value, maxBytes);
+            return verdict;
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            return verdict with { Finding = Describe("store", table, row, cause) };
+        }
+    }
+
+    private static RowVerdict CheckIndexes(TableDefinition table, StoredRow row, RowValue stored, object value)
+    {
+        var verdict = default(RowVerdict);
+        var keys = new List<ReadOnlyMemory<byte>>(table.Indexes.Count);
+        var differs = false;
+        foreach (var index in table.Indexes)
+        {
+            byte[]? key;
+            try
+            {
+                key = index.FindKey(value);
+                StoredRow.RequireKeyLength((key?.Length ?? 0) + row.KeySpan.Length - table.Prefix.Length);
+            }
+            catch (Exception cause) when (cause is not OutOfMemoryException)
+            {
+                var finding = Describe($"compute the index {index.Name} for", table, row, cause);
+                verdict = new RowVerdict(finding) { FailedIndexes = [.. verdict.FailedIndexes ?? [], index] };
+                key = null;
+            }
+
+            differs |= !FindStoredKey(stored, index).SequenceEqual(key);
+            if (key is not null)
+            {
+                keys.Add(key);
+            }
+        }
+
+        return differs ? verdict with { LocalKeys = [.. keys] } : verdict;
+    }
+
+    private static ReadOnlySpan<byte> FindStoredKey(RowValue stored, IndexDefinition index)
+    {
+        foreach (var key in stored.IndexKeys)
+        {
+            if (key.Span.StartsWith(index.Prefix))
+            {
+                return key.Span;
+            }
+        }
+
+        return [];
+    }
+
+    private static void RequireSameKey(TableDefinition? table, StoredRow row)
+    {
+        if (table is null)
+        {
+            return;
+        }
+
+        var stored = row.KeySpan[table.Prefix.Length..];
+        if (!stored.SequenceEqual(table.Keys.Encode(table.Keys.Decode(stored))))
+        {
+            throw new NotSupportedException("the key's type changes the stored key, so that key would not find its row");
+        }
+    }
+
+    private static void RequireConvertible(RowType type, RowValue stored, object value, long maxBytes)
+    {
+        if (stored.Version == type.LatestVersion)
+        {
+            return;
+        }
+
+        var bytes = type.Convert(value, stored, groupVersion: int.MaxValue)!.Value.Json.Length;
+        if (bytes > maxBytes)
+        {
+            throw new NotSupportedException(
+                $"it has {bytes} bytes after its migration, but the limit is {maxBytes} (raft.transactions.max-bytes)");
+        }
+    }
+
+    private static string Describe(string action, TableDefinition? table, StoredRow row, Exception cause) =>
+        $"this release cannot {action} {table?.DescribeRow(row.KeySpan) ?? "the state"}: "
+        + $"{Exceptions.MakeReadable(cause).Message.TrimEnd('.')}. Roll back, fix the code, or replace the row";
+}

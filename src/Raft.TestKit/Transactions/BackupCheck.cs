@@ -1,0 +1,102 @@
+using Raft.Actors.StateMachine.Delivery;
+using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Releases;
+using Raft.Actors.StateMachine.Typed;
+using Raft.Backups;
+using Raft.Settings;
+
+namespace Raft.TestKit.Transactions;
+
+/// <summary>Runs a new server's data check on the states in a backup archive, with one state in memory at a time.</summary>
+/// <param name="factory">Creates an empty state machine of this release.</param>
+/// <param name="messageTypes">The types that this release's outbox handlers take.</param>
+internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<Type> messageTypes)
+{
+    private const int MaxProblems = 16;
+
+    // No server has this build, so even a state that a server of the same code has verified is checked.
+    private const string Build = "ReleaseCheck";
+
+    private readonly OutboxTarget _outbox = messageTypes.Aggregate(new OutboxHandlers(), AddHandler).ForGroup(Build);
+    private readonly List<string> _problems = [];
+    private long _findings;
+
+    /// <summary>Returns what this release cannot use in a group's data.</summary>
+    /// <exception cref="InvalidDataException">The archive is damaged, or lacks a typed state machine of that name.</exception>
+    public async Task<List<string>> RunAsync(Stream archive, string name, CancellationToken cancellationToken)
+    {
+        var manifest = await new ArchiveReader(archive).VerifyAsync(cancellationToken).ConfigureAwait(false);
+        var group = manifest.Groups.FirstOrDefault(one => one.Name == name) ?? throw new InvalidDataException(
+            $"the backup has no group '{name}'; pass one of {string.Join(", ", manifest.Groups.Select(static one => one.Name))}");
+        var needed = group.Parts.Max(static part => (int?)part.Version);
+        if (needed > factory().Validate().Schema.Version)
+        {
+            return [$"the data has passed migration {needed}, which this release lacks; keep all earlier migrations"];
+        }
+
+        archive.Position = 0;
+        var reader = new ArchiveReader(archive);
+        foreach (var part in group.Parts.OrderBy(static part => part.Number))
+        {
+            if (await LoadAsync(reader.StateBlocksOfAsync(part, cancellationToken)).ConfigureAwait(false) is { } machine)
+            {
+                Check(new TransactionTarget(machine, part.Slot ?? 0), cancellationToken);
+            }
+        }
+
+        return _findings > MaxProblems ? [.. _problems.Take(MaxProblems), $"{_findings} findings in all"] : _problems;
+    }
+
+    private static OutboxHandlers AddHandler(OutboxHandlers handlers, Type message)
+    {
+        Func<OutboxHandlers, OutboxHandlers> add = AddIdleHandler<object>;
+        var typed = add.Method.GetGenericMethodDefinition().MakeGenericMethod(message);
+        return typed.CreateDelegate<Func<OutboxHandlers, OutboxHandlers>>()(handlers);
+    }
+
+    private static OutboxHandlers AddIdleHandler<T>(OutboxHandlers handlers)
+        where T : notnull => handlers.Add<T>(static (_, _) => Task.CompletedTask);
+
+    /// <summary>Returns null for a slot that has never had a command.</summary>
+    private async Task<TypedStateMachine?> LoadAsync(IAsyncEnumerable<ReadOnlyMemory<byte>> blocks)
+    {
+        var machine = factory();
+        var isEmpty = true;
+        using var restore = machine.Rows.BeginLoad();
+        await foreach (var block in blocks.ConfigureAwait(false))
+        {
+            restore.Add(block);
+            isEmpty = false;
+        }
+
+        if (isEmpty)
+        {
+            return null;
+        }
+
+        restore.Complete();
+        return machine;
+    }
+
+    private void Check(TransactionTarget target, CancellationToken cancellationToken)
+    {
+        if (target.Machine.FindConflict(target.Machine.Rows.Catalog, _outbox) is { } conflict)
+        {
+            _problems.Add(conflict);
+            return;
+        }
+
+        var check = target.Machine.GetCheck(Build);
+        var maxBytes = new TransactionSettings().MaxBytes;
+        while (!check.IsComplete)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            check.TryStep(row => EffectCheck.Covers(row)
+                ? EffectCheck.Run(target, row, _outbox)
+                : RowCheck.Run(target.Machine.Schema, row, maxBytes));
+        }
+
+        _findings += check.Findings.Count;
+        _problems.AddRange(check.Findings.Texts);
+    }
+}

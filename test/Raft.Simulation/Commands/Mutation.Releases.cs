@@ -1,0 +1,43 @@
+namespace Raft.Simulation.Commands;
+
+/// <summary>The bugs in the data check, the local indexes, and the decisions that follow from them.</summary>
+internal sealed partial record Mutation
+{
+    private const string DataCheck = "StateMachine/Releases/DataCheck.cs";
+    private const string Corrections = "StateMachine/Releases/IndexCorrections.cs";
+    private const string Readiness = "Node/Applying/ReleaseReadiness.cs";
+
+    private static IEnumerable<Mutation> Releases =>
+    [
+        ForTyped("release: another build's stamp replaces the check", DataCheck,
+            "Stamp is { IsVerified: true } && Stamp.Build == Build;", "Stamp is { IsVerified: true };", "release"),
+        ForTyped("release: another build's writes are trusted", DataCheck,
+            "var isOwn = stamp?.Build == Build;", "var isOwn = stamp is not null;", "release"),
+        ForTyped("release: a repaired row keeps its finding", "StateMachine/Releases/Findings.cs",
+            "_all.Remove(key);", string.Empty),
+        ForTyped("release: an old index entry stays visible", Corrections,
+            "_hidden.Hide([.. key.Span, .. rowKey]);", string.Empty, "release"),
+        ForTyped("release: a new index entry stays hidden", Corrections,
+            "_hidden.Reveal([.. indexKey.Span, .. rowKey]);", string.Empty, "release"),
+        ForTyped("release: a local index entry outlives its row", Corrections,
+            "_added.Remove([.. indexKey.Span, .. rowKey]);", string.Empty, "release"),
+        ForTyped("release: a finding does not stop a deploy", Readiness,
+            "own.Findings <= fewestFindings", "own.Findings >= 0"),
+        ForTyped("release: a finding makes all servers unready", Readiness,
+            "own.Findings <= fewestFindings", "own.Findings == 0"),
+        ForTyped("release: a later finding ends readiness", Readiness,
+            "Result = result;", "Result = result; IsAdmitted = false;"),
+        ForTyped("release: conflicting types are admitted", Readiness,
+            ", Findings: not ReleaseFitness.SchemaConflict }", " }"),
+        ForTyped("release: a migration begins despite a finding", "Protocol/ReleaseFitness.cs",
+            "Findings == 0 && CheckedTerm == term", "CheckedTerm == term", "release"),
+        ForTyped("release: a migration begins before the check", "Protocol/ReleaseFitness.cs",
+            "Findings == 0 && CheckedTerm == term", "Findings == 0", "release"),
+        ForTyped("release: each partition migrates on its own", "Node/Leader/CommandVersionGate.cs",
+            "machine.Approval?.Version ?? int.MaxValue", "int.MaxValue", "release"),
+        ForTyped("release: other partitions' schemas are ignored", "StateMachine/Evaluating/DataChecker.cs",
+            " ?? current.MapConflict;", ";"),
+        ForTyped("release: a refused one stores its schema in an empty slot", "StateMachine/Typed/CommandRun.cs",
+            "RefuseSchemaOfConflictingRelease(evaluation.Writes);", string.Empty),
+    ];
+}
