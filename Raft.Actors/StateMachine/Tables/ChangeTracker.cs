@@ -19,7 +19,7 @@ internal sealed class ChangeTracker(IndexDefinition index, IEnumerable<TrackedRo
 
     public IndexDefinition Index => index;
 
-    /// <summary>Records that the handler has got a row. Even a record may change then, through an object mapper.</summary>
+    /// <summary>Makes a row a candidate. Even a record may change once the handler gets it, through an object mapper.</summary>
     public void Add(TrackedRow row)
     {
         _snapshots?.Remove(row);

@@ -63,11 +63,8 @@ internal sealed class ObjectSnapshots(IndexInputs inputs)
 
     private sealed class Group(ObjectLayout layout)
     {
-        private const int CopiesPerBlock = 256;
-
         private readonly List<Entry> _entries = [];
         private (object Instance, object Copy)[] _pairs = new (object, object)[4];
-        private int _compacted;
 
         public Entry Add(TrackedRow row, object instance)
         {
@@ -79,11 +76,6 @@ internal sealed class ObjectSnapshots(IndexInputs inputs)
             var entry = new Entry(row, this) { Position = _entries.Count };
             _pairs[entry.Position] = (instance, ValueModel.CloneMembers(instance));
             _entries.Add(entry);
-            if (_entries.Count == _compacted + CopiesPerBlock)
-            {
-                Compact();
-            }
-
             return entry;
         }
 
@@ -103,15 +95,6 @@ internal sealed class ObjectSnapshots(IndexInputs inputs)
             {
                 changed.Add(_entries[position].Row);
                 position = layout.FindDifferent(_pairs, position + 1, _entries.Count);
-            }
-        }
-
-        /// <summary>Allocates the latest copies side by side, because comparing is limited by cache misses.</summary>
-        private void Compact()
-        {
-            for (; _compacted < _entries.Count; _compacted++)
-            {
-                _pairs[_compacted].Copy = ValueModel.CloneMembers(_pairs[_compacted].Copy);
             }
         }
     }

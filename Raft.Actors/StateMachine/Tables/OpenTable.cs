@@ -70,7 +70,7 @@ internal sealed class OpenTable
     {
         if (_tracked.TryGetValue(row.Key, out var tracked))
         {
-            OnHandedOut(tracked);
+            MarkPossiblyMoved(tracked);
             return tracked.Value;
         }
 
@@ -81,7 +81,7 @@ internal sealed class OpenTable
             tracked.AsLoaded = Definition.Rows.Codec.Remember(value);
             _transaction.OnLoaded(value, Definition.Rows, tracked.Stored.Value);
             _tracked.Add(row.Key, tracked);
-            OnHandedOut(tracked);
+            MarkPossiblyMoved(tracked);
         }
 
         return value;
@@ -110,7 +110,7 @@ internal sealed class OpenTable
         }
 
         tracked.OnAssigned(value, _transaction.FindOrigin(value, Definition.Rows));
-        OnHandedOut(tracked);
+        MarkPossiblyMoved(tracked);
     }
 
     public bool Remove(ReadOnlyMemory<byte> key)
@@ -176,6 +176,9 @@ internal sealed class OpenTable
         {
             Save(row);
             _transaction.AddOrigins(row.Value, Definition.Rows, row.Stored!.Value);
+
+            // The row's snapshots are older than its entries now, and would hide a change back.
+            MarkPossiblyMoved(row);
         }
     }
 
@@ -215,7 +218,7 @@ internal sealed class OpenTable
         return new TrackedRow(key, value, RowState.Added) { Addition = Additions };
     }
 
-    private void OnHandedOut(TrackedRow row)
+    private void MarkPossiblyMoved(TrackedRow row)
     {
         foreach (var changes in _changes)
         {

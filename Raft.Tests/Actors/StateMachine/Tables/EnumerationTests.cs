@@ -31,6 +31,23 @@ public sealed class EnumerationTests
         Assert.InRange(calls, Count, 15 * Count);
     }
 
+    [Fact]
+    public void Lookup_sees_that_a_change_was_undone_after_another_index_had_saved_it()
+    {
+        var yard = new Yard();
+        Store(yard);
+        Begin(yard, yard.Rows.Store);
+        var crates = yard.Data.Values.ToList();
+        Assert.All(crates, crate => Assert.True(yard.ByRank.Contains(crate.Rank)));
+
+        crates[0].Rank = -1;
+        crates[0].Bins[0].Load = 1;
+        Assert.True(yard.ByWeight.Contains(1));
+        crates[0].Rank = 0;
+
+        Assert.True(yard.ByRank.Contains(0));
+    }
+
     [Theory]
     [InlineData(false, false)]
     [InlineData(false, true)]
