@@ -169,7 +169,10 @@ internal sealed class JsonDefaults
     /// <summary>Compares by content, because most classes and collections do not override <c>Equals</c>.</summary>
     private bool AreEqual(object? left, object? right)
     {
-        if (Equals(left, right))
+        // The Equals of a mutable object may fill a lazy property.
+        var isMutable = left is not (null or ValueType or string)
+            && ValueModel.Of(left.GetType()) is { IsFramework: false, IsImmutable: false, HasConverter: false };
+        if (isMutable ? ReferenceEquals(left, right) : Equals(left, right))
         {
             return true;
         }

@@ -97,7 +97,7 @@ internal static class StoredMembers
         }
         else if (hasLogic && property.Get is not null)
         {
-            IsolateGetter(property, ValueModel.Of(owner.Type));
+            IsolatedGetter.Apply(property, ValueModel.Of(owner.Type), field);
         }
 
         // A property without a field of its own is computed, unless it has a public setter or JsonInclude.
@@ -112,28 +112,6 @@ internal static class StoredMembers
         && !getter.IsDefined(typeof(CompilerGeneratedAttribute))
         && getter.GetMethodBody()?.GetILAsByteArray()
             is not [(byte)ILOpCode.Ldarg_0, (byte)ILOpCode.Ldfld, _, _, _, _, (byte)ILOpCode.Ret];
-
-    /// <summary>
-    /// Runs a getter that cannot be bypassed on a copy of its object. A property whose getter changes that copy has not been
-    /// computed yet, and is omitted, so that it is read back in the same state.
-    /// </summary>
-    private static void IsolateGetter(JsonPropertyInfo property, ValueModel owner)
-    {
-        var get = property.Get!;
-        property.Get = instance => get(owner.CopyShallow(instance) ?? instance);
-        if (property.Set is not null)
-        {
-            MissingProperties.OmitIf(property, (instance, _) => IsFilledByGetter(instance));
-        }
-
-        bool IsFilledByGetter(object instance)
-        {
-            var copy = owner.CopyShallow(instance) ?? instance;
-            get(copy);
-            return owner.Fields.Any(
-                one => !one.IsIgnored && !RuntimeHelpers.Equals(one.Info.GetValue(instance), one.Info.GetValue(copy)));
-        }
-    }
 
     private static void ReadFromField(JsonPropertyInfo property, FieldInfo field, bool mayBeLazy)
     {

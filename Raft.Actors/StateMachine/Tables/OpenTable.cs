@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
+using Raft.Actors.Api.Json;
 using Raft.Actors.StateMachine.Rows;
 
 namespace Raft.Actors.StateMachine.Tables;
@@ -238,6 +239,10 @@ internal sealed class OpenTable
             var value = index.IsPure ? row.Value : Definition.Rows.CopyIfChanged(row.Value, stored);
             return value is not null
                 && !index.FindKey(value).AsSpan().SequenceEqual(Indexes.FindSavedKey(index, row.Key.Span, stored));
+        }
+        catch (RoundTripException cause)
+        {
+            throw _transaction.Abort(Unstorable(row.Key.Span, cause));
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {

@@ -22,6 +22,16 @@ public sealed class LazyPropertyTests
         Assert.Equal(12, group.Apply(new CheckOut()));
     }
 
+    [Theory]
+    [InlineData(typeof(Till<SettableLazy>))]
+    [InlineData(typeof(Till<Delegating>))]
+    public void Stored_getter_that_fills_a_part_of_its_row_is_refused(Type till)
+    {
+        var group = new RaftTestGroup(1, () => (TypedStateMachine)Activator.CreateInstance(till)!);
+
+        Assert.Contains(".Total' changes its object", Assert.ThrowsAny<Exception>(() => group.Apply(new Put(5))).Message);
+    }
+
     private sealed record Put(int Price) : IRaftCommand<Cart>;
 
     private sealed record CheckOut : IRaftCommand<int>;
@@ -104,6 +114,26 @@ public sealed class LazyPropertyTests
         public WithLazy() => _total = new(() => Prices.Sum());
 
         public override int Charge() => _total.Value;
+    }
+
+    private sealed class SettableLazy : Cart
+    {
+        private Lazy<int> _total;
+
+        public SettableLazy() => _total = new(() => Prices.Sum());
+
+        public int Total { get => _total.Value; set => _total = new(value); }
+
+        public override int Charge() => Total;
+    }
+
+    private sealed class Delegating : Cart
+    {
+        public WithSetter Inner { get; } = new();
+
+        public int? Total { get => Inner.Total; set => Inner.Total = value; }
+
+        public override int Charge() => Total!.Value;
     }
 
     private sealed class FilledByMethod : Cart
