@@ -159,16 +159,22 @@ internal sealed class JsonSchemas
         var schema = _described[info.Type] = new TypeSchema(SchemaKind.Exact, NameOf(collection));
         if (collection is { IsDictionary: true, ItemType.GenericTypeArguments: [var key, var value] })
         {
-            schema.AddPart("[key]", Describe(key));
-            schema.AddPart("[]", Describe(value));
+            // Nullable keys cannot be the names of properties, so their dictionary is stored as pairs.
+            var format = Nullable.GetUnderlyingType(key) is null ? string.Empty : "?";
+            schema.Add(new SchemaMember(MemberRole.Part, "[key]", Describe(key)) { Format = format });
+            schema.Add(DescribeItems(value));
         }
         else
         {
-            schema.AddPart("[]", Describe(collection.ItemType));
+            schema.Add(DescribeItems(collection.ItemType));
         }
 
         return AddDerivedTypes(schema, info);
     }
+
+    /// <summary>Forbidding null is allowed if no item is null. It must change the schema, so that the data is checked.</summary>
+    private SchemaMember DescribeItems(Type type) =>
+        new(MemberRole.Part, "[]", Describe(type)) { Value = Nullable.GetUnderlyingType(type) is null ? string.Empty : "null" };
 
     private TypeSchema DescribeObject(JsonTypeInfo info)
     {

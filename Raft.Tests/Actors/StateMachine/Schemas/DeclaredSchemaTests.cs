@@ -68,6 +68,13 @@ public sealed class DeclaredSchemaTests
         Assert.Contains("'Item.Jpy' is stored as 1", Change<Coded<Currency>, Coded<Inserted>>(new(Currency.Jpy)));
 
     [Fact]
+    public void Items_may_stop_being_nullable_only_if_none_is_null()
+    {
+        Assert.Null(Change<List<int?>, List<int>>([1]));
+        Assert.NotNull(Change<List<int?>, List<int>>([null]));
+    }
+
+    [Fact]
     public void Default_is_fixed_once_a_release_has_read_old_rows_with_it()
     {
         var group = Start(1, new Row<int>(1));
