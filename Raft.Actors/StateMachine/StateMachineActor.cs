@@ -391,6 +391,9 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             case ReplicaTick.CheckData:
                 _dataChecker.OnTick();
                 return true;
+            case ReplicaTick.RefreshFitness:
+                _dataChecker.Refresh();
+                return true;
             case UpkeepEnded ended:
                 _upkeep.OnEnded(ended);
                 return true;

@@ -20,11 +20,15 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     private static readonly TimeSpan MinSlice = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan MaxSlice = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxCommandDelay = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly IScheduler _clock = replica.Clock;
     private readonly FitnessReporter _reporter = new(replica, state);
     private readonly Queue<(TransactionTarget Target, DataCheck Check)> _incomplete = new();
+
+    // What the last report was based on. While one build leads, nearly every transaction leaves that as it is.
+    private readonly List<(DataCheck Check, long Changes)> _reportedChecks = [];
+    private (long Term, int Version, string? Conflict)? _reportedFor;
     private ((long, long) Position, string? MapConflict)? _examined;
     private (SchemaCatalog? Schemas, string? Conflict) _map;
     private bool _hasBegun;
@@ -47,13 +51,23 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     public void Begin()
     {
         _hasBegun = true;
-        _examined = null;
+        Refresh();
     }
 
     public void OnTick()
     {
         _isScheduled = false;
-        _examined = null;
+        _reportedFor = null;
+    }
+
+    /// <summary>Updates what no message announces, or what changes too often to follow each time.</summary>
+    public void Refresh()
+    {
+        _reportedFor = null;
+        if (replica.Approval is not null && state.Router is { } router && condition is { Fault: null, IsUnavailable: false })
+        {
+            _reporter.SchemaDigest = ITransactionRouter.GetSchemaDigest(router);
+        }
     }
 
     /// <summary>
@@ -64,7 +78,10 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     {
         if (_examined?.Position != state.Position && state.Router is { } router)
         {
-            FindIncomplete(router);
+            foreach (var target in router.Targets)
+            {
+                target.Machine.GetCheck(state.Level.Build);
+            }
         }
     }
 
@@ -76,6 +93,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         if (state.Router is not { } router || condition is not { Fault: null, IsUnavailable: false })
         {
             _examined = null;
+            _reportedFor = null;
             _busySince = null;
             return false;
         }
@@ -86,15 +104,26 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         }
 
         var current = (state.Position, MapConflict: FindMapConflict());
-        if (!_hasBegun || _examined == current)
+        if (!_hasBegun || (_examined == current && _reportedFor is not null))
         {
             return false;
         }
 
-        _examined = current;
-        FindIncomplete(router);
+        if (replica.Approval is not null && _examined != current)
+        {
+            ScheduleRefresh();
+        }
 
+        _examined = current;
         SchemaConflict = router.FindConflict(replica.Outbox) ?? current.MapConflict;
+        var basis = (state.LastAppliedTerm, state.Version, SchemaConflict);
+        if (_reportedFor == basis && AreChecksUnchanged(router))
+        {
+            return false;
+        }
+
+        _reportedFor = basis;
+        FindIncomplete(router);
         var shortage = FindShortage(router);
         if (shortage is null && !_isScheduled)
         {
@@ -102,9 +131,9 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         }
 
         // No message announces that memory was freed by another replica, or that the map has changed.
-        if ((shortage ?? current.MapConflict) is not null && !replica.Timers.IsTimerActive(ReplicaTick.CheckData))
+        if ((shortage ?? current.MapConflict) is not null)
         {
-            replica.Timers.StartSingleTimer(ReplicaTick.CheckData, ReplicaTick.CheckData, RetryInterval);
+            ScheduleRefresh();
         }
 
         _reporter.Report(router, SchemaConflict, shortage);
@@ -123,12 +152,40 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         return _map.Conflict;
     }
 
+    private void ScheduleRefresh()
+    {
+        if (!replica.Timers.IsTimerActive(ReplicaTick.RefreshFitness))
+        {
+            replica.Timers.StartSingleTimer(ReplicaTick.RefreshFitness, ReplicaTick.RefreshFitness, RefreshInterval);
+        }
+    }
+
+    private bool AreChecksUnchanged(ITransactionRouter router)
+    {
+        var count = 0;
+        foreach (var target in router.Targets)
+        {
+            var check = target.Machine.Rows.Check;
+            if (count == _reportedChecks.Count || _reportedChecks[count] != (check, check?.Changes))
+            {
+                return false;
+            }
+
+            count++;
+        }
+
+        return count == _reportedChecks.Count;
+    }
+
     private void FindIncomplete(ITransactionRouter router)
     {
         _incomplete.Clear();
+        _reportedChecks.Clear();
         foreach (var target in router.Targets)
         {
-            if (target.Machine.GetCheck(state.Level.Build) is { IsComplete: false } check)
+            var check = target.Machine.GetCheck(state.Level.Build);
+            _reportedChecks.Add((check, check.Changes));
+            if (!check.IsComplete)
             {
                 _incomplete.Enqueue((target, check));
             }

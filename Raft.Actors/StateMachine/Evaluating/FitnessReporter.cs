@@ -14,6 +14,9 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
     private DataChecked _reported = new(default, Conflict: null);
     private TimeSpan _progressDueAt;
 
+    /// <inheritdoc cref="DataChecked.SchemaDigest"/>
+    public ulong SchemaDigest { get; set; }
+
     /// <param name="router">The states, each of which has its check.</param>
     /// <param name="schemaConflict">See <see cref="DataChecker.SchemaConflict"/>.</param>
     /// <param name="shortage">Why the check cannot continue; null if it can.</param>
@@ -55,7 +58,7 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
         foreach (var (machine, _, _) in router.Targets)
         {
             var check = machine.Rows.Check!;
-            hasWork = hasWork || !check.IsComplete || machine.GetBackfill(state.Level).IsDue;
+            hasWork = hasWork || !check.IsComplete || machine.IsBackfillDue(state.Level);
             if (!check.IsComplete)
             {
                 checkedTerm = Math.Min(checkedTerm, check.IsScanning ? 0 : _reported.Fitness.CheckedTerm);
@@ -74,7 +77,7 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
         {
             WasVerified = wasVerified,
             Progress = hasWork ? GetProgress(router, checkedTerm) : [],
-            SchemaDigest = replica.Approval is null ? 0 : ITransactionRouter.GetSchemaDigest(router),
+            SchemaDigest = SchemaDigest,
         };
     }
 
@@ -103,6 +106,7 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
         // A follower of another build would wait for work that this leader will never do.
         var tables =
             from machine in machines
+            where machine.Rows.Sizes.HasTableRows
             where state.IsLeader || machine.Rows.Check!.Stamp?.Build == machine.Rows.Check.Build
             from work in machine.GetBackfill(state.Level).ListRemaining()
             let remaining = machine.Rows.Sizes.CountRows(work.Table.Prefix) - work.VisitedRows

@@ -51,6 +51,9 @@ internal sealed class DataCheck : ILocalIndexes
 
     public Findings Findings { get; }
 
+    /// <summary>The number of applied transactions that may have changed anything here.</summary>
+    public long Changes { get; private set; }
+
     /// <summary>The applied rows, with this build's index entries.</summary>
     public IRowReader Rows => _corrections.IsEmpty ? _store : _corrections;
 
@@ -126,21 +129,25 @@ internal sealed class DataCheck : ILocalIndexes
     public void OnApplied(ReadOnlySpan<RowWrite> writes, WriterStamp? stamp)
     {
         var wasVerified = IsVerified;
+        var isNewStamp = !ReferenceEquals(stamp, Stamp);
         Stamp = stamp;
 
         // This build verifies what it writes. But it may only have moved a row, or postponed a timer, that it cannot use.
         var isOwn = stamp?.Build == Build;
 
         var isTrusted = isOwn && AreRowsChecked && Findings.Count == 0;
-        if (!isTrusted || _corrections.Bytes > 0)
+        if (isTrusted && !isNewStamp && _corrections.Bytes == 0)
         {
-            foreach (var write in writes)
-            {
-                OnWritten(write, isOwn, isTrusted);
-            }
-
-            MarkUndescribed();
+            return;
         }
+
+        Changes++;
+        foreach (var write in writes)
+        {
+            OnWritten(write, isOwn, isTrusted);
+        }
+
+        MarkUndescribed();
 
         if (IsVerified && !wasVerified)
         {

@@ -124,4 +124,5 @@ internal enum ReplicaTick
     Upkeep,
     CheckHandlers,
     CheckData,
+    RefreshFitness,
 }

@@ -13,6 +13,9 @@ internal sealed class TableSizes
         .Where(static table => table.Rows > 0)
         .Select(static table => (RowKeys.TableOf(table.Prefix), table.Rows, table.Bytes));
 
+    /// <summary>Whether any table has a row. The root row does not count.</summary>
+    public bool HasTableRows => _tables.Exists(static table => table.Rows > 0 && table.Prefix[0] == (byte)RowKind.Table);
+
     public long CountRows(byte[] prefix) => _tables.Find(table => table.Prefix.AsSpan().SequenceEqual(prefix)).Rows;
 
     public void Add(StoredRow row) => Count(row.KeySpan, row.MemoryBytes, sign: 1);

@@ -150,7 +150,7 @@ public abstract partial class TypedStateMachine
             return [new Apply(EffectFormat.WriteUpkeep(isBackfill: false))];
         }
 
-        return mayBackfill && GetBackfill(level).IsDue ? [new Apply(EffectFormat.WriteUpkeep(isBackfill: true))] : [];
+        return mayBackfill && IsBackfillDue(level) ? [new Apply(EffectFormat.WriteUpkeep(isBackfill: true))] : [];
     }
 
     string? ITransactionRouter.FindConflict(OutboxTarget? outbox)
@@ -226,6 +226,9 @@ public abstract partial class TypedStateMachine
     internal DataCheck CreateCheck(string build) => new(Rows.Store, Schema, Schema.IdentifyBuild($"{build} {GetType()}"));
 
     internal Backfill GetBackfill(SchemaLevel level) => new(Schema, GetCheck(level.Build), level.Version);
+
+    /// <summary>A state without rows is checked in a moment, and a partition may have a thousand, so it gets no stamp.</summary>
+    internal bool IsBackfillDue(SchemaLevel level) => Rows.Sizes.HasTableRows && GetBackfill(level).IsDue;
 
     /// <summary>Makes a transaction the one that the state and its tables use.</summary>
     internal Transaction Begin(Transaction transaction)

@@ -1,6 +1,5 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Releases;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Actors.StateMachine.Typed;
@@ -144,7 +143,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
                 return $"a timer has not fired; {key.Name}";
             }
 
-            if (machine.Rows.Check is { Stamp.IsVerified: false } or { Bytes: > 0 })
+            if (machine.Rows.Sizes.HasTableRows && machine.Rows.Check is { Stamp.IsVerified: false } or { Bytes: > 0 })
             {
                 return $"a data check has not ended; {key.Name}: {machine.Rows.Check.Findings.Example}";
             }
@@ -248,7 +247,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     private bool IsBackfilled(IRowReader rows, TableDefinition table)
     {
         var version = Release == MigratingRelease ? table.Rows.LatestVersion : 0;
-        return WriterStamp.Read(rows)?.BackfillFrom is null && KeyRange.All.Read(rows, table.Prefix)
+        return KeyRange.All.Read(rows, table.Prefix)
             .Select(static row => RowValue.Decode(row.Value))
             .All(row => row.Version == version && row.IndexKeys.Length == table.Indexes.Count);
     }
