@@ -1,6 +1,7 @@
 using Raft.Benchmarks.Availability;
 using Raft.Benchmarks.ColdStart;
 using Raft.Benchmarks.Compare;
+using Raft.Benchmarks.Deploys;
 using Raft.Benchmarks.Effects;
 using Raft.Benchmarks.Endurance;
 using Raft.Benchmarks.Entities;
@@ -42,6 +43,8 @@ try
         ["partition-failover", .. var options] => await PartitionFailoverCommand.RunAsync(options),
         ["orders", .. var options] => await OrdersCommand.RunAsync(options),
         ["orders-quota", .. var options] => await QuotaCommand.RunAsync(options),
+        ["deploy", .. var options] => await DeployCommand.RunAsync(options),
+        ["registry-node", .. var settings] => await RegistryProcesses.RunNodeAsync(settings),
         ["shop-node", .. var settings] => await RaftShopNode.RunAsync(settings),
         ["postgres-shop-node", var connectionString] => await PostgresShopNode.RunAsync(connectionString),
         ["application-node", var way, var file] => await ApplicationNode.RunAsync(way, file),
@@ -104,6 +107,7 @@ static int Usage()
                     [--orders N,N] [--sides raft,indexed,postgres,raft@EXECUTABLE] [--phases payments,snapshot,restart]
                     [--clients N] [--warm-up S] [--turns N] [--seconds S] [--repeat N of the last two phases] [--output PATH]
           orders-quota  fills the tables' quota, and then deletes, takes a snapshot and a backup, and catches up [--memory 1GiB]
+          deploy    rolling deploys under load: a new unique index, its rollback, a bad row and a migration [--rows N]
           partition-failover  failover and rebalancing of 16 partitions after a kill [--rounds N] [--hocon TEXT]
 
         The sides of compare, each as KIND, or as KIND@EXECUTABLE for another build of these benchmarks:
