@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine.Messages;
 
 namespace Raft.Actors.Node.Applying;

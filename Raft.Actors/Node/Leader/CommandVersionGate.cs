@@ -2,7 +2,6 @@ using Akka.Event;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Leader;
 

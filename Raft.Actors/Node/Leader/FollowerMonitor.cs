@@ -5,7 +5,6 @@ using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Observation;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leader;

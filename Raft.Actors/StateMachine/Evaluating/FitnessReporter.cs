@@ -1,5 +1,4 @@
 using Akka.Event;
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Typed;

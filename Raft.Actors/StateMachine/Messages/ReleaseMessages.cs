@@ -1,5 +1,4 @@
 using Akka.Event;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.StateMachine.Messages;
 

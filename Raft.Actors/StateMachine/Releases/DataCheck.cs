@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 

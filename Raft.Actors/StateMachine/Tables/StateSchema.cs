@@ -3,7 +3,6 @@ using System.Reflection;
 using System.Text;
 using Raft.Actors.Api.Json;
 using Raft.Actors.Api.Schemas;
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Schemas;
 

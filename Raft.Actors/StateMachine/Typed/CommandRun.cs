@@ -145,7 +145,7 @@ internal sealed class CommandRun
         return handler(command, _context);
     }
 
-    private object? RunLibraryCommand()
+    private int? RunLibraryCommand()
     {
         if (_timer is not null)
         {

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 using Raft.TestKit.World;

@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Evaluating;
 using Raft.Actors.StateMachine.Releases;

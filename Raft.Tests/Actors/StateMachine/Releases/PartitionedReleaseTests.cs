@@ -1,5 +1,4 @@
 using Raft.Partitions;
-using Raft.Partitions.Model;
 using Raft.TestKit;
 using Raft.Tests.Actors.StateMachine.Typed;
 

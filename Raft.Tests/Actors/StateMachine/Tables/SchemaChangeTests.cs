@@ -3,7 +3,6 @@ using Raft.Actors.StateMachine.Releases;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Tables;
 using Raft.Tests.Actors.StateMachine.Typed;
-using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Tables;
 
