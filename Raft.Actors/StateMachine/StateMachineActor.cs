@@ -394,6 +394,9 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             case ReplicaTick.RefreshFitness:
                 _dataChecker.Refresh();
                 return true;
+            case ThrottleBackfill throttle:
+                _upkeep.IsThrottled = throttle.IsThrottled;
+                return true;
             case UpkeepEnded ended:
                 _upkeep.OnEnded(ended);
                 return true;

@@ -90,8 +90,8 @@ internal sealed class RowCodec
     }
 
     /// <summary>Verifies that this release's constructors and setters leave the values of a stored row as they are.</summary>
-    /// <exception cref="JsonException">They do not, or the row cannot be read.</exception>
-    public void RequireUnaltered(ReadOnlySpan<byte> stored) => RequireUnaltered(stored, WriteUnverified(Read(stored)));
+    /// <exception cref="JsonException">They do not.</exception>
+    public void RequireUnalteredIn(object read, ReadOnlySpan<byte> stored) => RequireUnaltered(stored, WriteUnverified(read));
 
     /// <summary>Lets the unknown properties of a row follow the objects of the value that was read from it.</summary>
     public void AddOrigins(object value, ReadOnlySpan<byte> stored, RowMatcher origins) =>

@@ -22,6 +22,7 @@ internal sealed class StateMachineProxy(
     private string? _loadFailure;
     private bool _hasQueriedVersion;
     private bool _hasBegunDataCheck;
+    private bool _isBackfillThrottled;
     private TimeSpan _loadStartedAt;
 
     // The last command that this server has passed on for a response.
@@ -491,6 +492,16 @@ internal sealed class StateMachineProxy(
         {
             _hasBegunDataCheck = true;
             Tell(new BeginDataCheck());
+        }
+    }
+
+    /// <inheritdoc cref="ThrottleBackfill"/>
+    public void SetBackfillThrottled(bool isThrottled)
+    {
+        if (isThrottled != _isBackfillThrottled)
+        {
+            _isBackfillThrottled = isThrottled;
+            Tell(new ThrottleBackfill(isThrottled));
         }
     }
 

@@ -19,6 +19,10 @@ internal sealed class FollowerMonitor(
     private readonly FollowerFailureDetector _failureDetector = new();
     private readonly TimeSpan _since = state.Now;
 
+    /// <summary>Whether a follower that responds has yet to finish its data check.</summary>
+    public bool IsAnyChecking => followers.Members.Any(
+        follower => follower.State?.Release?.IsChecking == true && TimeSinceContactWith(follower) < state.Settings.MaxLag);
+
     /// <summary>Publishes failed and resumed heartbeats, and the progress of snapshot transfers, to observers.</summary>
     public void OnTick()
     {

@@ -412,6 +412,7 @@ internal sealed class LeaderRole
         var fewest = Monitor.FindFewestFindings();
         Followers.AnnounceFewestFindings(fewest);
         _machine.Release.CompareWith(fewest);
+        _machine.SetBackfillThrottled(Monitor.IsAnyChecking);
     }
 
     private void MaintainMembership()

@@ -1,5 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Replica;
 
 namespace Raft.Actors.StateMachine.Evaluating;
@@ -15,13 +17,18 @@ internal sealed class Upkeep(
     ReplicaContext replica, StateCondition condition, AppliedState state, HandlerFaults faults, DataChecker checker)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ThrottledInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan FailureInterval = TimeSpan.FromSeconds(10);
 
     // A step that fails waits here, so that the other slots go on.
     private readonly SortedDictionary<string, (TimeSpan RetryAt, string Reason)> _failed = new(StringComparer.Ordinal);
     private long _attempt;
     private bool _isWaiting;
+    private bool _isBackfilling;
     private long? _checkedIndex;
+
+    /// <inheritdoc cref="ThrottleBackfill"/>
+    public bool IsThrottled { get; set; }
 
     /// <summary>Proposes the next step, if one is due. Called after each message.</summary>
     /// <param name="hasChecked">Whether the data check has advanced, on which the backfill depends.</param>
@@ -66,7 +73,11 @@ internal sealed class Upkeep(
                 return;
         }
 
-        if (ended.Attempt == _attempt)
+        if (ended.Attempt == _attempt && _isBackfilling && IsThrottled)
+        {
+            replica.Timers.StartSingleTimer(ReplicaTick.Upkeep, ReplicaTick.Upkeep, ThrottledInterval);
+        }
+        else if (ended.Attempt == _attempt)
         {
             replica.Timers.Cancel(ReplicaTick.Upkeep);
             OnTick();
@@ -105,6 +116,7 @@ internal sealed class Upkeep(
     private void Propose(Apply step)
     {
         var attempt = ++_attempt;
+        _isBackfilling = EffectFormat.ReadUpkeep((byte[])step.Command) == true;
         var replyTo = new WrappingRef(replica.Self, "upkeep", response => new UpkeepEnded(Identify(step), attempt, response));
         replica.Node.Tell(new CommandDue(step), replyTo);
     }

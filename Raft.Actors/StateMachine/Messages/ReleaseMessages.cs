@@ -5,6 +5,9 @@ namespace Raft.Actors.StateMachine.Messages;
 /// <summary>From the node: the state has caught up, so check from now on that this release can use it.</summary>
 internal sealed record BeginDataCheck : IDeadLetterSuppression;
 
+/// <summary>From a leader's node: whether a follower is checking its data, which a backfill at full speed would delay.</summary>
+internal sealed record ThrottleBackfill(bool IsThrottled) : IDeadLetterSuppression;
+
 /// <summary>To the node: the present result of that check.</summary>
 /// <param name="Fitness">The part that the leader learns.</param>
 /// <param name="Conflict">Describes a finding, with its remedy; null if there is none.</param>

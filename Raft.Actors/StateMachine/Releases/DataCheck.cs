@@ -125,23 +125,24 @@ internal sealed class DataCheck : ILocalIndexes
     }
 
     /// <summary>Marks what a transaction has written, after it is applied. This runs none of the application's code.</summary>
-    public void OnApplied(ReadOnlySpan<RowWrite> writes, WriterStamp? stamp)
+    public void OnApplied(TransactionRecord transaction, WriterStamp? stamp)
     {
         var wasVerified = IsVerified;
         var isNewStamp = !ReferenceEquals(stamp, Stamp);
         Stamp = stamp;
 
         // This build verifies what it writes. But it may only have moved a row, or postponed a timer, that it cannot use.
+        // A backfill writes only rows that its leader has checked.
         var isOwn = stamp?.Build == Build;
 
-        var isTrusted = isOwn && AreRowsChecked && Findings.Count == 0;
-        if (isTrusted && !isNewStamp && _corrections.Bytes == 0)
+        var isTrusted = isOwn && (AreRowsChecked || transaction.IsBackfill) && Findings.Count == 0;
+        if (isTrusted && !isNewStamp && AreRowsChecked && _corrections.Bytes == 0)
         {
             return;
         }
 
         Changes++;
-        foreach (var write in writes)
+        foreach (var write in transaction.Writes)
         {
             OnWritten(write, isOwn, isTrusted);
         }

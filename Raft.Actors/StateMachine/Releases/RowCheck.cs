@@ -34,10 +34,13 @@ internal static class RowCheck
         var type = table?.Rows ?? schema.Root!;
         RowValue stored;
         object value;
+        Exception? alteration;
         try
         {
             stored = RowValue.Decode(row.Value);
-            value = type.Read(stored);
+            var decoded = type.CodecOf(stored).Read(stored.Json.Span);
+            alteration = FindAlteration(type, stored, decoded);
+            value = type.Migrate(decoded, stored);
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
@@ -48,13 +51,26 @@ internal static class RowCheck
         try
         {
             RequireSameKey(table, row);
-            type.CodecOf(stored).RequireUnaltered(stored.Json.Span);
             RequireConvertible(type, stored, value, maxBytes);
-            return verdict;
+            return alteration is null ? verdict : verdict with { Finding = Describe("store", table, row, alteration) };
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
             return verdict with { Finding = Describe("store", table, row, cause) };
+        }
+    }
+
+    /// <summary>Handlers can read a row that a setter has altered, so it still needs its index values.</summary>
+    private static Exception? FindAlteration(RowType type, RowValue stored, object decoded)
+    {
+        try
+        {
+            type.CodecOf(stored).RequireUnalteredIn(decoded, stored.Json.Span);
+            return null;
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            return cause;
         }
     }
 

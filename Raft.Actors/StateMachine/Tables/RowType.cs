@@ -65,11 +65,12 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     /// <summary>Returns the version in which rows are written at one of the group's versions.</summary>
     public int GetWrittenVersion(int groupVersion) => VersionOf(StageAt(groupVersion));
 
-    public object Read(RowValue row)
+    public object Read(RowValue row) => Migrate(CodecOf(row).Read(row.Json.Span), row);
+
+    /// <summary>Converts the object of a row from its stored type to the one that handlers see.</summary>
+    public object Migrate(object value, RowValue row)
     {
-        var stage = StageOf(row);
-        var value = CodecAt(stage).Read(row.Json.Span);
-        for (; stage < _migrations.Count; stage++)
+        for (var stage = StageOf(row); stage < _migrations.Count; stage++)
         {
             value = ConvertUp(value, stage);
         }
@@ -165,7 +166,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     private object ConvertUp(object old, int stage)
     {
         var migration = _migrations[stage];
-        var before = migration.IsLossy ? null : CodecAt(stage).Write(old);
+        var before = migration.IsLossy ? null : CodecAt(stage).WriteUnverified(old);
         var converted = migration.Up(old) ?? throw ReturnedNull(stage);
         if (before is null)
         {
@@ -173,7 +174,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         }
 
         var restored = migration.Down(converted) ?? throw ReturnedNull(stage);
-        if (JsonDifference.Find(before, CodecAt(stage).Write(restored)) is { } lost)
+        if (JsonDifference.Find(before, CodecAt(stage).WriteUnverified(restored)) is { } lost)
         {
             throw new NotSupportedException(
                 $"migration {migration.Version} would lose '{lost}', which differs after converting the row up and down again; "

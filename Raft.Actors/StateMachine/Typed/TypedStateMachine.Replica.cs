@@ -76,7 +76,7 @@ public abstract partial class TypedStateMachine
         }
 
         _feed?.Publish(command.Revision);
-        Rows.Check?.OnApplied(transaction.Writes, Rows.Stamp);
+        Rows.Check?.OnApplied(transaction, Rows.Stamp);
         Observer?.OnApplied(this, transaction);
         return transaction.Failure ?? CopyResult(transaction.Result);
     }
