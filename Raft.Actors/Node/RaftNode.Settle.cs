@@ -81,6 +81,7 @@ internal sealed partial class RaftNode
             // 6. The state machine. Rebuilding its state may restart the node.
             _machine.QueryVersionIfUnsupported();
             _machine.CheckDataIfCaughtUp();
+            _machine.ReportAdmissionIfDue();
             IsolateIfDamaged();
             _faults.RebuildIfSkipped();
         }

@@ -8,6 +8,9 @@ internal readonly record struct ReleaseFitness(long CheckedTerm, long Findings)
     /// <summary>The findings of a release whose declared types conflict with the stored ones.</summary>
     public const long SchemaConflict = long.MaxValue;
 
+    /// <summary>The findings of a release whose indexes or migrations do not fit into memory. That concerns all rows.</summary>
+    public const long Shortage = SchemaConflict - 1;
+
     public bool IsChecking => CheckedTerm == 0;
 
     /// <summary>Returns whether the release can use all that the leaders before a term have written.</summary>

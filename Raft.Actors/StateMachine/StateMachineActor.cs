@@ -388,6 +388,10 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             case BeginDataCheck:
                 _dataChecker.Begin();
                 return true;
+            case ReleaseAdmitted:
+                _state.IsAdmitted = true;
+                _dataChecker.Refresh();
+                return true;
             case ReplicaTick.CheckData:
                 _dataChecker.OnTick();
                 return true;

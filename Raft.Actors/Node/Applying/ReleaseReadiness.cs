@@ -46,7 +46,7 @@ internal sealed class ReleaseReadiness
     public void OnChecked(DataChecked result)
     {
         Result = result;
-        CompareWith(result.WasVerified ? result.Fitness.Findings : 0);
+        CompareWith(result.HasServed ? result.Fitness.Findings : 0);
     }
 
     /// <summary>Admits the release unless another member's fits the data better.</summary>

@@ -23,6 +23,7 @@ internal sealed class StateMachineProxy(
     private bool _hasQueriedVersion;
     private bool _hasBegunDataCheck;
     private bool _isBackfillThrottled;
+    private bool _hasReportedAdmission;
     private TimeSpan _loadStartedAt;
 
     // The last command that this server has passed on for a response.
@@ -492,6 +493,16 @@ internal sealed class StateMachineProxy(
         {
             _hasBegunDataCheck = true;
             Tell(new BeginDataCheck());
+        }
+    }
+
+    /// <summary>Lets a typed state machine record that its build has served, once that is so.</summary>
+    public void ReportAdmissionIfDue()
+    {
+        if (!_hasReportedAdmission && HasTransactions && Release.IsAdmitted)
+        {
+            _hasReportedAdmission = true;
+            Tell(new ReleaseAdmitted());
         }
     }
 

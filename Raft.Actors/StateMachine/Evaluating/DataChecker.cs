@@ -23,6 +23,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly IScheduler _clock = replica.Clock;
+    private readonly List<HandlerWatch> _hanging = [];
     private readonly FitnessReporter _reporter = new(replica, state);
     private readonly Queue<(TransactionTarget Target, DataCheck Check)> _incomplete = new();
 
@@ -33,7 +34,6 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     private (SchemaCatalog? Schemas, string? Conflict) _map;
     private bool _hasBegun;
     private bool _isScheduled;
-    private int _hangingCount;
     private TimeSpan _sliceEndedAt;
     private TimeSpan? _busySince;
 
@@ -130,6 +130,8 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
             Advance(router);
         }
 
+        shortage ??= FindMigrationShortage(router);
+
         // No message announces that memory was freed by another replica, or that the map has changed.
         if ((shortage ?? current.MapConflict) is not null)
         {
@@ -194,7 +196,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
 
     private string? FindShortage(ITransactionRouter router)
     {
-        if (!_incomplete.Any(static one => !one.Check.AreRowsChecked))
+        if (!_incomplete.Any(static one => one.Check.IsScanning))
         {
             return null;
         }
@@ -203,6 +205,23 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         return level.UsedBytes > level.QuotaBytes && router.Targets.Any(static one => one.Machine.Rows.Check!.HasCorrections)
             ? $"the new or changed indexes of this release do not fit into {level.QuotaBytes} bytes beside the rows. Roll back, "
                 + "or raise raft.transactions.quota"
+            : null;
+    }
+
+    /// <summary>Once a migration has begun, a full quota could neither be avoided nor be rolled back.</summary>
+    private string? FindMigrationShortage(ITransactionRouter router)
+    {
+        if (state.Version >= state.SupportedVersion || _incomplete.Any(static one => one.Check.IsScanning))
+        {
+            return null;
+        }
+
+        var growth = router.Targets.Select(static target => target.Machine.Rows)
+            .Sum(static rows => rows.Sizes.All.Sum(static table => table.Bytes) * rows.Check!.MigrationGrowth / 1000);
+        var level = state.Quota.GetLevel(growth);
+        return growth > 0 && level.UsedBytes > level.QuotaBytes
+            ? $"the migrations of this release add about {growth} bytes, which do not fit into {level.QuotaBytes} beside the "
+                + "rows. Roll back, remove rows, or raise raft.transactions.quota"
             : null;
     }
 
@@ -230,10 +249,11 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         // The check gets as much time as the other work has had, or a busy leader's writes could outrun it.
         var otherWork = _busySince is null ? TimeSpan.Zero : Now - _sliceEndedAt;
         var end = Now + TimeSpan.FromTicks(Math.Clamp(otherWork.Ticks, MinSlice.Ticks, MaxSlice.Ticks));
+        _hanging.RemoveAll(static earlier => !earlier.IsHanging);
         var watch = new HandlerWatch();
         if (!replica.RunHandlers(() => RunSteps(watch, end), watch, replica.Settings.Transactions.Timeout))
         {
-            _hangingCount++;
+            _hanging.Add(watch);
             _incomplete.Peek().Check.TryStep(row => GiveUp(row, "its code did not return within raft.transactions.timeout"));
         }
 
@@ -261,9 +281,9 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     /// <summary>Returns null if the application's code was abandoned.</summary>
     private RowVerdict? Judge(StoredRow row, HandlerWatch watch)
     {
-        if (_hangingCount >= HandlerFaults.MaxHangingPerType)
+        if (_hanging.Count >= HandlerFaults.MaxHangingPerType)
         {
-            return GiveUp(row, $"its code has hung on {_hangingCount} other rows");
+            return GiveUp(row, $"its code still hung on {_hanging.Count} other rows");
         }
 
         var target = _incomplete.Peek().Target;
@@ -277,7 +297,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     private RowVerdict GiveUp(StoredRow row, string reason)
     {
         var table = _incomplete.Peek().Target.Machine.Schema.FindTable(row.KeySpan);
-        var subject = table?.DescribeRow(row.KeySpan) ?? "the state, a timer or a message";
+        var subject = table?.DescribeStoredRow(row.KeySpan) ?? "the state, a timer or a message";
         return new($"this release cannot check {subject}, because {reason}. Roll back, or fix the code") { IsUnreadable = true };
     }
 }

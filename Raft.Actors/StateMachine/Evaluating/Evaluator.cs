@@ -257,7 +257,11 @@ internal sealed class Evaluator(
         var fitting = replica.MaxEntryBytes - TransactionFormat.MaxOverhead - proposal.Extensions.Length;
         var isBookkeeping = proposal.Data is { Format: PayloadFormat.Bytes, Bytes.Span: [EffectChangeFormat.ChangeTag, ..] };
         var settings = replica.Settings;
-        var maxBytes = (int)Math.Min(isBookkeeping ? int.MaxValue : settings.Transactions.MaxBytes, fitting);
+
+        // A row of the maximum size must fit into a step of the backfill, beside earlier rows and its new index entries.
+        var isBackfill = proposal.Data.Format == PayloadFormat.Bytes && EffectFormat.ReadUpkeep(proposal.Data.Bytes) == true;
+        var limit = (isBackfill ? 2L : 1L) * settings.Transactions.MaxBytes;
+        var maxBytes = (int)Math.Min(isBookkeeping ? int.MaxValue : limit, fitting);
         var rows = _pending.GetRows(target);
 
         // An earlier leader's clock may have been slightly ahead, and time should not go back for that.

@@ -18,7 +18,7 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
 
     /// <param name="router">The states, each of which has its check.</param>
     /// <param name="schemaConflict">See <see cref="DataChecker.SchemaConflict"/>.</param>
-    /// <param name="shortage">Why the check cannot continue; null if it can.</param>
+    /// <param name="shortage">Describes what does not fit into the quota; null if all does.</param>
     public void Report(ITransactionRouter router, string? schemaConflict, string? shortage)
     {
         var result = AddUp(router);
@@ -30,10 +30,12 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
         else if (shortage is not null)
         {
             // This is the result until memory is freed. A server that waited for the end of its scan would never be ready.
-            var fitness = new ReleaseFitness(state.LastAppliedTerm, result.Fitness.Findings + 1);
-            result = result with { Fitness = fitness, Conflict = shortage, WasVerified = false };
+            var fitness = new ReleaseFitness(state.LastAppliedTerm, ReleaseFitness.Shortage);
+            result = result with { Fitness = fitness, Conflict = shortage, HasServed = false };
         }
 
+        // The node will decide the same, and a first stamp that says so saves a second one.
+        state.IsAdmitted |= result.Fitness is { IsChecking: false, Findings: 0 };
         if (result.Conflict is not null && _reported.Conflict is null)
         {
             replica.Log.Warning("{Server} failed its data check: {Conflict}", replica.Settings.PersistenceId, result.Conflict);
@@ -51,12 +53,13 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
     {
         var checkedTerm = state.LastAppliedTerm;
         var findings = 0L;
-        var wasVerified = true;
+        var hasServed = false;
         var hasWork = false;
         string? example = null;
         foreach (var (machine, _, _) in router.Targets)
         {
             var check = machine.Rows.Check!;
+            hasServed = hasServed || check.Stamp?.ServedBuilds.Contains(check.Build) == true;
             hasWork = hasWork || !check.IsComplete || machine.IsBackfillDue(state.Level);
             if (!check.IsComplete)
             {
@@ -67,14 +70,13 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
             {
                 findings += check.Findings.Count;
                 example ??= check.Findings.Example;
-                wasVerified &= check.Stamp?.VerifiedBuilds.Contains(check.Build) == true;
             }
         }
 
         var conflict = findings > 1 ? $"{example} (one of {findings} findings)" : example;
         return new DataChecked(new ReleaseFitness(checkedTerm, findings), conflict)
         {
-            WasVerified = wasVerified,
+            HasServed = hasServed,
             Progress = hasWork ? GetProgress(router, checkedTerm) : [],
             SchemaDigest = SchemaDigest,
         };

@@ -63,7 +63,21 @@ internal abstract class KeyCodec(Type type, KeyFormat format)
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
-            return DescribeUndecodable(bytes);
+            return DescribeBytes(bytes);
+        }
+    }
+
+    /// <summary>Describes a key as <c>raftctl</c> does, without running the application's code.</summary>
+    public string DescribeBytes(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            return $"'{KeyText.Format(format, bytes)}'";
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            // The data check also meets the keys of a table that another release has declared with another type.
+            return $"0x{Convert.ToHexString(bytes)}";
         }
     }
 
@@ -89,19 +103,6 @@ internal abstract class KeyCodec(Type type, KeyFormat format)
         if (key is null)
         {
             throw new ArgumentException($"a {type.Name} in a key is null; only strings and nullable value types may be");
-        }
-    }
-
-    private string DescribeUndecodable(ReadOnlySpan<byte> bytes)
-    {
-        try
-        {
-            return $"'{KeyText.Format(format, bytes)}'";
-        }
-        catch (Exception cause) when (cause is not OutOfMemoryException)
-        {
-            // The data check also meets the keys of a table that another release has declared with another type.
-            return $"0x{Convert.ToHexString(bytes)}";
         }
     }
 

@@ -9,8 +9,8 @@ namespace Raft.Actors.StateMachine.Releases;
 /// </summary>
 /// <param name="schema">This build's declarations.</param>
 /// <param name="check">This build's check of the applied rows.</param>
-/// <param name="version">The group's command version.</param>
-internal readonly struct Backfill(StateSchema schema, DataCheck check, int version)
+/// <param name="level">How this server stores rows.</param>
+internal readonly struct Backfill(StateSchema schema, DataCheck check, SchemaLevel level)
 {
     private const int MaxRowsPerStep = 512;
 
@@ -25,7 +25,7 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, int versi
             }
 
             var stamp = Adopt(check.Stamp);
-            return stamp.BackfillFrom is not null || (!stamp.IsVerified && CanVerify);
+            return !ReferenceEquals(stamp, check.Stamp) || stamp.BackfillFrom is not null || (!stamp.IsVerified && CanVerify);
         }
     }
 
@@ -78,25 +78,24 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, int versi
 
     private WriterStamp CreateFirst()
     {
-        var stamp = new WriterStamp(check.Build, version);
+        var stamp = Adopt(new WriterStamp(check.Build, level.Version));
         return CanVerify ? Finish(stamp) : stamp;
     }
 
     private WriterStamp Finish(WriterStamp stamp)
     {
         stamp = stamp with { BackfillFrom = null, BackfilledRows = 0 };
-        if (!CanVerify)
+        if (!CanVerify || stamp.HasSkippedRows)
         {
             return stamp;
         }
 
-        var builds = stamp.VerifiedBuilds.Remove(check.Build).Add(check.Build);
         return stamp with
         {
             IsVerified = true,
-            VerifiedBuilds = [.. builds.TakeLast(WriterStamp.MaxVerifiedBuilds)],
+            MigrationGrowth = check.MigrationGrowth,
             CompleteIndexes = [.. ListIndexes().Order()],
-            MigratedTo = version,
+            MigratedTo = level.Version,
         };
     }
 
@@ -106,15 +105,27 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, int versi
     /// <summary>Returns a stamp as it must be once this server writes; the same instance if it is so already.</summary>
     private WriterStamp Adopt(WriterStamp stamp)
     {
-        if (stamp.Build != check.Build || stamp.Version != version)
+        if (stamp.Build != check.Build || stamp.Version != level.Version)
         {
-            stamp = new WriterStamp(check.Build, version)
+            stamp = new WriterStamp(check.Build, level.Version)
             {
                 IsVerified = stamp.IsVerified && stamp.Build == check.Build,
-                VerifiedBuilds = stamp.VerifiedBuilds,
+                ServedBuilds = stamp.ServedBuilds,
                 CompleteIndexes = [.. stamp.CompleteIndexes.Intersect(ListIndexes())],
-                MigratedTo = Math.Min(stamp.MigratedTo, version),
+                MigratedTo = Math.Min(stamp.MigratedTo, level.Version),
+                MigrationGrowth = stamp.MigrationGrowth,
             };
+        }
+
+        if (level.IsAdmitted && stamp.ServedBuilds.LastOrDefault() != check.Build)
+        {
+            var builds = stamp.ServedBuilds.Remove(check.Build).Add(check.Build);
+            stamp = stamp with { ServedBuilds = [.. builds.TakeLast(WriterStamp.MaxServedBuilds)] };
+        }
+
+        if (stamp is { HasSkippedRows: true, BackfillFrom: null } && check.IsComplete && !check.Findings.ConcernRows)
+        {
+            stamp = stamp with { HasSkippedRows = false, BackfillFrom = [] };
         }
 
         if (check.DifferingIndexes.Count > 0 && check.DifferingIndexes.Overlaps(stamp.CompleteIndexes))
@@ -134,7 +145,7 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, int versi
 
         foreach (var table in schema.Tables.OrderBy(static table => Convert.ToHexString(table.Prefix), StringComparer.Ordinal))
         {
-            var isMigration = table.Rows.GetWrittenVersion(version) > stamp.MigratedTo;
+            var isMigration = table.Rows.GetWrittenVersion(level.Version) > stamp.MigratedTo;
             var isCurrent = from.AsSpan().StartsWith(table.Prefix);
             var isAhead = from.AsSpan().SequenceCompareTo(table.Prefix) < 0;
             if ((isMigration || check.IsOutdated(table)) && (isCurrent || isAhead))
@@ -159,7 +170,11 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, int versi
             }
 
             // Such a row stays as it is until a command replaces it, or until a build arrives that can use it.
-            if (!check.HasFinding(row.KeySpan))
+            if (check.HasFinding(row.KeySpan))
+            {
+                stamp = stamp with { HasSkippedRows = true };
+            }
+            else
             {
                 open.Backfill(row);
             }

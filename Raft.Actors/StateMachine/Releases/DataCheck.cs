@@ -18,6 +18,8 @@ internal sealed class DataCheck : ILocalIndexes
     private readonly HashSet<TableDefinition> _outdated = [];
     private ScanPosition _rowScan;
     private IndexCorrections _corrections;
+    private long _checkedBytes;
+    private long _growthBytes;
 
     // The rows that another build has written behind the scan. Their tables' indexes cannot be used meanwhile.
     private RowSet _foreign = new();
@@ -63,6 +65,9 @@ internal sealed class DataCheck : ILocalIndexes
 
     /// <summary>The memory that the check takes, in bytes.</summary>
     public long Bytes => _corrections.Bytes + Findings.Bytes + _foreign.Bytes + _marked.Bytes;
+
+    /// <inheritdoc cref="WriterStamp.MigrationGrowth"/>
+    public long MigrationGrowth => IsVerified ? Stamp!.MigrationGrowth : 1000 * _growthBytes / Math.Max(1, _checkedBytes);
 
     public bool IsScanning => !_rowScan.HasEnded || !_effectScan.HasEnded;
 
@@ -317,6 +322,8 @@ internal sealed class DataCheck : ILocalIndexes
             return;
         }
 
+        _checkedBytes += row.MemoryBytes;
+        _growthBytes += verdict.Growth;
         var storedKeys = RowValue.Decode(row.Value).IndexKeys;
         if (verdict.LocalKeys is { } localKeys)
         {

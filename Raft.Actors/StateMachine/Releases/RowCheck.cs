@@ -16,6 +16,9 @@ internal readonly record struct RowVerdict(string? Finding)
 
     /// <summary>This build's index keys of the row; null if the stored ones are right for all of its indexes.</summary>
     public ReadOnlyMemory<byte>[]? LocalKeys { get; init; }
+
+    /// <summary>The bytes by which the row grows in the migrations that it has yet to pass.</summary>
+    public int Growth { get; init; }
 }
 
 /// <summary>
@@ -51,7 +54,7 @@ internal static class RowCheck
         try
         {
             RequireSameKey(table, row);
-            RequireConvertible(type, stored, value, maxBytes);
+            verdict = verdict with { Growth = MeasureConverted(type, stored, value, maxBytes) - stored.Json.Length };
             return alteration is null ? verdict : verdict with { Finding = Describe("store", table, row, alteration) };
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
@@ -131,11 +134,11 @@ internal static class RowCheck
         }
     }
 
-    private static void RequireConvertible(RowType type, RowValue stored, object value, long maxBytes)
+    private static int MeasureConverted(RowType type, RowValue stored, object value, long maxBytes)
     {
         if (stored.Version == type.LatestVersion)
         {
-            return;
+            return stored.Json.Length;
         }
 
         var bytes = type.Convert(value, stored, groupVersion: int.MaxValue)!.Value.Json.Length;
@@ -144,6 +147,8 @@ internal static class RowCheck
             throw new NotSupportedException(
                 $"it has {bytes} bytes after its migration, but the limit is {maxBytes} (raft.transactions.max-bytes)");
         }
+
+        return bytes;
     }
 
     private static string Describe(string action, TableDefinition? table, StoredRow row, Exception cause) =>

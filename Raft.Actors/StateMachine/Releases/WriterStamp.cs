@@ -11,14 +11,14 @@ namespace Raft.Actors.StateMachine.Releases;
 /// <param name="Version">The group's command version at that write.</param>
 internal sealed record WriterStamp(ulong Build, int Version)
 {
-    /// <summary>The number of builds that <see cref="VerifiedBuilds"/> remembers.</summary>
-    public const int MaxVerifiedBuilds = 8;
+    /// <summary>The number of builds that <see cref="ServedBuilds"/> remembers.</summary>
+    public const int MaxServedBuilds = 8;
 
     /// <summary>Whether that build can use all rows, and all index entries are its own. Its starts then check no row.</summary>
     public bool IsVerified { get; init; }
 
-    /// <summary>The latest builds that were verified, oldest first. Deploying one of them again is a rollback.</summary>
-    public ImmutableArray<ulong> VerifiedBuilds { get; init; } = [];
+    /// <summary>The latest builds that have led as ready servers, oldest first. Deploying one again is a rollback.</summary>
+    public ImmutableArray<ulong> ServedBuilds { get; init; } = [];
 
     /// <summary>The IDs of the indexes that were verified, and that no writer since has lacked or found to differ.</summary>
     public ImmutableArray<ulong> CompleteIndexes { get; init; } = [];
@@ -32,6 +32,12 @@ internal sealed record WriterStamp(ulong Build, int Version)
     /// <summary>The number of rows that the backfill has passed in the table of that key.</summary>
     public long BackfilledRows { get; init; }
 
+    /// <summary>Whether the backfill has left out a row that had a finding, so that it must run again.</summary>
+    public bool HasSkippedRows { get; init; }
+
+    /// <summary>The growth of the tables in that build's pending migrations, in thousandths; known once it is verified.</summary>
+    public long MigrationGrowth { get; init; }
+
     private static ReadOnlySpan<byte> Key => [(byte)RowKind.Writer];
 
     /// <summary>Returns a state's stamp; null if nothing was written yet.</summary>
@@ -43,10 +49,12 @@ internal sealed record WriterStamp(ulong Build, int Version)
         return new WriterStamp(reader.Hash(), reader.Int())
         {
             IsVerified = reader.Bool(),
-            VerifiedBuilds = ReadBuilds(ref reader),
+            ServedBuilds = ReadBuilds(ref reader),
             CompleteIndexes = reader.Hashes(ushort.MaxValue, "indexes"),
             MigratedTo = reader.Int(),
             BackfilledRows = reader.Index(),
+            HasSkippedRows = reader.Bool(),
+            MigrationGrowth = reader.Signed(),
             BackfillFrom = reader.Bool() ? reader.Bytes().ToArray() : null,
         };
     }
@@ -57,8 +65,8 @@ internal sealed record WriterStamp(ulong Build, int Version)
         writer.Hash(Build);
         writer.Index(Version);
         writer.Bool(IsVerified);
-        writer.Index(VerifiedBuilds.Length);
-        foreach (var build in VerifiedBuilds)
+        writer.Index(ServedBuilds.Length);
+        foreach (var build in ServedBuilds)
         {
             writer.Hash(build);
         }
@@ -66,6 +74,8 @@ internal sealed record WriterStamp(ulong Build, int Version)
         writer.Hashes(CompleteIndexes);
         writer.Index(MigratedTo);
         writer.Index(BackfilledRows);
+        writer.Bool(HasSkippedRows);
+        writer.Signed(MigrationGrowth);
         writer.Bool(BackfillFrom is not null);
         if (BackfillFrom is not null)
         {

@@ -54,7 +54,10 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public RowQuota Quota { get; } = new(replica.Settings.Transactions.Quota, replica.RowMemory);
 
-    public SchemaLevel Level => new(Version, _build ??= replica.FixedBuild ?? DescribeBuild());
+    public SchemaLevel Level => new(Version, _build ??= replica.FixedBuild ?? DescribeBuild()) { IsAdmitted = IsAdmitted };
+
+    /// <inheritdoc cref="SchemaLevel.IsAdmitted"/>
+    public bool IsAdmitted { get; set; }
 
     /// <summary>Changes whenever the state does. A load may replace it without changing the index.</summary>
     public (long Index, long Loads) Position => (LastApplied, _loads);

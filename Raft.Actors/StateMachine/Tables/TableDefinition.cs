@@ -9,7 +9,11 @@ namespace Raft.Actors.StateMachine.Tables;
 /// <summary>What decides how this server stores rows, besides the declarations of its tables.</summary>
 /// <param name="Version">The group's command version. The migrations up to it have begun.</param>
 /// <param name="Build">Identifies the application's code.</param>
-internal readonly record struct SchemaLevel(int Version, string Build);
+internal readonly record struct SchemaLevel(int Version, string Build)
+{
+    /// <summary>Whether the data check has let this server become ready.</summary>
+    public bool IsAdmitted { get; init; }
+}
 
 /// <summary>A table as this release declares it. It changes only in the state machine's constructor.</summary>
 internal sealed class TableDefinition(string name, Type keyType, Type rowType)
@@ -79,9 +83,9 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
             return null;
         }
 
-        return $"the rows {Keys.Describe(IndexDefinition.RowKeyOf(first))} and "
-            + $"{Keys.Describe(IndexDefinition.RowKeyOf(second))} of {name} both have "
-            + $"{index.Keys.Describe(key.AsSpan(index.Prefix.Length))} in the unique index {index.Name}";
+        return $"the rows {Keys.DescribeBytes(IndexDefinition.RowKeyOf(first))} and "
+            + $"{Keys.DescribeBytes(IndexDefinition.RowKeyOf(second))} of {name} both have "
+            + $"{index.Keys.DescribeBytes(key.AsSpan(index.Prefix.Length))} in the unique index {index.Name}";
     }
 
     /// <summary>Returns why this table may be a stored one's new name, so that it would look empty; null if it is not.</summary>
@@ -109,6 +113,9 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
     }
 
     public string DescribeRow(ReadOnlySpan<byte> key) => $"the row {Keys.Describe(key[Prefix.Length..])} of {name}";
+
+    /// <inheritdoc cref="KeyCodec.DescribeBytes"/>
+    public string DescribeStoredRow(ReadOnlySpan<byte> key) => $"the row {Keys.DescribeBytes(key[Prefix.Length..])} of {name}";
 
     private sealed record DecodedEntry(StoredRow Row, CatalogEntry Entry);
 }

@@ -185,7 +185,7 @@ internal sealed class CommandRun
         _isBackfill = true;
 
         // The last row of a step may grow, and gains index entries.
-        var maxBytes = Math.Min(MaxBackfillBytes, _input.MaxBytes / 4);
+        var maxBytes = Math.Min(MaxBackfillBytes, _input.MaxBytes / 8);
         var end = _input.Clock?.HighResMonotonicClock + MaxBackfillDuration;
         _machine.GetBackfill(_input.Level).Run(_transaction, maxBytes, () => _input.Clock?.HighResMonotonicClock >= end);
     }
@@ -265,7 +265,7 @@ internal sealed class CommandRun
 
         // The backfill frees the local indexes, so those must not stop it.
         var reclaimable = _isBackfill ? _machine.Rows.Check!.Bytes : 0;
-        if (growth > 0 && _input.Quota is { } quota && quota.UsedBytes - reclaimable + growth > quota.QuotaBytes)
+        if (growth > reclaimable && _input.Quota is { } quota && quota.UsedBytes + growth > quota.QuotaBytes)
         {
             var exceeded = new QuotaExceeded(quota.UsedBytes, growth, quota.QuotaBytes);
             return Fail(new CommandRefusedException(exceeded), hasHung: false);

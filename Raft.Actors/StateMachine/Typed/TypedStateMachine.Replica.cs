@@ -225,7 +225,7 @@ public abstract partial class TypedStateMachine
 
     internal DataCheck CreateCheck(string build) => new(Rows.Store, Schema, Schema.IdentifyBuild($"{build} {GetType()}"));
 
-    internal Backfill GetBackfill(SchemaLevel level) => new(Schema, GetCheck(level.Build), level.Version);
+    internal Backfill GetBackfill(SchemaLevel level) => new(Schema, GetCheck(level.Build), level);
 
     /// <summary>A state without rows is checked in a moment, and a partition may have a thousand, so it gets no stamp.</summary>
     internal bool IsBackfillDue(SchemaLevel level) => Rows.Sizes.HasTableRows && GetBackfill(level).IsDue;

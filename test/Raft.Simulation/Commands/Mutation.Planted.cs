@@ -8,8 +8,8 @@ internal sealed partial record Mutation
     private static IEnumerable<Mutation> Planted =>
     [
         ForTyped("planted: backfill keeps its cursor when the plan changes", "StateMachine/Releases/Backfill.cs",
-            "VerifiedBuilds = stamp.VerifiedBuilds,",
-            "VerifiedBuilds = stamp.VerifiedBuilds, BackfillFrom = stamp.BackfillFrom ?? [],", "release"),
+            "ServedBuilds = stamp.ServedBuilds,",
+            "ServedBuilds = stamp.ServedBuilds, BackfillFrom = stamp.BackfillFrom ?? [],", "release"),
         ForTyped("planted: row saved twice forgets its first save", "StateMachine/Tables/TrackedRow.cs",
             "Stored = next;", "Stored ??= next;"),
         ForTyped("planted: updates skip the unique check while the index is built", "StateMachine/Tables/OpenIndexes.cs",

@@ -107,7 +107,7 @@ internal sealed class UnfitReleases(TypedService service)
             voters[0],
             static status => IsReady(status) && status.ReleaseConflict is not null);
 
-        // The first server may have led, and verified the state. Its build would then count as a rollback.
+        // The first server may have led. Its build would then count as a rollback.
         _deploys++;
         Deploy(voters[1].Id);
         await Cluster.DelayAsync(DecisionTime / 4);

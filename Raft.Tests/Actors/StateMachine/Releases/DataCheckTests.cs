@@ -100,6 +100,72 @@ public sealed class DataCheckTests
     }
 
     [Fact]
+    public void Rollback_is_ready_even_if_its_build_has_always_had_a_finding()
+    {
+        var group = Start(servers: 3);
+        group.Do(static (Registry old) => old.Register(1, "Ann 2"));
+        Deploy(group, static () => new IndexedRegistry());
+        Deploy(group, static () => new Registry());
+
+        Deploy(group, static () => new IndexedRegistry(), FollowersOf(group)[0]);
+
+        AssertAllReady(group);
+    }
+
+    [Fact]
+    public void Migration_that_exceeds_the_quota_waits_until_rows_are_removed_also_after_a_restart()
+    {
+        var group = Start(servers: 1);
+        group.Configure = ScriptedGroup.With(static all => all with { Transactions = all.Transactions with { Quota = 80_000 } });
+
+        Deploy(group, static () => new Padded(width: 1000));
+        Deploy(group, static () => new Padded(width: 1000));
+        Assert.Equal(0, group.Status.Configuration.StateMachineVersion);
+        Assert.Contains("migrations of this release", group.Status.ReleaseConflict);
+
+        group.Do(static (Padded next) => next.Data.From(40).Keys.ToList().ForEach(key => next.Data.Remove(key)));
+        group.Advance(seconds: 5);
+        Assert.Equal(1, group.Status.Configuration.StateMachineVersion);
+    }
+
+    [Fact]
+    public void Row_that_grows_nearly_to_the_limit_is_migrated()
+    {
+        var group = Start(servers: 1, rows: 2);
+
+        Deploy(group, static () => new Padded(width: (1 << 20) - 64));
+
+        Assert.All(group.RowsOf(RowKind.Table), static row => Assert.InRange(row.Length, 1_000_000, int.MaxValue));
+    }
+
+    [Fact]
+    public void Row_that_the_backfill_has_skipped_is_visited_once_its_finding_is_gone()
+    {
+        var group = Start(servers: 1);
+
+        Deploy(group, static () => new IndexedRegistry(static person => Assert.NotEqual("Ann 7", person.Name)));
+        Deploy(group, static () => new IndexedRegistry());
+
+        Assert.Equal(200, group.RowsOf(RowKind.Index).Count);
+    }
+
+    [Fact]
+    public void Index_that_exceeds_the_quota_is_worse_than_any_finding_of_the_old_release()
+    {
+        var group = Start(servers: 3, rows: 1000);
+        Deploy(group, static () => new Scripted<Table<int, Person>>());
+        group.Do(static (Scripted<Table<int, Person>> plain) => plain.Data[-1] = new Person("Bob", "7@shop.test"));
+        Deploy(group, static () => new Registry());
+        var quota = group.Metrics.Quota!.UsedBytes + 10_000;
+        var first = FollowersOf(group)[0];
+        group.Configure = ScriptedGroup.With(all => all with { Transactions = all.Transactions with { Quota = quota } });
+
+        Deploy(group, static () => new IndexedRegistry(), first);
+
+        Assert.True(StatusOf(group, first).IsReleaseRefused);
+    }
+
+    [Fact]
     public void Duplicates_in_a_new_unique_index_stop_the_rollout_until_the_last_is_changed()
     {
         var group = Start(servers: 3);
@@ -252,6 +318,15 @@ public sealed class DataCheckTests
         Assert.All(group.Group.Servers, server => Assert.Null(FindReadinessProblem(group, server)));
 
     private sealed class Hotfix(string? alsoRefused) : SplitRegistry(alsoRefused);
+
+    private sealed class Padded : Scripted<Table<int, Person>>
+    {
+        public Padded(int width) => Migrate(
+            static all => all,
+            version: 1,
+            up: (Person old) => old with { Name = old.Name.PadRight(width) },
+            down: static person => person with { Name = person.Name.TrimEnd() });
+    }
 
     private sealed class Reworded : Scripted<Table<int, Person>>
     {

@@ -101,7 +101,7 @@ public sealed class SchemaChangeTests
             check.TryStep(row => RowCheck.Run(schema, row, long.MaxValue));
         }
 
-        new Backfill(schema, check, version: 1).Run(transaction, int.MaxValue, isTimeUp: () => ++checks == 3);
+        new Backfill(schema, check, transaction.Level).Run(transaction, int.MaxValue, isTimeUp: () => ++checks == 3);
 
         Assert.Equal(3, transaction.GetWrites().Count(static row => RowKeys.KindOf(row.KeySpan) == RowKind.Table));
     }
