@@ -24,7 +24,7 @@ internal static class PayloadSamples
         new Deposit("a", 7, Colour.Green),
         new[] { new Deposit("a", 7, Colour.Red), new Deposit("b", 8, Colour.Green) },
         new Point(1, -2),
-        new Grid([.. Enumerable.Repeat<List<int>>([1, 2], 2)]),
+        new Grid([[1, 2], [1, 2]]),
         new Node(new Node(new Node(null, 3), new Deposit("b", 1, Colour.Red)), "text"),
         new Everything(
             "text", 9, -1, 5, 'x', 2.5, 3.5m, DateTime.UnixEpoch, DateTimeOffset.UnixEpoch, Guid.Empty, TimeSpan.FromDays(1),
