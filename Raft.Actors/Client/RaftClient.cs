@@ -5,6 +5,7 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Restore;
+using Raft.Actors.Transport.FastPath;
 using Raft.Actors.Transport.Peers;
 
 namespace Raft;
@@ -109,8 +110,11 @@ public sealed partial class RaftClient
     }
 
     /// <summary>Returns the server of a group in the process with an address.</summary>
-    internal static IActorRef ResolveServer(ActorSystem system, string address, string group) =>
-        ClientEnvironment.Of(system).Resolve(((ExtendedActorSystem)system).Provider, address, ServerPath.NameOf(group));
+    internal static IActorRef ResolveServer(ActorSystem system, string address, string group)
+    {
+        var provider = ((ExtendedActorSystem)system).Provider;
+        return FastPathActorRef.Wrap(system, ClientEnvironment.Of(system).Resolve(provider, address, ServerPath.NameOf(group)));
+    }
 
     private static Func<ImmutableArray<string>>? CreateContactProvider(ActorSystem system, RaftClientSettings settings)
     {

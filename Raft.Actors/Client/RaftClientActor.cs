@@ -238,7 +238,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         ResolveForCalls(address).Tell(call.CreateAttempt(now), call.ReplyTo);
     }
 
-    /// <summary>Resolves a server; a remote one to a reference that bypasses Akka.Remote's actors.</summary>
+    /// <summary>Resolves a server, and keeps the reference to a remote one, which caches its connection.</summary>
     private IActorRef ResolveForCalls(string address)
     {
         if (_lastRemote?.Address == address)
@@ -247,10 +247,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
 
         var server = _resolve(address);
-        if (server is Akka.Remote.RemoteActorRef)
+        if (server is FastPathActorRef)
         {
-            var system = Context.System;
-            server = new FastPathActorRef(server, FastPathConnections.Of(system), RaftSerialization.CodecOf(system));
             _lastRemote = (address, server);
         }
 

@@ -3,6 +3,7 @@ using System.Reflection;
 using Akka.Configuration;
 using Akka.Remote.Transport;
 using Raft.Actors.Common;
+using Raft.Actors.Transport.Bypass;
 using Raft.Actors.Transport.Filtering;
 using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Peers;
@@ -27,6 +28,8 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
     private readonly Akka.Remote.Transport.Transport _inner;
     private readonly InboundFilter? _filter;
     private readonly ReconnectBackoff _backoff = new();
+    private readonly bool _hasAdapters;
+    private QuarantineBypass? _bypass;
 
     /// <summary>Creates the transport. Called by Akka.Remote.</summary>
     /// <param name="system">The actor system.</param>
@@ -49,6 +52,7 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
                 new IdentityRules(identity, _inner is SocketTransport { ChecksHosts: true }),
                 _inner.MaximumPayloadBytes)
             : null;
+        _hasAdapters = filter.HasAdapters;
         SchemeIdentifier = _inner.SchemeIdentifier;
         MaximumPayloadBytes = _inner.MaximumPayloadBytes;
     }
@@ -57,15 +61,13 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
         var (address, inner) = await _inner.Listen().ConfigureAwait(false);
-        if (_filter is not { } filter)
-        {
-            return (address, inner);
-        }
+        _filter?.SetLocalAddress(address);
 
-        filter.SetLocalAddress(address);
+        // An adapter must see every message.
+        _bypass = new QuarantineBypass(System, address, _hasAdapters ? null : _inner as SocketTransport, OnClosedAsync);
         var listener = new TaskCompletionSource<IAssociationEventListener>();
         _ = listener.Task.ContinueWith(
-            listenerTask => inner.TrySetResult(filter.WrapListener(listenerTask.Result)),
+            listenerTask => inner.TrySetResult(new WrappingListener(this, listenerTask.Result)),
             CancellationToken.None,
             TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default);
@@ -85,7 +87,7 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
             _ = WatchAsync(socket);
         }
 
-        return _filter?.WrapConnection(connection) ?? connection;
+        return Wrap(connection, remoteAddress);
     }
 
     /// <inheritdoc />
@@ -94,12 +96,24 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
     /// <inheritdoc />
     public override Task<bool> ManagementCommand(object message) => _inner.ManagementCommand(message);
 
+    private ObservedConnection Wrap(AssociationHandle connection, Address? target)
+    {
+        var filtered = _filter is null ? connection : new FilteredConnection(_filter, connection, isOutgoing: target is not null);
+        return new ObservedConnection(_bypass!, filtered, connection as SocketConnection, target);
+    }
+
     private async Task WatchAsync(SocketConnection connection)
     {
         await connection.Ended.ConfigureAwait(false);
-        var remote = connection.RemoteAddress;
-        var address = InboundFilter.ToActorSystemAddress(remote).ToString();
-        await PeerWatch.Of(System).OnClosedAsync(address, () => IsReachableAsync(remote)).ConfigureAwait(false);
+        await OnClosedAsync(connection.RemoteAddress).ConfigureAwait(false);
+    }
+
+    private Task OnClosedAsync(Address remote)
+    {
+        var address = InboundFilter.ToActorSystemAddress(remote);
+        return QuarantinedPeers.Of(System).IsBypassed(address)
+            ? Task.CompletedTask
+            : PeerWatch.Of(System).OnClosedAsync(address.ToString(), () => IsReachableAsync(remote));
     }
 
     private async Task<bool> IsReachableAsync(Address remote)
@@ -183,6 +197,12 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
             binder: null,
             [system, ConfigurationFactory.ParseString("tcp-reuse-addr = off").WithFallback(config)],
             CultureInfo.InvariantCulture)!;
+
+    private sealed class WrappingListener(RaftTransport transport, IAssociationEventListener listener) : IAssociationEventListener
+    {
+        public void Notify(IAssociationEvent ev) => listener.Notify(
+            ev is InboundAssociation inbound ? new InboundAssociation(transport.Wrap(inbound.Association, target: null)) : ev);
+    }
 
     private sealed class IgnoringListener : IHandleEventListener
     {

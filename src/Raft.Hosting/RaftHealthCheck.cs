@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Raft.Actors.Servers.Health;
+using Raft.Actors.Transport.Peers;
 
 namespace Raft.Hosting;
 
@@ -71,7 +72,7 @@ internal sealed record RaftHealthCheck(
         }
         catch (RaftRequestException error)
         {
-            return $"no server has responded to this client: {error.Message}";
+            return QuarantinedPeers.Of(runtime.ActorSystem).Explain($"no server has responded to this client: {error.Message}");
         }
     }
 

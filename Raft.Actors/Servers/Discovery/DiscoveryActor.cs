@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Transport.FastPath;
 using Raft.Actors.Transport.Peers;
 using Raft.Settings;
 
@@ -223,7 +224,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
 
     private ICanTell DiscoveryActorAt(string address) =>
         address == _view.Self ? Self : _environment.Resolve?.Invoke(address)
-            ?? Context.ActorSelection($"{address}/user/{NameOf(_environment.Settings.Group)}");
+            ?? FastPathActorRef.Select(Context.System, $"{address}/user/{NameOf(_environment.Settings.Group)}");
 
     private enum Tick
     {

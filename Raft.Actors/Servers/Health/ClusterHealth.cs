@@ -1,4 +1,5 @@
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Servers.Health;
 
@@ -47,7 +48,8 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
             var verdict = Troubled is { } group
                 ? $"{State}: {DescribeTolerance()}. In {group.Name}, {(group with { Recovery = ChooseRecovery() }).Problem}."
                 : $"{State}: {DescribeTolerance()}.";
-            return string.Join(' ', Backfills.Prepend(verdict).Append(FailedCheck).OfType<string>());
+            var cause = Troubled?.Quarantine is { } quarantine ? $"{quarantine}." : null;
+            return string.Join(' ', Backfills.Prepend(cause).Prepend(verdict).Append(FailedCheck).OfType<string>());
         }
     }
 
@@ -101,6 +103,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
             return health with
             {
                 IsPartition = name != group,
+                Quarantine = QuarantinedPeers.Of(system).FindProblem(),
                 OtherHistory = report?.OtherHistory,
                 Nonmembers = health.Members.Length == 1 ? report?.Nonmembers : null,
             };
@@ -110,7 +113,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         {
             try
             {
-                var server = ClientEnvironment.Of(system).Resolve(provider, address, ServerPath.NameOf(name));
+                var server = RaftClient.ResolveServer(system, address, name);
                 return await server.AskRemoteAsync(new GetStatus(), timeout, cancellationToken) as RaftStatus;
             }
             catch (AskTimeoutException)

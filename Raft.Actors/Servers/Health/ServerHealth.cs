@@ -1,4 +1,5 @@
 using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Transport.Peers;
 using Raft.Settings;
 
 namespace Raft.Actors.Servers.Health;
@@ -65,7 +66,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
     public string? FindReadinessProblem(RaftStatus status) => Registry.IsStopping
         ? "the server is stopping"
-        : FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status);
+        : FindMissedRemoval(status) ?? QuarantinedPeers.Of(system).Explain(HealthRules.FindReadinessProblem(status));
 
     /// <summary>
     /// Returns whether the server is a member: its own configuration lists it, and no other server has reported that it was

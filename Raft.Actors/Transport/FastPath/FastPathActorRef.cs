@@ -1,3 +1,4 @@
+using Akka.Remote;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.Frames;
@@ -7,9 +8,10 @@ namespace Raft.Actors.Transport.FastPath;
 /// <summary>
 /// A reference to a remote actor that writes peer messages, and the requests of the library's clients, directly to an open
 /// connection. It falls back to Akka.Remote's reference for other messages, and while no connection is open. A message can
-/// therefore overtake an earlier one, as it can when that one is retried or forwarded.
+/// therefore overtake an earlier one, as it can when that one is retried or forwarded. During a quarantine, all of the
+/// library's messages take the bypass, so the library must reach every remote actor through this class.
 /// </summary>
-internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections connections, PayloadCodec codec) : ActorRefBase
+internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections connections, PayloadCodec codec) : MinimalActorRef
 {
     private readonly byte[] _recipient =
         EnvelopeWriter.EncodeActorField(EnvelopeWriter.Recipient, remote.Path.ToSerializationFormat());
@@ -18,6 +20,24 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
 
     /// <inheritdoc />
     public override ActorPath Path => remote.Path;
+
+    /// <inheritdoc />
+    public override IActorRefProvider Provider => ((IInternalActorRef)remote).Provider;
+
+    /// <inheritdoc />
+    public override bool IsLocal => false;
+
+    /// <summary>Wraps a reference of Akka.Remote, and returns any other unchanged.</summary>
+    public static IActorRef Wrap(ActorSystem system, IActorRef actor) =>
+        actor is RemoteActorRef && RaftSerialization.FindCodecOf(actor) is { } codec
+            ? new FastPathActorRef(actor, FastPathConnections.Of(system), codec)
+            : actor;
+
+    /// <summary>Returns a selection of the actor with a path, or a reference if only a bypass reaches its system.</summary>
+    public static ICanTell Select(ActorSystem system, string path) =>
+        ActorPath.TryParseAddress(path, out var address) && FastPathConnections.Of(system).HasBypass(address)
+            ? Wrap(system, ((ExtendedActorSystem)system).Provider.ResolveCurrent(path))
+            : system.ActorSelection(path);
 
     /// <summary>Writes a message for any actor of this reference's system. Returns false if no connection accepts it.</summary>
     /// <param name="recipient">The encoded recipient field.</param>
@@ -62,7 +82,9 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender)
     {
-        var isEligible = message is IPeerMessage || (message is IRaftRequest && sender is ResponseRef);
+        var isEligible = message is IPeerMessage
+            || (message is IRaftRequest && sender is ResponseRef)
+            || connections.HasBypass(remote.Path.Address);
         if (!isEligible || !TrySend(_recipient, message, sender, out _))
         {
             remote.Tell(message, sender);

@@ -11,6 +11,7 @@ namespace Raft.Actors.Transport.FastPath;
 internal sealed class FastPathConnections : IExtension
 {
     private readonly ConcurrentDictionary<Address, IFastPathConnection> _open = new();
+    private readonly ConcurrentDictionary<Address, IFastPathConnection> _bypasses = new();
     private readonly ConcurrentDictionary<string, bool> _groups = new(StringComparer.Ordinal);
 
     /// <summary>The number of groups that have used the fast path.</summary>
@@ -29,7 +30,15 @@ internal sealed class FastPathConnections : IExtension
 
     /// <summary>Returns the open connection to a remote actor system, or null if there is none.</summary>
     /// <param name="system">The address of the remote actor system.</param>
-    public IFastPathConnection? Find(Address system) => _open.GetValueOrDefault(system);
+    public IFastPathConnection? Find(Address system) => _bypasses.GetValueOrDefault(system) ?? _open.GetValueOrDefault(system);
+
+    /// <summary>Returns whether a connection that bypasses a quarantine is open to a remote actor system.</summary>
+    public bool HasBypass(Address system) => _bypasses.ContainsKey(system);
+
+    /// <summary>Registers a bypass. It takes precedence over the connections that Akka.Remote opens, and loses at once.</summary>
+    public void RegisterBypass(IFastPathConnection bypass) => _bypasses[bypass.System] = bypass;
+
+    public void UnregisterBypass(IFastPathConnection bypass) => _bypasses.TryRemove(bypass.System, out _);
 
     /// <summary>Registers a connection on which Akka.Remote has started sending messages.</summary>
     public void Register(IFastPathConnection connection) => _open[connection.System] = connection;
@@ -44,7 +53,7 @@ internal sealed class FastPathConnections : IExtension
     }
 }
 
-/// <summary>A connection over which Akka.Remote sends messages to another actor system.</summary>
+/// <summary>A connection for sending messages to another actor system.</summary>
 internal interface IFastPathConnection
 {
     /// <summary>The address of the remote actor system.</summary>
@@ -53,7 +62,7 @@ internal interface IFastPathConnection
     /// <summary>The address of this actor system, as the remote system sees it.</summary>
     Address Self { get; }
 
-    /// <summary>Whether Akka.Remote currently uses this connection for sending.</summary>
+    /// <summary>Whether the connection is currently used for sending.</summary>
     bool IsOpen { get; }
 
     /// <summary>

@@ -41,7 +41,16 @@ internal sealed class FastPathReader
             [(byte)'r' or (byte)'f', (byte)'.', ..] => responseId >= 0 && !MustQueue(parts),
             _ => false,
         };
-        if (!isEligible || !frame.Span.Overlaps(parts.Message, out var offset) || !HasSerializer())
+        return isEligible && Deliver(frame, parts, responseId);
+    }
+
+    /// <summary>Delivers any of the library's messages, from a connection that Akka.Remote does not read.</summary>
+    public void DeliverAny(ReadOnlyMemory<byte> frame, in PeerFrame parts) =>
+        Deliver(frame, parts, ResponsePaths.FindId(parts.Recipient));
+
+    private bool Deliver(ReadOnlyMemory<byte> frame, in PeerFrame parts, int responseId)
+    {
+        if (!frame.Span.Overlaps(parts.Message, out var offset) || !HasSerializer())
         {
             return false;
         }

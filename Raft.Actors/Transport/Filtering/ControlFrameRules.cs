@@ -8,32 +8,28 @@ namespace Raft.Actors.Transport.Filtering;
 /// </summary>
 internal static class ControlFrameRules
 {
-    private const int Associate = 1;
-    private const int Disassociate = 2;
-    private const int Heartbeat = 3;
-    private const int ShuttingDown = 4;
-    private const int Quarantined = 5;
     private const int MaxNameBytes = 256;
 
-    /// <summary>
-    /// Returns whether Akka.NET can parse a control frame, and extracts the sender's claimed address from a handshake.
-    /// </summary>
-    /// <param name="instruction">The control frame's content.</param>
-    /// <param name="host">The sender's host; empty if the frame is not a handshake.</param>
-    /// <param name="port">The sender's port; 0 if the frame is not a handshake.</param>
-    public static bool TryRead(ReadOnlySpan<byte> instruction, out ReadOnlySpan<byte> host, out int port)
+    /// <summary>Returns the parts of a whole frame. Its command is None unless it is a valid control frame.</summary>
+    public static ControlFrame ReadFrame(ReadOnlySpan<byte> frame)
     {
-        host = default;
-        port = 0;
+        var reader = new ProtobufReader(frame);
+        var isControl = reader.Next() && reader.Field == ControlFrame.Field;
+        return isControl && TryRead(reader.ReadBytes(), out var parts) ? parts : default;
+    }
+
+    /// <summary>Returns whether Akka.NET can parse a control frame's content, and extracts its parts.</summary>
+    public static bool TryRead(ReadOnlySpan<byte> instruction, out ControlFrame parts)
+    {
         var reader = new ProtobufReader(instruction);
         ReadOnlySpan<byte> handshake = default;
-        var command = 0;
+        var command = ControlCommand.None;
         while (reader.Next())
         {
             switch (reader.Field)
             {
                 case 1:
-                    command = reader.ReadInt32();
+                    command = (ControlCommand)reader.ReadInt32();
                     break;
                 case 2:
                     handshake = reader.ReadBytes();
@@ -41,15 +37,17 @@ internal static class ControlFrameRules
             }
         }
 
+        parts = new ControlFrame { Command = command };
         return !reader.IsMalformed && command switch
         {
-            Associate => TryReadHandshake(handshake, out host, out port),
-            Disassociate or Heartbeat or ShuttingDown or Quarantined => true,
+            ControlCommand.Associate => TryReadHandshake(handshake, ref parts),
+            ControlCommand.Heartbeat => handshake.IsEmpty || TryReadHandshake(handshake, ref parts),
+            ControlCommand.Disassociate or ControlCommand.ShuttingDown or ControlCommand.Quarantined => true,
             _ => false,
         };
     }
 
-    private static bool TryReadHandshake(ReadOnlySpan<byte> handshake, out ReadOnlySpan<byte> host, out int port)
+    private static bool TryReadHandshake(ReadOnlySpan<byte> handshake, ref ControlFrame parts)
     {
         var reader = new ProtobufReader(handshake);
         ReadOnlySpan<byte> origin = default;
@@ -66,14 +64,14 @@ internal static class ControlFrameRules
             }
         }
 
-        return TryReadAddress(origin, out host, out port) && !reader.IsMalformed;
+        return TryReadAddress(origin, ref parts) && !reader.IsMalformed;
     }
 
     /// <summary>Parses an address, which must contain a system name, host, port and protocol.</summary>
-    private static bool TryReadAddress(ReadOnlySpan<byte> origin, out ReadOnlySpan<byte> host, out int port)
+    private static bool TryReadAddress(ReadOnlySpan<byte> origin, ref ControlFrame parts)
     {
-        host = default;
-        port = 0;
+        ReadOnlySpan<byte> system = default, host = default;
+        var port = 0;
         var reader = new ProtobufReader(origin);
         var names = 0;
         while (reader.Next())
@@ -83,6 +81,7 @@ internal static class ControlFrameRules
                 case 1 or 2 or 4:
                     var name = reader.ReadBytes();
                     names += name is { Length: > 0 and <= MaxNameBytes } && IsPrintable(name) ? 1 : 0;
+                    system = reader.Field == 1 ? name : system;
                     host = reader.Field == 2 ? name : host;
                     break;
                 case 3:
@@ -91,6 +90,7 @@ internal static class ControlFrameRules
             }
         }
 
+        parts = parts with { System = system, Host = host, Port = port };
         return !reader.IsMalformed && names == 3 && port is > 0 and <= ushort.MaxValue;
     }
 

@@ -62,7 +62,8 @@ internal readonly record struct FrameRejection(FrameRejectionKind Kind, int Seri
     {
         FrameRejectionKind.Malformed => "it is not a valid Akka.Remote frame",
         FrameRejectionKind.SystemMessage =>
-            $"it is a system message, such as a watch; {AllowHint(AkkaSerializers.SystemMessages)}",
+            "it is a system message, such as a watch, which then ends in a false Terminated; in both actor systems, "
+                + AllowHint(AkkaSerializers.SystemMessages),
         FrameRejectionKind.Selection => $"it targets an actor selection ('{Text}') outside the group; {AllowHint(Serializer)}",
         FrameRejectionKind.WrongSystem =>
             $"it is addressed to another actor system ('{Text}'): the sender uses a different address for this system",

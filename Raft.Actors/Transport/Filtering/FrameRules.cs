@@ -68,17 +68,17 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
             return CheckContainer(payload, peer, out parts);
         }
 
-        if (!ControlFrameRules.TryRead(instruction, out var host, out var port))
+        if (!ControlFrameRules.TryRead(instruction, out var control))
         {
             return new FrameRejection(FrameRejectionKind.Malformed);
         }
 
-        if (peer is null || host.IsEmpty)
+        if (peer is null || control.Host.IsEmpty)
         {
             return null;
         }
 
-        return identityRules?.CheckHandshake(peer, host, port);
+        return identityRules?.CheckHandshake(peer, control.Host, control.Port);
     }
 
     /// <summary>
@@ -212,6 +212,7 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
             ?? CheckPath(sender, out from)
             ?? _payloads.Check(payload, peer, out found);
         if (refusal?.Kind is FrameRejectionKind.Serializer or FrameRejectionKind.Message or FrameRejectionKind.Selection
+                or FrameRejectionKind.SystemMessage
             && AllowsApplicationMessages(peer) && ApplicationTraffic.Contains(to, payload))
         {
             return null;

@@ -70,13 +70,6 @@ internal sealed class InboundFilter
     /// <summary>Creates the reader for the peer messages of one connection.</summary>
     public FastPathReader CreateReader() => new(_system, FastPath);
 
-    /// <summary>Wraps Akka.Remote's association listener so that inbound connections are filtered.</summary>
-    public IAssociationEventListener WrapListener(IAssociationEventListener listener) => new FilteringListener(this, listener);
-
-    /// <summary>Wraps an outbound connection so that the frames received on it are filtered.</summary>
-    public AssociationHandle WrapConnection(AssociationHandle connection) =>
-        new FilteredConnection(this, connection, isOutgoing: true);
-
     /// <summary>Returns the identity in a connection's peer certificate; null if identities are not checked.</summary>
     public CertificateIdentity? GetPeerIdentity(AssociationHandle connection) => _identityRules.Mode == IdentityMode.Off
         ? null
@@ -104,16 +97,9 @@ internal sealed class InboundFilter
         if (refusal.Kind == FrameRejectionKind.Forbidden && !isOnlyLogged && !parts.Sender.IsEmpty
             && _system.Provider.ResolveCurrent(Encoding.UTF8.GetString(parts.Sender)) is RemoteActorRef client)
         {
-            client.Tell(new InvalidRequest(refusal.Reason), ActorRefs.NoSender);
+            FastPathActorRef.Wrap(_system, client).Tell(new InvalidRequest(refusal.Reason), ActorRefs.NoSender);
         }
 
         return isOnlyLogged;
-    }
-
-    private sealed class FilteringListener(InboundFilter filter, IAssociationEventListener listener) : IAssociationEventListener
-    {
-        public void Notify(IAssociationEvent ev) =>
-            listener.Notify(ev is InboundAssociation inbound ? new InboundAssociation(
-                new FilteredConnection(filter, inbound.Association, isOutgoing: false)) : ev);
     }
 }

@@ -30,6 +30,7 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
     public const int ChildPattern = 3;
 
     private const int MaxPathElements = 32;
+    private const string RemoteWatcherPath = "/system/remote-watcher";
 
     /// <summary>The position of a payload within a frame.</summary>
     private enum PayloadPosition
@@ -233,6 +234,14 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
         }
 
         var selected = path[..length];
+        if (selected is RemoteWatcherPath)
+        {
+            // A watching system sends its heartbeats here. Without responses, it reports all watched actors as terminated.
+            return settings.AllowsSystemMessages
+                ? Check(payload, PayloadPosition.Selected, peer, out parts)
+                : new FrameRejection(FrameRejectionKind.SystemMessage);
+        }
+
         return settings.Serializers.Contains(AkkaSerializers.Selection) || (isPlain && IsAllowedPath(selected))
             ? Check(payload, PayloadPosition.Selected, peer, out parts)
             : new FrameRejection(

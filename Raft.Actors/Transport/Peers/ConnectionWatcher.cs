@@ -22,6 +22,9 @@ internal sealed class ConnectionWatcher : UntypedActor, IWithTimers
     {
         switch (message)
         {
+            case AssociationEvent refused when QuarantinedPeers.Of(Context.System).IsBypassed(refused.RemoteAddress):
+                // Each of the application's messages opens and loses a connection, which Raft does not use.
+                break;
             case DisassociatedEvent closed:
                 // Whatever is sent before the gate opens is dropped too.
                 var later = new ConnectionReset(closed.RemoteAddress.ToString());
@@ -41,6 +44,5 @@ internal sealed class ConnectionWatcher : UntypedActor, IWithTimers
         }
     }
 
-    private static void Notify(ConnectionReset reset) =>
-        PeerWatch.Of(Context.System).ResetWatchersOf(reset.Address).ForEach(watcher => watcher.Tell(reset, ActorRefs.NoSender));
+    private static void Notify(ConnectionReset reset) => PeerWatch.Of(Context.System).Notify(reset);
 }

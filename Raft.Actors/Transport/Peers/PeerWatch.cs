@@ -55,6 +55,9 @@ internal sealed class PeerWatch(ExtendedActorSystem system) : IExtension
 
     public List<IActorRef> ResetWatchersOf(string address) => Find(one => one.Address == address);
 
+    public void Notify(ConnectionReset reset) =>
+        ResetWatchersOf(reset.Address).ForEach(watcher => watcher.Tell(reset, ActorRefs.NoSender));
+
     /// <summary>Finds out whether a watched process can be reached again, after its connection has closed.</summary>
     public async Task OnClosedAsync(string address, Func<Task<bool>> tryConnect)
     {

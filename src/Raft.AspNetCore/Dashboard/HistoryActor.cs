@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Raft.Actors.Transport.FastPath;
 using Raft.Messages;
 
 namespace Raft.AspNetCore.Dashboard;
@@ -89,7 +90,7 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
             // Poll a quiescent leader only on demand: its status does not change, and a process may have a thousand groups.
             if (status is { Role: not RaftRole.Leader, LeaderAddress: { } leader } && (!status.IsQuiescent || _waiting.Count > 0))
             {
-                Context.ActorSelection($"{leader}/user/raft-{_group}").Tell(new GetStatus());
+                FastPathActorRef.Select(Context.System, $"{leader}/user/raft-{_group}").Tell(new GetStatus(), Self);
                 return;
             }
         }

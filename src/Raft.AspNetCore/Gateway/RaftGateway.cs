@@ -3,6 +3,7 @@ using Akka.Actor;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol;
+using Raft.Actors.Transport.FastPath;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
 
@@ -173,7 +174,7 @@ internal sealed class RaftGateway(
             if (FollowsRedirects && reply is NotLeader { LeaderAddress: { } address })
             {
                 // NotLeader guarantees that the request was not applied, so resending it cannot cause a duplicate.
-                var leader = system.ActorSelection(address + raft.Path.ToStringWithoutAddress());
+                var leader = FastPathActorRef.Select(system, address + raft.Path.ToStringWithoutAddress());
                 reply = await _ask.AskAsync(leader, request, client, deadline.Remaining, aborted);
             }
         }

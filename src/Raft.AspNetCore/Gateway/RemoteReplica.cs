@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Protocol;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
 using Raft.Partitions;
@@ -62,7 +61,7 @@ internal sealed record RemoteReplica(IActorRef Actor, RaftStatus Status, Immutab
 
         async Task<RemoteReplica?> ProbeAsync(string address)
         {
-            var actor = ((ExtendedActorSystem)system).Provider.ResolveCurrent($"{address}/user/{ServerPath.NameOf(group)}");
+            var actor = RaftClient.ResolveServer(system, address, group);
             try
             {
                 return await actor.AskRemoteAsync(new GetStatus(), StatusTimeout, aborted) is RaftStatus status

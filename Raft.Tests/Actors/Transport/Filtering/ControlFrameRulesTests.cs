@@ -29,9 +29,9 @@ public sealed class ControlFrameRulesTests
     [Fact]
     public void Handshake_must_carry_one_complete_sender_address()
     {
-        Assert.True(ControlFrameRules.TryRead(Handshake([.. Field(1, Address), .. Fixed64(2, 7)]), out var host, out var port));
-        Assert.Equal(4053, port);
-        Assert.True(host.SequenceEqual("n1"u8));
+        Assert.True(ControlFrameRules.TryRead(Handshake([.. Field(1, Address), .. Fixed64(2, 7)]), out var parts));
+        Assert.Equal(4053, parts.Port);
+        Assert.True(parts.Host.SequenceEqual("n1"u8));
         Assert.True(IsWellFormed(Handshake([.. Field(1, Address), .. Fixed64(2, 7)])));
         Assert.False(IsWellFormed(Handshake(Fixed64(2, 7))));
         Assert.False(IsWellFormed(Handshake(Field(1, [.. Field(1, "raft"), .. Varint(3, 4053), .. Field(4, "tcp")]))));
@@ -48,7 +48,7 @@ public sealed class ControlFrameRulesTests
     public void Handshake_with_an_invalid_address_is_malformed(string system, string host, int port) => Assert.False(IsWellFormed(
         Handshake(Field(1, [.. Field(1, system), .. Field(2, host), .. Varint(3, port), .. Field(4, "tcp")]))));
 
-    private static bool IsWellFormed(byte[] controlFrame) => ControlFrameRules.TryRead(controlFrame, out _, out _);
+    private static bool IsWellFormed(byte[] controlFrame) => ControlFrameRules.TryRead(controlFrame, out _);
 
     private static byte[] Handshake(byte[] handshake) => [.. Varint(1, 1), .. Field(2, handshake)];
 }
