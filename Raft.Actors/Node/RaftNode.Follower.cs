@@ -105,6 +105,7 @@ internal sealed partial class RaftNode
             _state.Leader.Set(default);
         }
 
+        _membership.WarnIfRemoved();
         if (_membership.ShouldShutDown)
         {
             ShutDownAfterRemoval();

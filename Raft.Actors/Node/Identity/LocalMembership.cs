@@ -12,6 +12,7 @@ namespace Raft.Actors.Node.Identity;
 internal sealed class LocalMembership(NodeState state, NodeEffects effects)
 {
     private bool _wasMember;
+    private long? _unreportedRemoval;
     private bool _hasWarnedOfStaleList;
 
     /// <summary>
@@ -23,7 +24,14 @@ internal sealed class LocalMembership(NodeState state, NodeEffects effects)
         && !state.Configuration.Contains(state.Self);
 
     /// <summary>Records whether a committed configuration, such as a snapshot's, includes this server.</summary>
-    public void RecordMembership(Configuration committed) => _wasMember |= committed.Contains(state.Self);
+    public void RecordMembership(Configuration committed)
+    {
+        if (committed.Contains(state.Self))
+        {
+            _wasMember = true;
+            _unreportedRemoval = null;
+        }
+    }
 
     /// <summary>Handles a newly committed configuration.</summary>
     public void OnCommitted(long index, Configuration configuration)
@@ -31,14 +39,26 @@ internal sealed class LocalMembership(NodeState state, NodeEffects effects)
         effects.Logger.Info(
             "{Server} learned that the configuration at index {Index} is committed: {Configuration}",
             state.Name, index, configuration);
+        WarnIfServerListIsStale(configuration);
+        RecordMembership(configuration);
         if (_wasMember && !configuration.Contains(state.Self))
         {
+            _unreportedRemoval ??= index;
+        }
+    }
+
+    /// <summary>
+    /// Warns once of a removal, when no leader contacts the server any more. Until then, the server may be catching up to a
+    /// later entry that adds it again.
+    /// </summary>
+    public void WarnIfRemoved()
+    {
+        if (_unreportedRemoval is { } index && !state.Configuration.Contains(state.Self))
+        {
+            _unreportedRemoval = null;
             effects.Logger.Warning(
                 "{Server} was removed from its group by entry {Index}: stop it, or add it again", state.Name, index);
         }
-
-        WarnIfServerListIsStale(configuration);
-        RecordMembership(configuration);
     }
 
     /// <summary>

@@ -49,6 +49,29 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         Assert.Contains($"server {removed.Id} is not in the group's configuration", response.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1500)]
+    public async Task Server_that_was_added_again_does_not_warn_of_its_earlier_removal(int commandsBetween)
+    {
+        StartGroup(3);
+        var leader = await Leader();
+        await Apply(leader, "a");
+        await AwaitConvergence();
+        var absent = Other(leader);
+        await StopAsync(absent);
+        await Change(new RemoveServer(absent.Id));
+        await AskConcurrently<Applied>(leader, Enumerable.Range(0, commandsBetween).Select(one => new Apply(Bytes($"{one}"))));
+
+        await ExpectLogLines<Warning>(0, "was removed", async () =>
+        {
+            StartServer(absent.Settings);
+            await Change(new AddNonvoter(absent.Id, AddressOf(NumberOf(absent.Id))));
+            await AwaitConvergence();
+            await ElapseTime(4 * absent.Settings.ElectionTimeout);
+        });
+    }
+
     [Fact]
     public async Task Removed_server_shuts_down_if_ShutdownOnRemove_is_set()
     {
