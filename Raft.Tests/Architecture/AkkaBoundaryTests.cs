@@ -62,7 +62,9 @@ public sealed class AkkaBoundaryTests
             var settings = new RaftClientSettings { Group = "default", Contacts = [.. addresses] };
             var clients = Array.ConvertAll(systems, system => RaftClient.Start(system, settings));
             var first = await clients[0].ApplyAsync((object)new Add(5), Timeout);
-            var statuses = await Task.WhenAll(nodes.Select(static node => node.Ask<RaftStatus>(new GetStatus(), Timeout)));
+            var statuses = await Poll.ReadUntilAsync(
+                () => Task.WhenAll(nodes.Select(static node => node.Ask<RaftStatus>(new GetStatus(), Timeout))),
+                static all => all.Count(static status => status.Role == RaftRole.Leader) == 1);
             var leader = Array.FindIndex(statuses, static status => status.Role == RaftRole.Leader);
 
             await systems[leader].Terminate();
@@ -82,9 +84,11 @@ public sealed class AkkaBoundaryTests
 
         ActorSystem Create(int port, int id)
         {
-            // Without the coordinated shutdown, a terminated leader does not transfer its leadership.
+            // Without the coordinated shutdown, a terminated leader does not transfer its leadership. The timeouts are
+            // long, because Akka.NET's own dispatchers share the thread pool with all tests that run in parallel.
             var config = ConfigurationFactory.ParseString($$"""
                 raft { server-id = {{id}}, servers = [{{servers}}], storage.directory = {{HoconText.Quote(directory.Path)}} }
+                raft { heartbeat-timeout = 3s, election-timeout = 3s, leader-lease-timeout = 3s, journal.stall-timeout = 30s }
                 akka { loglevel = OFF, coordinated-shutdown.run-by-actor-system-terminate = off }
                 akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
                 """);

@@ -105,6 +105,25 @@ public sealed class RaftLeaseTests : CoordinationTest
     /// that.
     /// </summary>
     [Fact]
+    public async Task Fake_clock_stands_still_while_the_thread_pool_works()
+    {
+        Connect();
+        var start = Time.GetUtcNow();
+
+        var seen = await AdvanceUntil(Task.Run(() =>
+        {
+            for (var work = System.Diagnostics.Stopwatch.StartNew(); work.ElapsedMilliseconds < 300;)
+            {
+                Thread.Yield();
+            }
+
+            return Time.GetUtcNow();
+        }));
+
+        Assert.InRange(seen - start, TimeSpan.Zero, 5 * Settings.PollInterval);
+    }
+
+    [Fact]
     public async Task Acquire_waits_while_the_group_elects_a_leader()
     {
         var connection = Connect();

@@ -2,14 +2,17 @@ using Microsoft.Extensions.Time.Testing;
 using Raft.Locks;
 using Raft.Locks.Client;
 using Raft.Locks.Messages;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting.Locks;
 
 /// <summary>Base class for tests in which several simulated processes share one coordinator and a fake clock.</summary>
+[Collection(NonParallelTests.Name)]
 public abstract class CoordinationTest
 {
     private readonly Coordinator _coordinator = new();
     private readonly Lock _log = new();
+    private readonly PoolActivity _pool = new();
     private long _index;
 
     protected static CoordinationSettings Settings { get; } = new() { TimeToLive = TimeSpan.FromSeconds(10) };
@@ -19,7 +22,11 @@ public abstract class CoordinationTest
     /// <summary>The number of commands that the group has applied.</summary>
     protected long Commands => Interlocked.Read(ref _index);
 
-    private protected Connection Connect() => new(this);
+    private protected Connection Connect()
+    {
+        _pool.Track();
+        return new(this);
+    }
 
     private protected CoordinationClient ClientOf(Connection connection, string name)
     {
@@ -27,31 +34,44 @@ public abstract class CoordinationTest
         return new CoordinationClient(connection, Settings, Time, () => $"{name}{++incarnations}");
     }
 
-    /// <summary>Advances the clock in small steps, and lets waiting tasks run between them.</summary>
+    /// <summary>Advances the clock in small steps. Each waits for the work that the previous one has caused.</summary>
     protected async Task AdvanceAsync(TimeSpan time)
     {
+        await _pool.WaitUntilIdleAsync();
         for (var passed = TimeSpan.Zero; passed < time; passed += Settings.PollInterval)
         {
-            Time.Advance(Settings.PollInterval);
-            for (var turn = 0; turn < 10; turn++)
-            {
-                await Task.Yield();
-            }
+            Step();
+            await _pool.WaitUntilIdleAsync();
         }
     }
 
-    /// <summary>
-    /// Awaits a task, advancing the clock while it is incomplete. On a busy machine, time may also pass for a task that does
-    /// not need it.
-    /// </summary>
+    /// <summary>Awaits a task, advancing the clock only while nothing else can complete it.</summary>
     protected async Task<T> AdvanceUntil<T>(Task<T> task)
     {
-        while (await Task.WhenAny(task, Task.Delay(20)) != task)
+        await _pool.WaitUntilIdleAsync();
+
+        // The pause covers a thread that has taken work from the queue, and has not yet begun it.
+        while (await Task.WhenAny(task, Task.Delay(5)) != task)
         {
             await AdvanceAsync(Settings.PollInterval);
         }
 
         return await task;
+    }
+
+    // Under xunit's synchronization context, the continuations of timers would be queued instead of running at once.
+    private void Step()
+    {
+        var context = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(null);
+        try
+        {
+            Time.Advance(Settings.PollInterval);
+        }
+        finally
+        {
+            SynchronizationContext.SetSynchronizationContext(context);
+        }
     }
 
     private protected sealed class Connection(CoordinationTest test) : ICoordinationGroup
@@ -67,7 +87,7 @@ public abstract class CoordinationTest
             CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            await WaitForConnectionAsync(timeout, cancellationToken);
+            await WaitForConnectionAsync(timeout, cancellationToken).ConfigureAwait(false);
             for (var turn = command is Release ? 20 : 1; IsSlow && turn > 0; turn--)
             {
                 await Task.Yield();
@@ -92,7 +112,7 @@ public abstract class CoordinationTest
 
         public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
         {
-            await WaitForConnectionAsync(Settings.PollInterval, cancellationToken);
+            await WaitForConnectionAsync(Settings.PollInterval, cancellationToken).ConfigureAwait(false);
             lock (test._log)
             {
                 ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
@@ -105,7 +125,7 @@ public abstract class CoordinationTest
             // Retry until the timeout expires, as RaftClient does.
             for (var waited = TimeSpan.Zero; IsDisconnected; waited += Settings.PollInterval)
             {
-                await Task.Delay(Settings.PollInterval, test.Time, cancellationToken);
+                await Task.Delay(Settings.PollInterval, test.Time, cancellationToken).ConfigureAwait(false);
                 if (waited >= timeout)
                 {
                     throw NoResponse();

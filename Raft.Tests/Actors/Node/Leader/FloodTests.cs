@@ -17,8 +17,16 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
 
     private static readonly TimeSpan DiskTime = TimeSpan.FromMilliseconds(20);
 
+    // On a busy machine, the flood's garbage collections alone pause all three servers for longer than the usual timeouts.
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+
     protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
+        HeartbeatTimeout = LongestPause,
+        ElectionTimeout = LongestPause,
+        LeaderLeaseTimeout = LongestPause,
+        MaxLag = WaitTimeout,
+        Journal = base.SettingsOf(number, size).Journal with { StallTimeout = WaitTimeout },
         Admission = new AdmissionSettings
         {
             MaxCommandsInFlight = 2000,
