@@ -1,5 +1,6 @@
 using Akka.Event;
 using Akka.Persistence;
+using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Node.Effects;
@@ -99,12 +100,8 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     /// <summary>
     /// Stops a node that throws instead of restarting it in place. A new node recovers from the journal after a backoff.
     /// </summary>
-    protected override SupervisorStrategy SupervisorStrategy() =>
-        new OneForOneStrategy(exception =>
-        {
-            _health.OnException(exception);
-            return Directive.Stop;
-        });
+    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(
+        maxNrOfRetries: -1, withinTimeMilliseconds: -1, Decider.From(OnChildFailed), loggingEnabled: false);
 
     /// <inheritdoc />
     protected override void OnReceive(object message)
@@ -223,6 +220,23 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 Unhandled(message);
                 break;
         }
+    }
+
+    private Directive OnChildFailed(Exception exception)
+    {
+        if (exception.GetBaseException() is HostDisposedException disposed)
+        {
+            _health.MarkPermanentlyDown(disposed.Message);
+            _logger.Info("{Server} stopped, because its host was disposed", Settings.PersistenceId);
+        }
+        else
+        {
+            _health.OnException(exception);
+            var cause = exception is ActorInitializationException { InnerException: { } inner } ? inner : exception;
+            _logger.Error(cause, "{Server} failed: {Reason}", Settings.PersistenceId, _health.Reason);
+        }
+
+        return Directive.Stop;
     }
 
     private void ForwardToNode(object message)

@@ -16,7 +16,8 @@ internal static class HostApplication
     /// <summary>Starts a server. If that fails, nothing is left running.</summary>
     /// <param name="node">The server's validated settings.</param>
     /// <param name="configuration">The configuration with the section <c>Logging</c>.</param>
-    public static async Task<WebApplication> StartAsync(NodeConfiguration node, IConfiguration configuration)
+    /// <returns>The running application; null if a signal has stopped it while it started.</returns>
+    public static async Task<WebApplication?> StartAsync(NodeConfiguration node, IConfiguration configuration)
     {
         // The empty builder ignores ASPNETCORE_URLS and the like, which would open ports that ExposureCheck has not seen.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -29,6 +30,7 @@ internal static class HostApplication
         builder.AddHttpApi(http);
 
         var application = builder.Build();
+        var stopping = application.Lifetime.ApplicationStopping;
         try
         {
             // Metrics come first, so that the start of the servers is measured too.
@@ -36,6 +38,11 @@ internal static class HostApplication
             application.MapHttpApi(http);
             await application.StartAsync();
             return application;
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+            await application.DisposeAsync();
+            return null;
         }
         catch
         {

@@ -75,8 +75,13 @@ internal static class HostCommand
         {
             foreach (var node in nodes)
             {
-                applications.Add(await HostApplication.StartAsync(node, logging));
-                applications[^1].Lifetime.ApplicationStopping.Register(() => stop.TrySetResult());
+                if (await HostApplication.StartAsync(node, logging) is not { } application)
+                {
+                    return ExitCode.Success;
+                }
+
+                applications.Add(application);
+                application.Lifetime.ApplicationStopping.Register(() => stop.TrySetResult());
             }
 
             var runtimes = applications.ConvertAll(HostApplication.RuntimeOf);

@@ -61,8 +61,9 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
             var settings = RaftSettings.Create(runtime.Config, name);
             var feed = isWatched ? new ChangeFeed(settings.Watch.MaxBytes) : null;
             var outbox = runtime.Outbox.ForGroup(name);
-            return (system, _) =>
-                RaftExtension.Get(system).Start(settings, () => stateMachine(runtime.Services, feed), feed, outbox);
+            return (system, _) => RaftExtension.Get(system).Start(settings, Create, feed, outbox);
+
+            IStateMachine Create() => ServiceContainer.Create(runtime.Services, services => stateMachine(services, feed));
         });
 
     public static GroupDefinition Partitioned(
@@ -70,11 +71,13 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
     {
         return new(name, nameof(RaftBuilder.AddPartitionedGroup), Prepare) { Partitions = partitions };
 
-        ServerStarter Prepare(RuntimeSettings runtime) =>
-            new PartitionedServer(runtime.Config, name, partitions, feed => stateMachine(runtime.Services, feed), isWatched)
-            {
-                Outbox = runtime.Outbox,
-            }.Start;
+        ServerStarter Prepare(RuntimeSettings runtime)
+        {
+            return new PartitionedServer(runtime.Config, name, partitions, Create, isWatched) { Outbox = runtime.Outbox }.Start;
+
+            IStateMachine Create(ChangeFeed feed) =>
+                ServiceContainer.Create(runtime.Services, services => stateMachine(services, feed));
+        }
     }
 
     /// <summary>Defines a group with the application's state machine. It is partitioned unless the number is null.</summary>

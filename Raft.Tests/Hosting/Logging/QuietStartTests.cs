@@ -133,6 +133,35 @@ public sealed class QuietStartTests : IDisposable
         Assert.ThrowsAny<OperationCanceledException>(keys.GetAllKeys);
     }
 
+    /// <summary>SIGTERM cancels the start of a host, which then disposes its services without stopping them.</summary>
+    [Fact]
+    public async Task Host_that_is_disposed_while_a_state_machine_is_created_logs_no_error()
+    {
+        using var disposed = new ManualResetEventSlim();
+        var creating = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var builder = TestApplication.CreateBuilder("Development", $"Storage:Directory={_directory.Path}");
+        builder.Services.AddSingleton<ILoggerFactory>(new Recorder(_entries))
+            .AddRaft(static raft => raft.AddGroup<LateCounter>("late"))
+            .AddSingleton<Action>(() =>
+            {
+                creating.TrySetResult();
+                disposed.Wait();
+            })
+            .AddSingleton<DisposalHook>();
+        await using (var app = builder.Build())
+        {
+            await app.StartAsync();
+            await creating.Task;
+            app.Services.GetRequiredService<DisposalHook>().RunAsync = () =>
+            {
+                disposed.Set();
+                return Poll.UntilAsync(() => _entries.Any(static entry => entry.Text.Contains("disposed")));
+            };
+        }
+
+        Assert.DoesNotContain(_entries, static entry => entry.Level >= LogLevel.Warning && entry.IsFromServers);
+    }
+
     [Fact]
     public async Task Warnings_of_remoting_have_an_event_id_for_each_template()
     {
@@ -168,6 +197,25 @@ public sealed class QuietStartTests : IDisposable
         public Func<Task> RunAsync { get; set; } = static () => Task.CompletedTask;
 
         public ValueTask DisposeAsync() => new(RunAsync());
+    }
+
+    private sealed class LateCounter : IStateMachine
+    {
+        private readonly BinaryCounter _counter = new();
+
+        public LateCounter(IServiceProvider services, Action pause)
+        {
+            pause();
+            services.GetRequiredService<ILoggerFactory>();
+        }
+
+        public object? Apply(in Command command) => _counter.Apply(command);
+
+        public object? Query(object query) => _counter.Query(query);
+
+        public IStateMachineSnapshot TakeSnapshot() => _counter.TakeSnapshot();
+
+        public IStateMachineRestore BeginRestore() => _counter.BeginRestore();
     }
 
     private sealed class Recorder(ConcurrentQueue<Entry> entries, string category = "") : ILoggerFactory, ILogger

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Raft.Actors.Common.Logging;
 using Raft.Collections.Client;
+using Raft.Hosting;
 
 namespace Raft.Collections.Hosting;
 
@@ -62,7 +63,7 @@ internal sealed partial class DictionaryWatchService(
                     await NotifyAsync(copy, stoppingToken).ConfigureAwait(false);
                 }
             }
-            catch (Exception) when (IsContainerDisposed())
+            catch (Exception) when (ServiceContainer.IsDisposed(services))
             {
                 // A host whose start fails or is cancelled disposes of its container without stopping its services.
                 return;
@@ -84,27 +85,13 @@ internal sealed partial class DictionaryWatchService(
     [LoggerMessage(LogLevel.Error, "The application rejected the current contents of dictionary '{Name}'; correct them")]
     private static partial void LogRefused(ILogger logger, string name, Exception cause);
 
-    // The container refuses all requests from the moment that it begins to dispose of its services, and offers no other sign.
-    private bool IsContainerDisposed()
-    {
-        try
-        {
-            _ = services.GetService(typeof(IServiceProvider));
-            return false;
-        }
-        catch (ObjectDisposedException)
-        {
-            return true;
-        }
-    }
-
     private async Task NotifyAsync(KeyValueCopy copy, CancellationToken stopping)
     {
         try
         {
             await onChanged(copy, stopping).ConfigureAwait(false);
         }
-        catch (Exception cause) when (!stopping.IsCancellationRequested && !IsContainerDisposed())
+        catch (Exception cause) when (!stopping.IsCancellationRequested && !ServiceContainer.IsDisposed(services))
         {
             // An invalid value reaches all servers at once. If it crashed them, no server would remain to accept a
             // correction.
