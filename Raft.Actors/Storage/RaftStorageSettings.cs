@@ -90,6 +90,7 @@ public sealed record RaftStorageSettings
         RaftSettings.Check(
             !string.IsNullOrWhiteSpace(Directory), "raft.storage.directory", Directory,
             "specify a directory on a local disk that this process can write to");
+        DirectorySetting.Check("raft.storage.directory", Directory);
         RaftSettings.Check(
             Provider != StorageProvider.Postgres || !string.IsNullOrWhiteSpace(ConnectionString),
             "raft.storage.connection-string", string.Empty,

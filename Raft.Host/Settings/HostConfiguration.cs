@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Raft.Commands.Settings;
+using Raft.Hosting;
 using static Raft.Settings.HoconText;
 
 namespace Raft.Host.Settings;
@@ -32,6 +33,12 @@ internal static class HostConfiguration
                 return [$"{path} = {List(Elements(section))}"];
             case "host.http.users":
                 return Elements(section).Select(User);
+            case "host.request-timeout":
+                return [$"{path} = {SettingValues.ToHocon(section, SettingType.Duration)}"];
+            case "host.http.max-memory":
+                return [$"{path} = {SettingValues.ToHocon(section, SettingType.Size)}"];
+            case "host.insecure" or "host.writes-on-follower":
+                return [$"{path} = {SettingValues.ToHocon(section, SettingType.Choice)}"];
             case not "host" when section.Value is { } value:
                 return [$"{path} = {Quote(value)}"];
         }

@@ -55,6 +55,12 @@ public sealed class RaftConfigurationTests
             server.InitialConfiguration.Servers.Select(static one => (one.Address, one.Suffrage)));
     }
 
+    [Theory]
+    [InlineData("100MiB", 100L << 20)]
+    [InlineData("2147483648", 1L << 31)]
+    public void Size_whose_default_is_a_bare_number_accepts_any_size(string text, long bytes) =>
+        Assert.Equal(bytes, RaftSettings.Create(Read("ServerId=n1", $"Transactions:Quota={text}")).Transactions.Quota);
+
     [Fact]
     public void Server_list_in_a_single_value_replaces_individually_configured_servers() => Assert.Equal(
         ["x", "y"],
@@ -76,6 +82,15 @@ public sealed class RaftConfigurationTests
     [InlineData("PreVote=maybe", "Raft:PreVote = 'maybe': use true or false")]
     [InlineData("Snapshots:Retain=many", "Raft:Snapshots:Retain = 'many': use a whole number")]
     [InlineData("Watch:MaxBytes=much", "Raft:Watch:MaxBytes = 'much'")]
+    [InlineData("Admission:DiskReserve=", "Raft:Admission:DiskReserve = '': use a size")]
+    [InlineData("Admission:DiskReserve=16EiB", "Raft:Admission:DiskReserve = '16EiB': use a size")]
+    [InlineData("Backup:Interval=24:00:00", "Raft:Backup:Interval = '24:00:00': use a duration")]
+    [InlineData("Backup:Directory=s3://key:secret@bucket", "Raft:Backup:Directory = 's3:…': is not a path")]
+    [InlineData("Backup:Directory=me@nas:/backups", "Raft:Backup:Directory = 'me@nas:…': is not a path")]
+    [InlineData("Backup:Directory=~/backups", "Raft:Backup:Directory = '~…': is not a path")]
+    [InlineData("Storage:Directory=file:///data", "Raft:Storage:Directory = 'file:…': is not a path")]
+    [InlineData("Storage:Directory=$HOME/data", "Raft:Storage:Directory = '$…': is not a path")]
+    [InlineData("Groups:eu.locks:DiskDispatcher:Throughput=2", "Raft:Groups:eu.locks:DiskDispatcher: this setting is shared")]
     [InlineData("Storage=data", "Raft:Storage is a section")]
     [InlineData("Storage:Provider=Tape", "Raft:Storage:Provider = 'tape'")]
     [InlineData("ServerId=", "Raft:ServerId = ''")]

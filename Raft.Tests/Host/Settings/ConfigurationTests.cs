@@ -85,6 +85,7 @@ public sealed class ConfigurationTests
     [InlineData("Raft__Servers", "n1@host", "Raft:Servers")]
     [InlineData("Raft__Servers", "n 1@host:1", "Raft:Servers")]
     [InlineData("Raft__Servers", "n1@host:1,n1@host:2", "n1")]
+    [InlineData("Host__RequestTimeout", "10", "Host:RequestTimeout")]
     [InlineData("Host__Seeds", "n1", "Host:Seeds")]
     [InlineData("Raft__Discovery__BootstrapExpect", "three", "Raft:Discovery:BootstrapExpect")]
     [InlineData("Raft__Address", "tcp://10.0.0.1:4053", "Raft:Address")]
@@ -109,6 +110,19 @@ public sealed class ConfigurationTests
         var refused = Assert.Throws<RaftConfigurationException>(() => FromEnvironment(new() { [variable] = value }));
 
         Assert.Contains(named, refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Host_settings_accept_the_forms_of_dotnet_configuration()
+    {
+        var host = FromEnvironment(new()
+        {
+            ["Host__RequestTimeout"] = "00:00:07",
+            ["Host__Insecure"] = "True",
+            ["Host__WritesOnFollower"] = "Forward",
+        }).Host;
+
+        Assert.Equal((TimeSpan.FromSeconds(7), InsecureMode.On), (host.RequestTimeout, host.Insecure));
     }
 
     [Fact]

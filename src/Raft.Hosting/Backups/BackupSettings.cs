@@ -28,6 +28,7 @@ internal sealed record BackupSettings(string Directory, TimeSpan Interval, int K
         RaftSettings.Check(
             excluded.All(groups.Contains) && !settings.Groups.IsEmpty, $"{Path}.except-groups", string.Join(", ", excluded),
             $"name some, but not all, of the groups {string.Join(", ", groups)}");
-        return settings.Directory is "" or "none" ? null : settings;
+        DirectorySetting.Check($"{Path}.directory", settings.Directory);
+        return settings.Directory.ToUpperInvariant() is "" or "NONE" ? null : settings;
     }
 }

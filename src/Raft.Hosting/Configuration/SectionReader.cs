@@ -1,16 +1,16 @@
-using System.Globalization;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Microsoft.Extensions.Configuration;
 using Raft.Settings;
+using static Raft.Hosting.SettingValues;
 using static Raft.Settings.HoconText;
 
 namespace Raft.Hosting;
 
 /// <summary>
-/// Converts a .NET configuration section to HOCON. The valid keys and the types of their values are derived from
-/// reference.conf, so a new setting needs no code here.
+/// Converts a .NET configuration section to HOCON. The valid keys are those of reference.conf, and
+/// <see cref="SettingTypes"/> declares their types.
 /// </summary>
 /// <param name="root">The configuration section.</param>
 /// <param name="systemName">The actor system name used to complete addresses that have only a host and a port.</param>
@@ -24,14 +24,6 @@ internal sealed partial class SectionReader(
 
     /// <summary>The keys that exist only in the .NET section. They are shorthands for Akka.NET settings.</summary>
     private static readonly string[] Shorthands = ["address", "listen", "hocon", "tls.certificate", "tls.password"];
-
-    /// <summary>The enum-like settings. Their values are capitalized in .NET configuration, and lowercase in HOCON.</summary>
-    private static readonly string[] EnumSettings =
-    [
-        "tls.default-role",
-        "apply-on-follower", "object-formats", "remoting.transport", "tls.identities", "tls.clients", "discovery.join-as",
-        "storage.provider",
-    ];
 
     private readonly HoconObject _reference = ConfigurationFactory
         .ParseString(string.Join('\n', Shorthands.Select(static key => $"raft.{key} = \"\"")))
@@ -66,9 +58,6 @@ internal sealed partial class SectionReader(
 
     private static string Block(IEnumerable<string> lines) => $"{{\n{string.Join('\n', lines)}\n}}";
 
-    private static RaftConfigurationException InvalidValue(IConfigurationSection section, string rule) =>
-        new($"{section.Path} = '{section.Value}': {rule}");
-
     // These two messages omit the value, because it may be a password under the wrong key.
     private static RaftConfigurationException UnknownKey(IConfigurationSection section, IEnumerable<string> knownKeys) => new(
         $"{section.Path} is not a known setting; the closest match is {ConfigurationPath.GetParentPath(section.Path)}:"
@@ -78,10 +67,6 @@ internal sealed partial class SectionReader(
         string.IsNullOrEmpty(section.Value)
             ? section.GetChildren()
             : throw new RaftConfigurationException($"{section.Path} is a section and takes no value; set the keys below it");
-
-    private static string Text(IConfigurationSection section) => section.GetChildren().FirstOrDefault() is { } below
-        ? throw new RaftConfigurationException($"{below.Path} is not a known setting; {section.Path} takes a single value")
-        : section.Value ?? string.Empty;
 
     private static Config HoconOf(IConfigurationSection section)
     {
@@ -108,40 +93,6 @@ internal sealed partial class SectionReader(
               }
             }
             """);
-
-    /// <summary>
-    /// Converts a list. A single value replaces all elements, because a later configuration source has no other way to
-    /// shorten a list.
-    /// </summary>
-    private static string List(IConfigurationSection section, string path)
-    {
-        var elements = string.IsNullOrEmpty(section.Value) ? section.GetChildren().Select(Text) : [section.Value];
-        return $"[{string.Join(", ", elements.Select(element => QuoteValue(element, path)))}]";
-    }
-
-    private static string QuoteValue(string text, string path) =>
-        Quote(EnumSettings.Contains(path) ? text.ToLowerInvariant() : text);
-
-    private static string Flag(IConfigurationSection section) => Text(section).ToUpperInvariant() switch
-    {
-        "TRUE" or "ON" => "on",
-        "FALSE" or "OFF" => "off",
-        _ => throw InvalidValue(section, "use true or false"),
-    };
-
-    /// <summary>
-    /// Converts a duration. A bare number is rejected, because it means days in .NET but milliseconds in HOCON.
-    /// </summary>
-    private static string Duration(IConfigurationSection section) => Text(section) switch
-    {
-        var text when HoconDuration().IsMatch(text) => Quote(text),
-        var text when text.Count(':') == 2 && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var span) =>
-            string.Create(CultureInfo.InvariantCulture, $"{span.TotalMilliseconds:0.####}ms"),
-        _ => throw InvalidValue(section, "use a duration such as 500ms, 5s, 2m or 00:00:05"),
-    };
-
-    [GeneratedRegex(@"^\d+(\.\d+)? ?(ms|s|m|h|d)$")]
-    private static partial Regex HoconDuration();
 
     [GeneratedRegex("""(?<=^|[ (])raft(\.groups\.("(?<group>[^"]+)"|(?<group>[\w-]+)))?(\.(?<key>[a-z][a-z-]*))+""")]
     private static partial Regex HoconPath();
@@ -176,15 +127,11 @@ internal sealed partial class SectionReader(
             $"{Quote(GroupName(group))} {Section(group, _reference, string.Empty, isGroupSection: true)}")),
         "tls.roles" => Block(
             Children(section).Select(static client => $"{Quote(client.Key)} = {Quote(client.Value?.ToLowerInvariant() ?? "")}")),
-        "tls.servers" => Block(Children(section).Select(server => $"{Quote(server.Key)} = {List(server, path)}")),
-        "tls.authority" when section.GetChildren().Any() => List(section, path),
+        "tls.servers" => Block(
+            Children(section).Select(static server => $"{Quote(server.Key)} = {ToHocon(server, SettingType.List)}")),
+        "tls.authority" when section.GetChildren().Any() => ToHocon(section, SettingType.List),
         _ when defaultValue.IsObject() => Section(section, defaultValue.GetObject(), path + ".", isGroupSection),
-        _ when !defaultValue.IsString() => List(section, path),
-        _ when defaultValue.GetString() is "on" or "off" => Flag(section),
-        _ when HoconDuration().IsMatch(defaultValue.GetString()) => Duration(section),
-        _ when int.TryParse(defaultValue.GetString(), out _) && !int.TryParse(Text(section), out _) =>
-            throw InvalidValue(section, "use a whole number"),
-        _ => QuoteValue(Text(section), path),
+        _ => ToHocon(section, SettingTypes.ByPath[path]),
     };
 
     private string GroupName(IConfigurationSection section) =>
