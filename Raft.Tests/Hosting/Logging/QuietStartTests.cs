@@ -36,7 +36,7 @@ public sealed class QuietStartTests : IDisposable
         await app.StopAsync();
 
         var elected = _entries.First(static entry => entry.Text.Contains("became the leader"));
-        Assert.Equal(("Raft.Node", 422244965), (elected.Category, elected.Id));
+        Assert.Equal(("Raft.Node", 1000), (elected.Category, elected.Id));
         Assert.StartsWith("raft/locks/local became the leader", elected.Text, StringComparison.Ordinal);
         Assert.Contains(new("Server", "raft/locks/local"), elected.Fields!);
         Assert.Equal(elected.Text, $"{elected.Fields}");

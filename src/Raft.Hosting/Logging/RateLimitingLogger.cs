@@ -20,7 +20,7 @@ internal sealed class RateLimitingLogger : ReceiveActor, IRequiresMessageQueue<I
         {
             if (absences.Demote(received) is { } log && warnings.ShouldLog(log, out var suppressed))
             {
-                StructuredLog.Write(loggers, RemoteWarnings.Shorten(log, suppressed), StructuredLog.EventIdOf(log));
+                StructuredLog.Write(loggers, RemoteWarnings.Shorten(log, suppressed), LogEvents.IdOf(log));
             }
         });
     }

@@ -1,4 +1,3 @@
-using System.Text;
 using Akka.Event;
 using Microsoft.Extensions.Logging;
 using Raft.Actors.Common.Logging;
@@ -31,10 +30,6 @@ internal static class StructuredLog
         };
         logger.Log(level, eventId, fields, log.Cause, (_, _) => text);
     }
-
-    /// <summary>Derives an id from a message's template, so it is the same in every process; 0 if it has no template.</summary>
-    public static int EventIdOf(LogEvent log) =>
-        log.Message is LogMessage message ? (int)(Capabilities.Hash(Encoding.UTF8.GetBytes(message.Format)) & int.MaxValue) : 0;
 
     /// <summary>Names the layer instead of the class, so that a filter outlasts a refactoring.</summary>
     private static string CategoryOf(LogEvent log) => log.LogClass?.Namespace?.Split('.') switch
