@@ -5,9 +5,9 @@ using Raft.Actors.StateMachine.Replica;
 
 namespace Raft.Actors.StateMachine.Delivery;
 
-internal sealed record AttemptEnded(Candidate Candidate, Exception? Failure) : RelayMessage;
+internal sealed record AttemptEnded(DeliveryAttempt Attempt, Exception? Failure) : RelayMessage;
 
-internal sealed record AttemptTimedOut(Candidate Candidate) : RelayMessage;
+internal sealed record AttemptTimedOut(DeliveryAttempt Attempt) : RelayMessage;
 
 internal sealed record CoolDownEnded(Bulkhead Bulkhead) : RelayMessage;
 
@@ -22,86 +22,86 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes)
     public int Running { get; private set; }
 
     /// <summary>Logs the start of an attempt, because a handler that kills its process leaves no other trace.</summary>
-    public void Claim(Candidate candidate)
+    public void Claim(DeliveryAttempt attempt)
     {
-        candidate.State = CandidateState.Claiming;
-        var before = candidate.Message.Record;
-        outcomes.AddRecord(candidate, before with { Attempts = candidate.Attempt, Unfinished = before.Unfinished + 1 });
-        if (candidate.IsSuspect)
+        attempt.State = AttemptState.Claiming;
+        var before = attempt.Message.Record;
+        outcomes.AddRecord(attempt, before with { Attempts = attempt.Number, Unfinished = before.Unfinished + 1 });
+        if (attempt.IsSuspect)
         {
             replica.Log.Warning(
                 "{Server} found that a leader was lost while it delivered outbox message {Id} ({Type}), and tries it once more",
-                replica.Settings.PersistenceId, candidate.Name, candidate.Message.Type);
+                replica.Settings.PersistenceId, attempt.Name, attempt.Message.Type);
         }
     }
 
     /// <summary>Withdraws a claim, so that an interruption for another reason is not held against the message.</summary>
-    public void WithdrawClaim(Candidate candidate)
+    public void WithdrawClaim(DeliveryAttempt attempt)
     {
-        var unfinished = candidate.Message.Record.Unfinished;
-        if (candidate.Record.Unfinished > unfinished)
+        var unfinished = attempt.Message.Record.Unfinished;
+        if (attempt.Record.Unfinished > unfinished)
         {
-            outcomes.AddRecord(candidate, candidate.Record with { Unfinished = unfinished });
+            outcomes.AddRecord(attempt, attempt.Record with { Unfinished = unfinished });
         }
     }
 
-    public void Start(Candidate candidate, PendingMessage message)
+    public void Start(DeliveryAttempt attempt, PendingMessage message)
     {
-        candidate.Recalling = new CancellationTokenSource();
-        var delivery = new OutboxDelivery(message.FormatId(candidate.Key.Slot), message.Payload, candidate.Attempt)
+        attempt.Recalling = new CancellationTokenSource();
+        var delivery = new OutboxDelivery(message.FormatId(attempt.Key.Slot), message.Payload, attempt.Number)
         {
             Schema = message.Schema,
             TraceParent = message.TraceParent,
-            Timeout = candidate.Bulkhead.Policy.Timeout,
-            Recalled = candidate.Recalling.Token,
+            Timeout = attempt.Bulkhead.Policy.Timeout,
+            Recalled = attempt.Recalling.Token,
         };
-        candidate.State = CandidateState.Running;
+        attempt.State = AttemptState.Running;
         Running++;
-        candidate.Cancellation = new CancellationTokenSource();
-        replica.Timers.StartSingleTimer(candidate, new AttemptTimedOut(candidate), delivery.Timeout);
+        attempt.Cancellation = new CancellationTokenSource();
+        replica.Timers.StartSingleTimer(attempt, new AttemptTimedOut(attempt), delivery.Timeout);
 
         var self = replica.Self;
-        _ = replica.Outbox.DeliverAsync(delivery, candidate.Cancellation.Token).ContinueWith(
-            attempt => self.Tell(new AttemptEnded(candidate, FailureOf(attempt)), ActorRefs.NoSender),
+        _ = replica.Outbox.DeliverAsync(delivery, attempt.Cancellation.Token).ContinueWith(
+            call => self.Tell(new AttemptEnded(attempt, FailureOf(call)), ActorRefs.NoSender),
             CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
     /// <summary>
     /// Cancels an attempt. Its key still waits for it, because a handler that ignores its token may yet succeed.
     /// </summary>
-    public void OnTimedOut(Candidate candidate)
+    public void OnTimedOut(DeliveryAttempt attempt)
     {
-        candidate.HasTimedOut = true;
-        candidate.Cancel();
-        var error = $"{DescribeTimeout(candidate)}, and has not returned since it was cancelled";
-        outcomes.AddRecord(candidate, candidate.Record.WithError(error) with { Attempts = candidate.Attempt, Unfinished = 0 });
-        CountFailure(candidate, DescribeTimeout(candidate), cause: null);
+        attempt.HasTimedOut = true;
+        attempt.Cancel();
+        var error = $"{DescribeTimeout(attempt)}, and has not returned since it was cancelled";
+        outcomes.AddRecord(attempt, attempt.Record.WithError(error) with { Attempts = attempt.Number, Unfinished = 0 });
+        CountFailure(attempt, DescribeTimeout(attempt), cause: null);
     }
 
-    public void OnEnded(Candidate candidate, Exception? failure)
+    public void OnEnded(DeliveryAttempt attempt, Exception? failure)
     {
         Running--;
         if (failure is null)
         {
-            candidate.Bulkhead.OnDelivered(candidate);
-            outcomes.AddDelivery(candidate);
+            attempt.Bulkhead.OnDelivered(attempt);
+            outcomes.AddDelivery(attempt);
         }
         else if (failure is not DeliveryRecalledException
-            && (candidate.HasTimedOut || !candidate.Cancellation!.IsCancellationRequested))
+            && (attempt.HasTimedOut || !attempt.Cancellation!.IsCancellationRequested))
         {
-            OnFailed(candidate, failure);
+            OnFailed(attempt, failure);
         }
     }
 
-    public void Park(Candidate candidate, AttemptRecord record)
+    public void Park(DeliveryAttempt attempt, AttemptRecord record)
     {
-        outcomes.AddRecord(candidate, record with { IsParked = true });
-        var kind = (candidate.Message.Type, candidate.Record.IsFatal);
+        outcomes.AddRecord(attempt, record with { IsParked = true });
+        var kind = (attempt.Message.Type, attempt.Record.IsFatal);
         if (_logLimiter.ShouldLog(kind, replica.Clock.HighResMonotonicClock, out var suppressed))
         {
             replica.Log.Error(
                 "{Server} parked outbox message {Id} ({Type}) until an operator retries or drops it: {Reason}{Suppressed}",
-                replica.Settings.PersistenceId, candidate.Name, candidate.Message.Type, record.LastError,
+                replica.Settings.PersistenceId, attempt.Name, attempt.Message.Type, record.LastError,
                 LogRateLimiter.FormatSuppressed(suppressed));
         }
     }
@@ -109,50 +109,50 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes)
     private static Exception? FailureOf(Task attempt) =>
         attempt.IsCanceled ? new TaskCanceledException(attempt) : attempt.Exception?.InnerException;
 
-    private static string DescribeTimeout(Candidate candidate) =>
-        $"the handler took more than {candidate.Bulkhead.Policy.Timeout.TotalSeconds} s (raft.outbox.timeout)";
+    private static string DescribeTimeout(DeliveryAttempt attempt) =>
+        $"the handler took more than {attempt.Bulkhead.Policy.Timeout.TotalSeconds} s (raft.outbox.timeout)";
 
-    private void OnFailed(Candidate candidate, Exception failure)
+    private void OnFailed(DeliveryAttempt attempt, Exception failure)
     {
         var permanent = (failure as PermanentDeliveryException)?.InnerException;
         var cause = Exceptions.MakeReadable(permanent ?? failure);
         var error = $"{cause.GetType().Name}: {cause.Message}";
-        if (!candidate.HasTimedOut)
+        if (!attempt.HasTimedOut)
         {
-            CountFailure(candidate, error, cause);
+            CountFailure(attempt, error, cause);
         }
         else if (cause is OperationCanceledException)
         {
-            error = DescribeTimeout(candidate);
+            error = DescribeTimeout(attempt);
         }
 
-        var record = AttemptRecord.None.WithError(error) with { Attempts = candidate.Attempt };
-        if (permanent is not null || candidate.Attempt >= candidate.Bulkhead.Policy.MaxAttempts)
+        var record = AttemptRecord.None.WithError(error) with { Attempts = attempt.Number };
+        if (permanent is not null || attempt.Number >= attempt.Bulkhead.Policy.MaxAttempts)
         {
-            Park(candidate, record);
+            Park(attempt, record);
         }
         else
         {
-            outcomes.AddRecord(candidate, record);
+            outcomes.AddRecord(attempt, record);
         }
     }
 
-    private void CountFailure(Candidate candidate, string error, Exception? cause)
+    private void CountFailure(DeliveryAttempt attempt, string error, Exception? cause)
     {
-        var bulkhead = candidate.Bulkhead;
-        bulkhead.OnFailed(candidate);
+        var bulkhead = attempt.Bulkhead;
+        bulkhead.OnFailed(attempt);
         if (!replica.Timers.IsTimerActive(bulkhead))
         {
             replica.Timers.StartSingleTimer(bulkhead, new CoolDownEnded(bulkhead), CoolDown);
         }
 
-        var type = candidate.Message.Type;
+        var type = attempt.Message.Type;
         replica.Metrics.RecordOutboxFailure(type);
         if (_logLimiter.ShouldLog(type, replica.Clock.HighResMonotonicClock, out var suppressed))
         {
             replica.Log.Warning(
                 cause, "{Server} failed to deliver outbox message {Id} ({Type}) in attempt {Attempt}: {Reason}{Suppressed}",
-                replica.Settings.PersistenceId, candidate.Name, type, candidate.Attempt, error,
+                replica.Settings.PersistenceId, attempt.Name, type, attempt.Number, error,
                 LogRateLimiter.FormatSuppressed(suppressed));
         }
     }

@@ -30,12 +30,12 @@ internal sealed class Bulkhead(OutboxSettings policy)
 
     private static readonly QueueKind[] Kinds = Enum.GetValues<QueueKind>();
 
-    private static readonly Comparer<Candidate> ByArrival =
-        Comparer<Candidate>.Create(static (one, other) => one.Arrival.CompareTo(other.Arrival));
+    private static readonly Comparer<DeliveryAttempt> ByArrival =
+        Comparer<DeliveryAttempt>.Create(static (one, other) => one.Arrival.CompareTo(other.Arrival));
 
     // A message that has just had its first failure is the most likely to succeed.
-    private static readonly Comparer<Candidate> ByFewestAttempts = Comparer<Candidate>.Create(
-        static (one, other) => (one.Attempt, -one.Arrival).CompareTo((other.Attempt, -other.Arrival)));
+    private static readonly Comparer<DeliveryAttempt> ByFewestAttempts = Comparer<DeliveryAttempt>.Create(
+        static (one, other) => (one.Number, -one.Arrival).CompareTo((other.Number, -other.Arrival)));
 
     private readonly WaitQueue[] _queues = [new(ByArrival), new(ByArrival), new(ByArrival), new(ByFewestAttempts)];
     private HashSet<OrderingKey> _healthyKeys = [];
@@ -57,19 +57,19 @@ internal sealed class Bulkhead(OutboxSettings policy)
 
     private WaitQueue this[QueueKind kind] => _queues[(int)kind];
 
-    public void Add(Candidate candidate)
+    public void Add(DeliveryAttempt attempt)
     {
-        candidate.Queue = Classify(candidate);
-        candidate.Arrival = ++_arrivals;
-        this[candidate.Queue].Waiting.Add(candidate);
+        attempt.Queue = Classify(attempt);
+        attempt.Arrival = ++_arrivals;
+        this[attempt.Queue].Waiting.Add(attempt);
     }
 
-    public void Remove(Candidate candidate) => this[candidate.Queue].Waiting.Remove(candidate);
+    public void Remove(DeliveryAttempt attempt) => this[attempt.Queue].Waiting.Remove(attempt);
 
     /// <summary>
-    /// Returns the candidate to start now, which counts as running until it is released; null if there is none.
+    /// Returns the attempt to start now, which counts as running until it is released; null if there is none.
     /// </summary>
-    public Candidate? TakeNext(bool isSuspect)
+    public DeliveryAttempt? TakeNext(bool isSuspect)
     {
         if (Running >= policy.MaxConcurrency || Unconfirmed >= MaxUnconfirmed || Fatal >= AttemptRecord.MaxFatalPerHandler)
         {
@@ -94,24 +94,24 @@ internal sealed class Bulkhead(OutboxSettings policy)
 
         // While the old keys fail, a new one must not wait until each of them has had its timeout.
         var isNewestFirst = chosen == this[QueueKind.Unknown] && chosen.IsFailing;
-        var candidate = isNewestFirst ? chosen.Waiting.Max! : chosen.Waiting.Min!;
-        chosen.Waiting.Remove(candidate);
+        var attempt = isNewestFirst ? chosen.Waiting.Max! : chosen.Waiting.Min!;
+        chosen.Waiting.Remove(attempt);
         chosen.LastTurn = ++_turns;
         chosen.Running++;
         Running++;
-        return candidate;
+        return attempt;
     }
 
-    public void Release(Candidate candidate)
+    public void Release(DeliveryAttempt attempt)
     {
-        this[candidate.Queue].Running--;
+        this[attempt.Queue].Running--;
         Running--;
     }
 
-    public void OnDelivered(Candidate candidate)
+    public void OnDelivered(DeliveryAttempt attempt)
     {
-        this[candidate.Queue].IsFailing = false;
-        _healthyKeys.Add(candidate.Key);
+        this[attempt.Queue].IsFailing = false;
+        _healthyKeys.Add(attempt.Key);
         if (_healthyKeys.Count >= MaxHealthyKeys)
         {
             _olderHealthyKeys = _healthyKeys;
@@ -123,11 +123,11 @@ internal sealed class Bulkhead(OutboxSettings policy)
     /// Records a failure. A failed retry counts against the retries' share until <see cref="EndCoolDown"/>, or thousands that
     /// fail at once would take the CPU and the log from the others.
     /// </summary>
-    public void OnFailed(Candidate candidate)
+    public void OnFailed(DeliveryAttempt attempt)
     {
-        this[candidate.Queue].IsFailing = true;
+        this[attempt.Queue].IsFailing = true;
         this[QueueKind.Retry].IsFailing = true;
-        if (candidate.Queue == QueueKind.Retry)
+        if (attempt.Queue == QueueKind.Retry)
         {
             _failedRetries++;
         }
@@ -135,19 +135,19 @@ internal sealed class Bulkhead(OutboxSettings policy)
 
     public void EndCoolDown() => _failedRetries = 0;
 
-    private QueueKind Classify(Candidate candidate)
+    private QueueKind Classify(DeliveryAttempt attempt)
     {
-        if (candidate.IsSuspect)
+        if (attempt.IsSuspect)
         {
             return QueueKind.Suspect;
         }
 
-        if (candidate.Message.Record.LastError is not null)
+        if (attempt.Message.Record.LastError is not null)
         {
             return QueueKind.Retry;
         }
 
-        var isHealthy = _healthyKeys.Contains(candidate.Key) || _olderHealthyKeys.Contains(candidate.Key);
+        var isHealthy = _healthyKeys.Contains(attempt.Key) || _olderHealthyKeys.Contains(attempt.Key);
         return isHealthy ? QueueKind.Healthy : QueueKind.Unknown;
     }
 
@@ -168,9 +168,9 @@ internal sealed class Bulkhead(OutboxSettings policy)
         return retries + this[QueueKind.Unknown].Running < Math.Max(1, policy.MaxConcurrency * 3L / 4);
     }
 
-    private sealed class WaitQueue(Comparer<Candidate> order)
+    private sealed class WaitQueue(Comparer<DeliveryAttempt> order)
     {
-        public SortedSet<Candidate> Waiting { get; } = new(order);
+        public SortedSet<DeliveryAttempt> Waiting { get; } = new(order);
 
         public int Running { get; set; }
 

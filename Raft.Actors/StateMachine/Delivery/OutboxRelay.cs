@@ -9,7 +9,7 @@ namespace Raft.Actors.StateMachine.Delivery;
 
 /// <summary>
 /// Delivers the outbox on the leader, and then removes the delivered messages through the log. A crash in between repeats them,
-/// so delivery is at least once. Each ordering key has at most one <see cref="Candidate"/>, which is looked at only when
+/// so delivery is at least once. Each ordering key has at most one <see cref="DeliveryAttempt"/>, which is looked at only when
 /// something about that key changes (docs/internals/architecture.md, Timers and outbox).
 /// </summary>
 internal sealed class OutboxRelay
@@ -26,7 +26,7 @@ internal sealed class OutboxRelay
     private readonly ServedOutboxes _outboxes = new();
     private readonly OutcomeLog _outcomes;
     private readonly AttemptRunner _runner;
-    private readonly Dictionary<OrderingKey, Candidate> _candidates = [];
+    private readonly Dictionary<OrderingKey, DeliveryAttempt> _attempts = [];
     private readonly OrderedDictionary<string, Bulkhead> _bulkheads = new(StringComparer.Ordinal);
     private readonly HashSet<Bulkhead> _hadHeadStart = [];
 
@@ -35,7 +35,7 @@ internal sealed class OutboxRelay
     private bool _isContinuing;
 
     // Suspects run one at a time, each handler's first with a head start, so that the next crash identifies its cause.
-    private Candidate? _suspect;
+    private DeliveryAttempt? _suspect;
     private bool _isDraining;
     private DrainOutbox? _awaitedDrain;
 
@@ -77,17 +77,17 @@ internal sealed class OutboxRelay
     {
         switch (message)
         {
-            case AttemptEnded(var candidate, var failure):
-                _runner.OnEnded(candidate, failure);
-                Discard(candidate);
-                Visit(candidate.Key);
+            case AttemptEnded(var attempt, var failure):
+                _runner.OnEnded(attempt, failure);
+                Discard(attempt);
+                Visit(attempt.Key);
                 break;
-            case AttemptTimedOut(var candidate):
-                _runner.OnTimedOut(candidate);
-                EndSuspicion(candidate);
+            case AttemptTimedOut(var attempt):
+                _runner.OnTimedOut(attempt);
+                EndSuspicion(attempt);
                 break;
-            case BackoffEnded(var candidate):
-                MakeReady(candidate);
+            case BackoffEnded(var attempt):
+                MakeReady(attempt);
                 break;
             case CoolDownEnded(var bulkhead):
                 bulkhead.EndCoolDown();
@@ -108,7 +108,7 @@ internal sealed class OutboxRelay
 
         // The leadership may end before these attempts do, but not through any fault of theirs.
         GetRunning().ForEach(_runner.WithdrawClaim);
-        GetRunning().ForEach(static candidate => candidate.Recall());
+        GetRunning().ForEach(static attempt => attempt.Recall());
     }
 
     public void EndDrain()
@@ -134,7 +134,7 @@ internal sealed class OutboxRelay
         Invariant.Require(_bulkheads.Values.Sum(static bulkhead => bulkhead.Running) == _runner.Running);
     }
 
-    private List<Candidate> GetRunning() => [.. _candidates.Values.Where(static one => one.State == CandidateState.Running)];
+    private List<DeliveryAttempt> GetRunning() => [.. _attempts.Values.Where(static one => one.State == AttemptState.Running)];
 
     private bool IsIdle() => _outcomes.IsEmpty && _bulkheads.Values.All(static bulkhead => bulkhead.Running == 0);
 
@@ -169,29 +169,29 @@ internal sealed class OutboxRelay
         }
     }
 
-    private void OnRecordSettled(Candidate candidate)
+    private void OnRecordSettled(DeliveryAttempt attempt)
     {
-        if (candidate.State != CandidateState.Claiming)
+        if (attempt.State != AttemptState.Claiming)
         {
-            Visit(candidate.Key, mustBackOff: true);
+            Visit(attempt.Key, mustBackOff: true);
         }
-        else if (MayStart && IsNext(candidate))
+        else if (MayStart && IsNext(attempt))
         {
-            _runner.Start(candidate, _outboxes.Read(candidate.Id));
+            _runner.Start(attempt, _outboxes.Read(attempt.Id));
         }
         else
         {
-            Discard(candidate);
-            Visit(candidate.Key);
+            Discard(attempt);
+            Visit(attempt.Key);
         }
     }
 
-    private void VisitAll() => _candidates.Keys.ToList().ForEach(key => Visit(key));
+    private void VisitAll() => _attempts.Keys.ToList().ForEach(key => Visit(key));
 
-    /// <summary>Brings a key's candidate in line with the applied rows.</summary>
+    /// <summary>Brings a key's attempt in line with the applied rows.</summary>
     private void Visit(OrderingKey key, bool mustBackOff = false)
     {
-        if (_candidates.TryGetValue(key, out var current) && !TryReplace(current))
+        if (_attempts.TryGetValue(key, out var current) && !TryReplace(current))
         {
             return;
         }
@@ -202,46 +202,46 @@ internal sealed class OutboxRelay
         }
 
         var record = message.Record;
-        var candidate = new Candidate(key, message, GetBulkhead(message, key.Slot));
+        var attempt = new DeliveryAttempt(key, message, GetBulkhead(message, key.Slot));
         if (record is { IsParked: false, Unfinished: > 0 } && _outboxes.IsNewcomer(key.Slot))
         {
             // The move has interrupted the attempt, and the frozen slot could not record that.
-            _outcomes.AddRecord(candidate, record with { Unfinished = 0 });
+            _outcomes.AddRecord(attempt, record with { Unfinished = 0 });
             return;
         }
 
         if (record is { IsParked: false, Unfinished: >= AttemptRecord.MaxUnfinished })
         {
-            _runner.Park(candidate, record.WithError(AttemptRecord.FatalError));
+            _runner.Park(attempt, record.WithError(AttemptRecord.FatalError));
             return;
         }
 
-        _candidates.Add(key, candidate);
+        _attempts.Add(key, attempt);
         if (record.IsParked)
         {
-            candidate.State = CandidateState.Parked;
-            candidate.Bulkhead.Fatal += record.IsFatal ? 1 : 0;
+            attempt.State = AttemptState.Parked;
+            attempt.Bulkhead.Fatal += record.IsFatal ? 1 : 0;
         }
         else if (mustBackOff && record.LastError is not null)
         {
-            var policy = candidate.Bulkhead.Policy;
+            var policy = attempt.Bulkhead.Policy;
             var pause = Backoff.Exponential(policy.MinBackoff, policy.MaxBackoff, record.Attempts, _replica.Random);
-            candidate.State = CandidateState.BackingOff;
-            _replica.Timers.StartSingleTimer(candidate, new BackoffEnded(candidate), pause);
+            attempt.State = AttemptState.BackingOff;
+            _replica.Timers.StartSingleTimer(attempt, new BackoffEnded(attempt), pause);
         }
         else
         {
-            MakeReady(candidate);
+            MakeReady(attempt);
         }
     }
 
-    /// <summary>Takes an outdated candidate from its key, and returns whether it has.</summary>
-    private bool TryReplace(Candidate current)
+    /// <summary>Takes an outdated attempt from its key, and returns whether it has.</summary>
+    private bool TryReplace(DeliveryAttempt current)
     {
         var isServed = _outboxes.Serves(current.Key.Slot);
-        if (current.State != CandidateState.Running)
+        if (current.State != AttemptState.Running)
         {
-            var isValid = current.State == CandidateState.Claiming ? isServed : IsNext(current);
+            var isValid = current.State == AttemptState.Claiming ? isServed : IsNext(current);
             if (!isValid)
             {
                 Discard(current);
@@ -264,14 +264,14 @@ internal sealed class OutboxRelay
         _runner.WithdrawClaim(current);
 
         // A key waits for its running attempt even across terms, unless the message was dropped or delivered elsewhere.
-        return isServed && _candidates.Remove(current.Key);
+        return isServed && _attempts.Remove(current.Key);
     }
 
     private QueuedMessage? FindNext(OrderingKey key) =>
         _outboxes.GetDeliverable(key).FirstOrDefault(message => !_outcomes.IsDelivered(message.Id with { Slot = key.Slot }));
 
-    private bool IsNext(Candidate candidate) =>
-        FindNext(candidate.Key) is { } next && next.Id == candidate.Message.Id && next.Record == candidate.Record;
+    private bool IsNext(DeliveryAttempt attempt) =>
+        FindNext(attempt.Key) is { } next && next.Id == attempt.Message.Id && next.Record == attempt.Record;
 
     private Bulkhead GetBulkhead(QueuedMessage message, int slot)
     {
@@ -286,15 +286,15 @@ internal sealed class OutboxRelay
         return bulkhead;
     }
 
-    private static void MakeReady(Candidate candidate)
+    private static void MakeReady(DeliveryAttempt attempt)
     {
-        candidate.State = CandidateState.Ready;
-        candidate.Bulkhead.Add(candidate);
+        attempt.State = AttemptState.Ready;
+        attempt.Bulkhead.Add(attempt);
     }
 
     private void StartAttempts()
     {
-        if (_candidates.Count == 0)
+        if (_attempts.Count == 0)
         {
             return;
         }
@@ -334,69 +334,69 @@ internal sealed class OutboxRelay
         }
     }
 
-    private void Begin(Candidate candidate)
+    private void Begin(DeliveryAttempt attempt)
     {
-        candidate.State = CandidateState.Claiming;
-        if (!IsNext(candidate))
+        attempt.State = AttemptState.Claiming;
+        if (!IsNext(attempt))
         {
             // Its key has changed, and still waits for its visit.
-            Discard(candidate);
-            Visit(candidate.Key);
+            Discard(attempt);
+            Visit(attempt.Key);
         }
-        else if (candidate.IsSuspect)
+        else if (attempt.IsSuspect)
         {
-            _suspect = candidate;
-            _runner.Claim(candidate);
-            if (_hadHeadStart.Add(candidate.Bulkhead))
+            _suspect = attempt;
+            _runner.Claim(attempt);
+            if (_hadHeadStart.Add(attempt.Bulkhead))
             {
                 _replica.Timers.StartSingleTimer(HeadStart, HeadStart, SuspectHeadStart);
             }
         }
-        else if (_outboxes.IsInherited(candidate.Id))
+        else if (_outboxes.IsInherited(attempt.Id))
         {
             // A claim costs a commit, which the messages of this leader's own term are spared.
-            _runner.Claim(candidate);
+            _runner.Claim(attempt);
         }
         else
         {
-            _runner.Start(candidate, _outboxes.Read(candidate.Id));
+            _runner.Start(attempt, _outboxes.Read(attempt.Id));
         }
     }
 
-    private void Discard(Candidate candidate)
+    private void Discard(DeliveryAttempt attempt)
     {
-        switch (candidate.State)
+        switch (attempt.State)
         {
-            case CandidateState.Parked when candidate.Record.IsFatal:
-                candidate.Bulkhead.Fatal--;
+            case AttemptState.Parked when attempt.Record.IsFatal:
+                attempt.Bulkhead.Fatal--;
                 break;
-            case CandidateState.Ready:
-                candidate.Bulkhead.Remove(candidate);
+            case AttemptState.Ready:
+                attempt.Bulkhead.Remove(attempt);
                 break;
-            case CandidateState.Claiming or CandidateState.Running:
-                candidate.Bulkhead.Release(candidate);
-                _runner.WithdrawClaim(candidate);
+            case AttemptState.Claiming or AttemptState.Running:
+                attempt.Bulkhead.Release(attempt);
+                _runner.WithdrawClaim(attempt);
                 break;
         }
 
-        candidate.State = CandidateState.Idle;
-        _replica.Timers.Cancel(candidate);
-        EndSuspicion(candidate);
-        if (_candidates.GetValueOrDefault(candidate.Key) == candidate)
+        attempt.State = AttemptState.Idle;
+        _replica.Timers.Cancel(attempt);
+        EndSuspicion(attempt);
+        if (_attempts.GetValueOrDefault(attempt.Key) == attempt)
         {
-            _candidates.Remove(candidate.Key);
+            _attempts.Remove(attempt.Key);
         }
     }
 
-    private void EndSuspicion(Candidate candidate)
+    private void EndSuspicion(DeliveryAttempt attempt)
     {
-        if (_suspect == candidate)
+        if (_suspect == attempt)
         {
             _suspect = null;
         }
     }
 
-    private sealed record BackoffEnded(Candidate Candidate) : RelayMessage;
+    private sealed record BackoffEnded(DeliveryAttempt Attempt) : RelayMessage;
 
     private sealed record HeadStartEnded : RelayMessage;
 

@@ -24,7 +24,7 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly OutcomesProposed TimedOut = new(0, IsApplied: false);
 
-    private readonly Dictionary<OutboxId, (Candidate Candidate, EffectChange Change)> _pending = [];
+    private readonly Dictionary<OutboxId, (DeliveryAttempt Attempt, EffectChange Change)> _pending = [];
     private long _batches;
 
     public bool IsEmpty => _pending.Count == 0;
@@ -33,22 +33,22 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
 
     public bool IsDelivered(OutboxId id) => _pending.GetValueOrDefault(id).Change?.Action == EffectAction.Remove;
 
-    public void AddDelivery(Candidate candidate) => Add(candidate, EffectAction.Remove);
+    public void AddDelivery(DeliveryAttempt attempt) => Add(attempt, EffectAction.Remove);
 
-    public void AddRecord(Candidate candidate, AttemptRecord record)
+    public void AddRecord(DeliveryAttempt attempt, AttemptRecord record)
     {
-        var version = Math.Max(candidate.Record.Version, outboxes.Find(candidate.Id)?.Record.Version ?? 0);
-        candidate.Record = record with { Version = version + 1 };
-        Add(candidate, EffectAction.Record);
+        var version = Math.Max(attempt.Record.Version, outboxes.Find(attempt.Id)?.Record.Version ?? 0);
+        attempt.Record = record with { Version = version + 1 };
+        Add(attempt, EffectAction.Record);
     }
 
     /// <summary>
-    /// Forgets the outcomes that are applied or obsolete, and returns the candidates of the records among them.
+    /// Forgets the outcomes that are applied or obsolete, and returns the attempts of the records among them.
     /// </summary>
-    public List<Candidate> TakeSettled()
+    public List<DeliveryAttempt> TakeSettled()
     {
-        var settled = new List<Candidate>();
-        foreach (var (id, (candidate, change)) in _pending)
+        var settled = new List<DeliveryAttempt>();
+        foreach (var (id, (attempt, change)) in _pending)
         {
             var isRecord = change.Action == EffectAction.Record;
             if (outboxes.Find(id) is { Record: var applied }
@@ -58,10 +58,10 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
             }
 
             _pending.Remove(id);
-            candidate.Bulkhead.Unconfirmed--;
+            attempt.Bulkhead.Unconfirmed--;
             if (isRecord)
             {
-                settled.Add(candidate);
+                settled.Add(attempt);
             }
         }
 
@@ -95,20 +95,20 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
         }
     }
 
-    private void Add(Candidate candidate, EffectAction action)
+    private void Add(DeliveryAttempt attempt, EffectAction action)
     {
-        if (IsDelivered(candidate.Id))
+        if (IsDelivered(attempt.Id))
         {
             return;
         }
 
-        if (_pending.TryGetValue(candidate.Id, out var earlier))
+        if (_pending.TryGetValue(attempt.Id, out var earlier))
         {
-            earlier.Candidate.Bulkhead.Unconfirmed--;
+            earlier.Attempt.Bulkhead.Unconfirmed--;
         }
 
-        var change = new EffectChange(EffectRows.MessageKey(candidate.Id), action) { Record = candidate.Record };
-        _pending[candidate.Id] = (candidate, change);
-        candidate.Bulkhead.Unconfirmed++;
+        var change = new EffectChange(EffectRows.MessageKey(attempt.Id), action) { Record = attempt.Record };
+        _pending[attempt.Id] = (attempt, change);
+        attempt.Bulkhead.Unconfirmed++;
     }
 }

@@ -2,7 +2,7 @@ using Raft.Actors.StateMachine.Outbox;
 
 namespace Raft.Actors.StateMachine.Delivery;
 
-internal enum CandidateState
+internal enum AttemptState
 {
     /// <summary>It has ended, or has not begun.</summary>
     Idle,
@@ -27,7 +27,7 @@ internal enum CandidateState
 internal readonly record struct OrderingKey(int Slot, string Name);
 
 /// <summary>The leader's next attempt for one ordering key, from its backoff to its end.</summary>
-internal sealed class Candidate(OrderingKey key, QueuedMessage message, Bulkhead bulkhead)
+internal sealed class DeliveryAttempt(OrderingKey key, QueuedMessage message, Bulkhead bulkhead)
 {
     public OrderingKey Key => key;
 
@@ -40,12 +40,12 @@ internal sealed class Candidate(OrderingKey key, QueuedMessage message, Bulkhead
 
     public string Name => message.FormatId(key.Slot);
 
-    public int Attempt => message.Record.Attempts + 1;
+    public int Number => message.Record.Attempts + 1;
 
     /// <summary>Whether a leader was lost during the last attempt.</summary>
     public bool IsSuspect => message.Record.Unfinished > 0;
 
-    public CandidateState State { get; set; }
+    public AttemptState State { get; set; }
 
     /// <summary>The newest record, which may not be applied yet.</summary>
     public AttemptRecord Record { get; set; } = message.Record;
