@@ -1,4 +1,4 @@
-using Cronos;
+using Raft.Actors.StateMachine.Typed;
 
 namespace Raft;
 
@@ -21,7 +21,6 @@ public enum MissedRuns
 /// <param name="Missed">The rule for missed runs.</param>
 internal sealed record Recurrence(string Cron, string TimeZone, MissedRuns Missed)
 {
-    private const int FieldsWithSeconds = 6;
     private const long MaxLateness = 60_000;
 
     public bool Skips(long scheduledAt, long now) => Missed == MissedRuns.Skip && now - scheduledAt > MaxLateness;
@@ -45,21 +44,6 @@ internal sealed record Recurrence(string Cron, string TimeZone, MissedRuns Misse
                 + "the package tzdata on Linux, and ICU on Windows (no InvariantGlobalization)");
         }
 
-        return Parse().GetNextOccurrence(DateTimeOffset.FromUnixTimeMilliseconds(after), zone)?.ToUnixTimeMilliseconds();
-    }
-
-    private CronExpression Parse()
-    {
-        var hasSeconds = Cron.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries).Length == FieldsWithSeconds;
-        try
-        {
-            return CronExpression.Parse(Cron, hasSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard);
-        }
-        catch (CronFormatException cause)
-        {
-            throw new ArgumentException(
-                $"'{Cron}' is not a cron expression such as '30 2 * * *' (minute, hour, day, month, weekday): {cause.Message}",
-                cause);
-        }
+        return new CronSchedule(Cron, zone).FindNext(DateTimeOffset.FromUnixTimeMilliseconds(after))?.ToUnixTimeMilliseconds();
     }
 }
