@@ -23,6 +23,7 @@ internal sealed class EvaluationQueue(NodeState state, StateMachineProxy machine
         _unsent.Add(new AdmittedProposal(
             proposal.Kind, proposal.Data, proposal.Extensions, proposal.Session, proposal.Decoded, leadership.Timestamp)
         {
+            AdmittedAt = state.Now,
             TraceParent = proposal.TraceParent,
             IsFromOutbox = proposal.IsFromOutbox,
         });

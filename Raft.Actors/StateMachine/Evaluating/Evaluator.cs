@@ -28,6 +28,7 @@ internal sealed class Evaluator(
     private PendingTransactions _pending = new();
     private EvaluationRound? _round;
     private long _lastCounter;
+    private long _lastTimestamp;
     private bool _isScheduled;
 
     // The index that must be applied before anything else is evaluated; null unless the evaluator drains.
@@ -70,6 +71,7 @@ internal sealed class Evaluator(
     public void EndRound()
     {
         _round = null;
+        _lastTimestamp = 0;
         _mustDrain = false;
         _queue.Clear();
         _pending = new PendingTransactions();
@@ -186,7 +188,7 @@ internal sealed class Evaluator(
         }
 
         var sessions = state.Sessions;
-        var timestamp = Math.Max(proposal.Timestamp, sessions.Timestamp);
+        var timestamp = Math.Max(ReadLogClock(proposal), sessions.Timestamp);
         var logTime = sessions.Time + (timestamp - sessions.Timestamp);
         if (proposal.Session is { } session && !_pending.Sessions.WillAdmit(sessions, session, logTime))
         {
@@ -205,6 +207,14 @@ internal sealed class Evaluator(
 
         var run = new CommandRun(target.Machine, CreateInput(proposal, target, timestamp, logTime));
         return TryRun(run, target.Slot, watch);
+    }
+
+    /// <summary>A command may have waited behind a slow handler, and its delays must not count that time.</summary>
+    private long ReadLogClock(AdmittedProposal proposal)
+    {
+        var waited = _clock.HighResMonotonicClock - proposal.AdmittedAt;
+        _lastTimestamp = Math.Max(_lastTimestamp, proposal.Timestamp + (long)waited.TotalMilliseconds);
+        return _lastTimestamp;
     }
 
     private bool TryRun(CommandRun run, int slot, HandlerWatch watch)

@@ -22,6 +22,9 @@ internal sealed record AdmittedProposal(
     EntryKind Kind, EncodedPayload Data, ReadOnlyMemory<byte> Extensions, CommandSession? Session, object? Decoded,
     long Timestamp)
 {
+    /// <summary>The time of the admission, on the monotonic clock.</summary>
+    public required TimeSpan AdmittedAt { get; init; }
+
     /// <inheritdoc cref="Apply.TraceParent"/>
     public string? TraceParent { get; init; }
 

@@ -50,9 +50,11 @@ public sealed class CommandContext
     public TimeSpan LogTime => TimeSpan.FromMilliseconds(_input.LogTime);
 
     /// <summary>
-    /// The time for which the running timer was scheduled, in UTC, however late it fires; null for a client's command.
+    /// The time for which the running timer was scheduled, in UTC, however late it fires; null for a client's command. It is
+    /// never after <see cref="Timestamp"/>. For a delay, it moves with clocks that are set back by more than a minute.
     /// </summary>
-    public DateTimeOffset? ScheduledTime => _timer is null ? null : DateTimeOffset.FromUnixTimeMilliseconds(_timer.ScheduledAt);
+    public DateTimeOffset? ScheduledTime =>
+        _timer is null ? null : DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(_timer.ScheduledAt, _input.Timestamp));
 
     /// <summary>The <c>traceparent</c> that timers and messages continue; null if the command is not traced.</summary>
     internal string? TraceParent { get; set; }
@@ -72,7 +74,7 @@ public sealed class CommandContext
     public void Schedule(string name, TimeSpan delay, IRaftCommand command) =>
         Write(CreateTimer(name, Timestamp, command) with
         {
-            Due = _input.LogTime + ToMilliseconds(delay),
+            Due = TimerRules.GetEndOfDelay(ToMilliseconds(delay), _input),
             IsWallClock = false,
             ScheduledAt = _input.Timestamp + ToMilliseconds(delay),
         });
@@ -188,7 +190,7 @@ public sealed class CommandContext
         if (timer.Recurrence?.FindSuccessor(timer.ScheduledAt, _input.ReachedTime ?? timer.ScheduledAt) is { } next)
         {
             var successor = timer with { Id = TakeTimerId(), Record = AttemptRecord.None };
-            Write(successor with { Due = next, IsWallClock = true, ScheduledAt = next });
+            Write(successor.ScheduleAt(next));
         }
     }
 

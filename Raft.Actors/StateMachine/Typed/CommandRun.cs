@@ -192,13 +192,11 @@ internal sealed class CommandRun
 
     private void Fire(PendingTimer timer)
     {
-        // The log time of the group that a backup was restored into may be far ahead of the one in which a delay was measured.
-        var isRestoredDelay = !timer.IsWallClock && timer.Id.Number <= EffectControl.Read(_transaction).RestoredUpTo;
-        if (isRestoredDelay && !(timer.ScheduledAt <= _input.ReachedTime))
+        if (TimerRules.PostponeIfEarly(timer, _input) is { } early)
         {
             _isBookkeeping = true;
             var record = timer.Record with { Unfinished = 0 };
-            _transaction.Write(EffectRows.ToRow(timer with { Due = timer.ScheduledAt, IsWallClock = true, Record = record }));
+            _transaction.Write(EffectRows.ToRow(early with { Record = record }));
             return;
         }
 
@@ -300,10 +298,8 @@ internal sealed class CommandRun
         var backoff = hasHung
             ? HungTimerBackoff.TotalMilliseconds
             : Math.Min(MaxTimerBackoff.TotalMilliseconds, 1000 * Math.Pow(2, attempts - 1));
-        var postponed = _timer with
+        var postponed = _timer.PostponeTo(_input.LogTime + (long)backoff) with
         {
-            Due = _input.LogTime + (long)backoff,
-            IsWallClock = false,
             Record = record.WithError($"{failure.ExceptionType}: {failure.Reason}"),
         };
         return discarded with { Exception = cause, FailedTimer = postponed, Writes = [EffectRows.ToRow(postponed)] };

@@ -15,6 +15,13 @@ internal static class EffectRows
     private const int TimestampOffset = PositionOffset + sizeof(int);
     private const int MessageKeyLength = TimestampOffset + sizeof(long);
 
+    private enum TimerClock : byte
+    {
+        Delay,
+        Wall,
+        Backoff,
+    }
+
     public static byte[] TimerKey(string name) => RowKeys.Named(RowKind.Timer, name);
 
     public static string TimerNameOf(ReadOnlySpan<byte> key) => Utf8.IsValid(key[1..])
@@ -27,7 +34,7 @@ internal static class EffectRows
         writer.Index(timer.Id.Number);
         writer.Index(timer.Id.Position);
         writer.Signed(timer.Due);
-        writer.Bool(timer.IsWallClock);
+        writer.Byte((byte)ClockOf(timer));
         writer.Payload(timer.Command);
         WriteSchemaId(ref writer, timer.SchemaId);
         writer.Signed(timer.ScheduledAt);
@@ -48,8 +55,11 @@ internal static class EffectRows
     {
         var reader = new WireReader(row.Value);
         var id = new TimerId(reader.Index(), reader.Int());
-        return new PendingTimer(id, TimerNameOf(row.KeySpan), reader.Signed(), reader.Bool(), reader.Payload())
+        var due = reader.Signed();
+        var clock = (TimerClock)reader.Choice((byte)TimerClock.Backoff, "clock of a timer");
+        return new PendingTimer(id, TimerNameOf(row.KeySpan), due, clock == TimerClock.Wall, reader.Payload())
         {
+            WasWallClock = clock == TimerClock.Backoff,
             SchemaId = reader.Bool() ? reader.Hash() : null,
             ScheduledAt = reader.Signed(),
             TraceParent = reader.OptionalText(),
@@ -123,6 +133,13 @@ internal static class EffectRows
         var reader = new WireReader(row.Value);
         return EffectChangeFormat.ReadRecord(ref reader);
     }
+
+    private static TimerClock ClockOf(PendingTimer timer) => timer switch
+    {
+        { IsWallClock: true } => TimerClock.Wall,
+        { WasWallClock: true } => TimerClock.Backoff,
+        _ => TimerClock.Delay,
+    };
 
     private static void WriteSchemaId(ref WireWriter writer, ulong? id)
     {

@@ -13,6 +13,9 @@ internal sealed record PendingTimer(TimerId Id, string Name, long Due, bool IsWa
     /// <summary>The wall time for which it was scheduled. Failures postpone only <see cref="Due"/>.</summary>
     public long ScheduledAt { get; init; }
 
+    /// <summary>Whether it was scheduled for a time of day, but now waits for a backoff in log time.</summary>
+    public bool WasWallClock { get; init; }
+
     /// <summary>The ID of its command's schema.</summary>
     public ulong? SchemaId { get; init; }
 
@@ -28,6 +31,12 @@ internal sealed record PendingTimer(TimerId Id, string Name, long Due, bool IsWa
     public string Type => TypedPayloads.TypeNameIn(Command);
 
     public long DueInLogTime(long clockOffset) => IsWallClock ? Due - clockOffset : Due;
+
+    public PendingTimer PostponeTo(long logTime) =>
+        this with { Due = logTime, IsWallClock = false, WasWallClock = WasWallClock || IsWallClock };
+
+    public PendingTimer ScheduleAt(long time) =>
+        this with { Due = time, ScheduledAt = time, IsWallClock = true, WasWallClock = false };
 }
 
 /// <summary>

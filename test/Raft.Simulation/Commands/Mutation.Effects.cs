@@ -6,6 +6,7 @@ internal sealed partial record Mutation
     private const string Relay = "StateMachine/Delivery/OutboxRelay.cs";
     private const string Attempts = "StateMachine/Delivery/AttemptRunner.cs";
     private const string CommandRun = "StateMachine/Typed/CommandRun.cs";
+    private const string TimerRules = "StateMachine/Typed/TimerRules.cs";
 
     private static IEnumerable<Mutation> Outbox =>
     [
@@ -40,6 +41,8 @@ internal sealed partial record Mutation
         ForTyped("typed timers: never parked", CommandRun, "attempts >= _input.MaxTimerAttempts", "false"),
         ForTyped("typed timers: fire by the leader's clock", "StateMachine/Workers/GroupClock.cs",
             "new WallTime(now, Math.Min(reached, now),", "new WallTime(own, own,", needs: "clock step"),
+        ForTyped("typed timers: a delay ends before its scheduled time", TimerRules,
+            "remaining is > 0 and <= MaxClockSetback", "false", needs: "clock step"),
         ForTyped("typed timers: a missed run is omitted", "StateMachine/Typed/Recurrence.cs",
             "=> FindNext(scheduledAt),", "=> FindNext(Math.Max(scheduledAt, now)),", needs: "pause effects"),
     ];

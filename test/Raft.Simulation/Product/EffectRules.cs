@@ -32,7 +32,7 @@ internal sealed class EffectRules(TypedService service)
         }
     }
 
-    /// <summary>Returns whether a timer may fire. A failed run is retried, even if the clocks have gone back since.</summary>
+    /// <summary>Returns whether a timer may fire. For a retry, the majority need not confirm its time again.</summary>
     public bool HasTimeCome(long write, DateTimeOffset time, DateTimeOffset timestamp)
     {
         // The leader may have compared the clocks just before the last voter was added.
@@ -54,7 +54,8 @@ internal sealed class EffectRules(TypedService service)
         }
 
         var horizon = Cluster.Clocks.ReadMajority(leader.Node!.Value.Configuration) + Horizon;
-        return !timer.IsWallClock || timer.ScheduledAt <= horizon.ToUnixTimeMilliseconds();
+        var beyond = DateTimeOffset.FromUnixTimeMilliseconds(timer.ScheduledAt) - horizon;
+        return beyond <= TimeSpan.Zero || (!timer.IsWallClock && beyond > TimeSpan.FromMinutes(1));
     }
 
     /// <summary>Compares a transaction with the rows that it is about to change.</summary>

@@ -10,6 +10,9 @@ internal sealed record Reminder(long Write, long Run)
     /// <summary>The log time at which its delay ends.</summary>
     public TimeSpan LogTime { get; init; }
 
+    /// <summary>The timestamp at which its delay ends; null for a time of day.</summary>
+    public DateTimeOffset? Deadline { get; init; }
+
     /// <summary>Its time of day, or the earliest one of its next run; null for a delay.</summary>
     public DateTimeOffset? Time { get; init; }
 
@@ -24,6 +27,9 @@ internal sealed class Reminders(
     private const string Cron = "*/2 * * * * *";
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
+
+    // A delay does not wait for clocks that were set back by more than a minute. A negative delay counts as none.
+    private static readonly TimeSpan MaxSetback = TimeSpan.FromSeconds(59);
 
     private SeededRandom Random => service.HandlerRandom;
 
@@ -69,6 +75,11 @@ internal sealed class Reminders(
     private void CheckTime(Reminder reminder)
     {
         HandlerCheck.Require(context.LogTime >= reminder.LogTime, $"a timer fired before its delay had passed; {reminder}");
+        var earliness = (reminder.Deadline ?? reminder.Time) - context.Timestamp;
+        var isCorrected = reminder.Deadline is not null && earliness > MaxSetback && service.Cluster.Clocks.HaveStepped;
+        HandlerCheck.Require(
+            context.ScheduledTime <= context.Timestamp && (earliness <= TimeSpan.Zero || isCorrected),
+            $"a timer fired before its scheduled time; {reminder} by {earliness}");
         if (reminder.Time is not { } expected)
         {
             return;
@@ -106,7 +117,7 @@ internal sealed class Reminders(
         if (Random.Chance(0.5))
         {
             context.Schedule($"{reminder.Write}", delay, newRing(reminder));
-            pending.Add(reminder with { LogTime = context.LogTime + delay });
+            pending.Add(reminder with { LogTime = context.LogTime + delay, Deadline = context.Timestamp + delay });
         }
         else
         {

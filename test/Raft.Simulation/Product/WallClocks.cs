@@ -17,6 +17,8 @@ internal sealed class WallClocks(SimulatedCluster cluster)
     /// <summary>The number of recoveries under way, during which no clock steps.</summary>
     public int Recoveries { get; private set; }
 
+    public bool HaveStepped => _earlier.Count > 0;
+
     private DateTimeOffset TrueTime => SimulatedScheduler.Epoch + cluster.Now;
 
     public TimeSpan OffsetOf(ServerId server) => _offsets.GetValueOrDefault(server);

@@ -108,6 +108,47 @@ public sealed class WallTimeTests
         void Schedule(CommandContext context) => context.ScheduleRecurring("hourly", "0 * * * *", "UTC", Report, missed);
     }
 
+    [Theory]
+    [InlineData(2, 0)]
+    [InlineData(0, 20)]
+    public void Delay_reaches_its_stored_deadline_despite_a_slow_handler_or_a_clock_that_goes_back(int blocked, int setBack)
+    {
+        var office = new PostOffice(1);
+        var delay = TimeSpan.FromSeconds(5);
+        var deadline = DateTimeOffset.MaxValue;
+        var lateness = new List<double>();
+        var expire = PostOffice.Command(context => lateness.Add((context.Timestamp - deadline).TotalSeconds));
+        office.Do(static _ => { });
+        office.Group.Leader.Incarnation!.BlockedUntil = office.Group.FromNow(blocked);
+
+        office.Do(context =>
+        {
+            deadline = context.Timestamp + delay;
+            context.Schedule("hold", delay, expire);
+        });
+        StepClocks(office, TimeSpan.FromSeconds(-setBack));
+        office.Group.Advance(seconds: 30);
+
+        Assert.InRange(Assert.Single(lateness), 0, 0.1);
+    }
+
+    [Fact]
+    public void Correction_of_the_clocks_moves_a_delay_and_holds_back_the_retry_of_a_time_of_day()
+    {
+        var office = new PostOffice(1);
+        var runs = 0;
+        var failing = PostOffice.Command(_ => throw new IOException($"run {++runs}"));
+        StepClocks(office, TimeSpan.FromHours(1));
+        office.Do(static context => context.Schedule("delay", TimeSpan.FromSeconds(2), Report));
+        office.Do(context => context.Schedule("time", context.Timestamp, failing));
+        office.Group.RunUntil(() => runs == 1);
+
+        StepClocks(office, TimeSpan.FromHours(-1));
+
+        Assert.Equal(1, runs);
+        Assert.Equal(["00:00"], office.Tried);
+    }
+
     [Fact]
     public void Recurring_timer_ends_when_its_handler_cancels_it()
     {

@@ -169,6 +169,9 @@ internal sealed class ScriptedGroup
         }
     }
 
+    /// <summary>Returns a later time of the simulation, in ticks.</summary>
+    public long FromNow(double seconds) => (_world.Elapsed + TimeSpan.FromSeconds(seconds)).Ticks;
+
     public void Advance(double seconds) => _world.RunUntil(_world.Elapsed + TimeSpan.FromSeconds(seconds));
 
     public void RunUntil(Func<bool> condition)
