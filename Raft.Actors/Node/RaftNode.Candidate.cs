@@ -6,8 +6,11 @@ namespace Raft.Actors.Node;
 /// <summary>The candidate role: votes for itself and requests votes from the other voters (figure 3.1, candidates).</summary>
 internal sealed partial class RaftNode
 {
+    private bool _isTransferElection;
+
     private void BecomeCandidate(bool leadershipTransfer)
     {
+        _isTransferElection = leadershipTransfer;
         _state.Leader.Set(default);
         _state.SetTermAndVote(_state.Term + 1, votedFor: _state.Self);
         _campaign.Start(_state.Configuration.Voters);

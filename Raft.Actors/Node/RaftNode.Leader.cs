@@ -17,7 +17,7 @@ internal sealed partial class RaftNode
             _state, _effects, _proposals, _leadershipTransfer, _restores, _machine, _retainedSnapshots, _snapshots, _compaction,
             _observations, Context.System.Scheduler.Now);
         BecomeRole(RaftRole.Leader, _leader.Handle);
-        _machine.Tell(new LeadershipChanged(_state.Term));
+        _machine.Tell(new LeadershipChanged(_state.Term, _isTransferElection));
         _leader.Start(_followerReads.TakeAll());
     }
 

@@ -11,11 +11,11 @@ internal sealed record AttemptRecord(int Version, int Attempts, int Unfinished, 
     /// <summary>The number of unfinished attempts after which a handler is presumed to kill its process.</summary>
     public const int MaxUnfinished = 2;
 
-    /// <summary>The number of fatal messages or timers after which no other of their handler is tried.</summary>
+    /// <summary>The number of fatal messages or timers after which the others of their handler are held back.</summary>
     public const int MaxFatalPerHandler = 3;
 
     public const string FatalError = "one leader after another was lost while its handler ran, so it may crash its process, for "
-        + "example with a stack overflow or by exhausting the memory. While three are parked this way, their handler is stopped";
+        + "example with a stack overflow or by exhausting the memory. While three are parked this way, its others are held back";
 
     private const int MaxErrorLength = 500;
 
@@ -38,6 +38,12 @@ internal enum EffectAction : byte
 
     /// <summary>Replaces the record of the attempts, unless that is as new, or parked.</summary>
     Record,
+
+    /// <summary>Lets a timer that is due wait for another minute.</summary>
+    Postpone,
+
+    /// <summary>Deletes the timer that has a name now, even if it has fired and scheduled itself again meanwhile.</summary>
+    Cancel,
 }
 
 /// <summary>A change to a pending message or timer. It does nothing if that is gone.</summary>
@@ -49,6 +55,9 @@ internal sealed record EffectChange(ReadOnlyMemory<byte> Key, EffectAction Actio
     /// The number of the transaction that scheduled the timer, so that a later one with its name is left alone.
     /// </summary>
     public long TimerNumber { get; init; }
+
+    /// <summary>The type that the timer's command must have, for <see cref="EffectAction.Cancel"/>; null for any.</summary>
+    public string? TimerType { get; init; }
 
     /// <summary>The new record, for <see cref="EffectAction.Record"/>.</summary>
     public AttemptRecord Record { get; init; } = AttemptRecord.None;

@@ -53,6 +53,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private readonly EntryApplier _applier;
     private readonly LogReader _logReader;
     private readonly HeldMessages _held;
+    private DrainOutbox? _awaitedDrain;
 
     public StateMachineActor(ReplicaEnvironment environment)
     {
@@ -61,7 +62,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _state = new(_replica, _condition);
         _marks = new(_replica);
         _timedCommands = new(_replica, _condition, _state);
-        _relay = new(_replica);
+        _relay = new(_replica, _state);
         _dataChecker = new(_replica, _condition, _state);
         _readers = new(_replica, _state);
         _scrubs = new(_replica, _condition, _state, _readers);
@@ -247,10 +248,23 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     {
         var isTrusted = _condition is { Fault: null, IsUnavailable: false };
         _relay.Run(isTrusted && _state.IsLeader ? _state.Router : null, _state.LastApplied);
+        if (_awaitedDrain is not null && _relay.IsIdle && !_timedCommands.IsWithdrawingClaims)
+        {
+            Context.Parent.Tell(_awaitedDrain);
+            _awaitedDrain = null;
+        }
+
         var hasChecked = _dataChecker.Run();
         _queries.OnOtherWork();
         _upkeep.Run(hasChecked);
         _evaluator.Run();
+    }
+
+    private void EndDrain()
+    {
+        _awaitedDrain = null;
+        _relay.EndDrain();
+        _timedCommands.EndDrain();
     }
 
     private void OnEntriesRead(EntriesRead read)
@@ -350,7 +364,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 break;
             case LeadershipChanged changed:
                 _state.LeaderTerm = changed.Term;
-                _relay.EndDrain();
+                _state.WasElectedByTransfer = changed.IsTransfer;
+                EndDrain();
                 _evaluator.EndRound();
                 _timedCommands.Schedule();
                 break;
@@ -380,10 +395,12 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 _evaluator.EndRound();
                 return true;
             case DrainOutbox drain:
-                _relay.BeginDrain(drain);
+                _awaitedDrain = drain;
+                _relay.BeginDrain();
+                _timedCommands.BeginDrain();
                 return true;
             case ResumeOutbox:
-                _relay.EndDrain();
+                EndDrain();
                 return true;
             case BeginDataCheck:
                 _dataChecker.Begin();

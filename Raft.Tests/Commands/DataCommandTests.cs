@@ -129,6 +129,12 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         }
 
         await RunAsync("timer drop later");
+        foreach (var selection in (string[])["runaway", "--type Repeat --yes", "--prefix run --yes"])
+        {
+            await ApplyAsync(3, new Repeat());
+            Assert.StartsWith("dropped 1 ", await RunAsync($"timer drop {selection}"), Ordinal);
+        }
+
         await AwaitCountAsync("timer", "pending", 0);
         await app.StopAsync();
     }
@@ -320,6 +326,8 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
 
     internal sealed record Check : IRaftCommand;
 
+    internal sealed record Repeat : IRaftCommand;
+
     internal sealed record Receipt(string Text);
 
     internal sealed class Stock
@@ -359,6 +367,7 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
                 }
             });
             Command<Plan>((plan, context) => context.Schedule(plan.Name, TimeSpan.FromDays(plan.Days), new Check()));
+            Command<Repeat>(static (repeat, context) => context.Schedule("runaway", TimeSpan.Zero, repeat));
             Command<Check>(_ => ArgumentOutOfRangeException.ThrowIfZero(State.Writes));
         }
     }

@@ -108,9 +108,10 @@ internal sealed class EffectCommands
         await parsed.Output().WriteLineAsync(parsed.GetValue(_options.AsJson)
             ? new JsonObject { ["matched"] = matched, ["changed"] = changed }.ToString()
             : summary + rest);
-        if (isDryRun)
+        var problem = isDrop ? DescribeIncompleteDrop(isDryRun, missed: matched - changed) : null;
+        if (problem is not null)
         {
-            await parsed.Error().WriteLineAsync("nothing was changed; add --yes to proceed");
+            await parsed.Error().WriteLineAsync(problem);
         }
 
         if (!isDrop && changed > 0)
@@ -118,6 +119,18 @@ internal sealed class EffectCommands
             await parsed.Error().WriteLineAsync("they are being tried again; the list shows those that still fail");
         }
 
-        return isDryRun ? ExitCode.Failure : ExitCode.Success;
+        return problem is null ? ExitCode.Success : ExitCode.Failure;
+    }
+
+    private string? DescribeIncompleteDrop(bool isDryRun, int missed)
+    {
+        if (isDryRun)
+        {
+            return "nothing was changed; add --yes to proceed";
+        }
+
+        return _path == "timers" && missed > 0
+            ? $"{missed} timers fired or changed first, and may have scheduled others; run 'raftctl timer pause', and drop again"
+            : null;
     }
 }

@@ -21,7 +21,7 @@ public sealed record TimerSettings
 
     /// <summary>
     /// How often a timer's command may fail before it is parked for an operator (<c>max-attempts</c>). Must be positive. The
-    /// default is 20, which takes about an hour.
+    /// default is 20, which takes about an hour. A recurring timer is not parked; its failed run may then give way to the next.
     /// </summary>
     public int MaxAttempts { get; init; }
 

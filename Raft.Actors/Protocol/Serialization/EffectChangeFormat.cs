@@ -23,6 +23,10 @@ internal static class EffectChangeFormat
             {
                 Write(ref writer, change.Record);
             }
+            else if (change.Action == EffectAction.Cancel)
+            {
+                writer.OptionalText(change.TimerType);
+            }
         }
 
         return writer.ToArray();
@@ -80,10 +84,15 @@ internal static class EffectChangeFormat
 
     private static EffectChange ReadChange(ref WireReader reader)
     {
-        var change = new EffectChange(reader.Bytes(), (EffectAction)reader.Choice((byte)EffectAction.Record, "action"))
+        var change = new EffectChange(reader.Bytes(), (EffectAction)reader.Choice((byte)EffectAction.Cancel, "action"))
         {
             TimerNumber = reader.Index(),
         };
-        return change.Action == EffectAction.Record ? change with { Record = ReadRecord(ref reader) } : change;
+        return change.Action switch
+        {
+            EffectAction.Record => change with { Record = ReadRecord(ref reader) },
+            EffectAction.Cancel => change with { TimerType = reader.OptionalText() },
+            _ => change,
+        };
     }
 }

@@ -1,6 +1,5 @@
 using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Typed;
@@ -23,6 +22,7 @@ internal sealed class OutboxRelay
     private static readonly HeadStartEnded HeadStart = new();
 
     private readonly ReplicaContext _replica;
+    private readonly AppliedState _state;
     private readonly ServedOutboxes _outboxes = new();
     private readonly OutcomeLog _outcomes;
     private readonly AttemptRunner _runner;
@@ -37,14 +37,17 @@ internal sealed class OutboxRelay
     // Suspects run one at a time, each handler's first with a head start, so that the next crash identifies its cause.
     private DeliveryAttempt? _suspect;
     private bool _isDraining;
-    private DrainOutbox? _awaitedDrain;
 
-    public OutboxRelay(ReplicaContext replica)
+    public OutboxRelay(ReplicaContext replica, AppliedState state)
     {
         _replica = replica;
+        _state = state;
         _outcomes = new OutcomeLog(replica, _outboxes);
         _runner = new AttemptRunner(replica, _outcomes);
     }
+
+    /// <summary>Whether the relay is stopped, or all its attempts have ended and their outcomes are applied.</summary>
+    public bool IsIdle => _seenIndex is null || (_outcomes.IsEmpty && _bulkheads.Values.All(static one => one.Running == 0));
 
     private bool MayStart => !_isDraining && !_replica.Settings.Outbox.Paused && _replica.Outbox.IsRunning();
 
@@ -63,12 +66,6 @@ internal sealed class OutboxRelay
             Follow(router, lastApplied);
             StartAttempts();
             _outcomes.Propose(router);
-        }
-
-        if (_awaitedDrain is not null && (router is null || IsIdle()))
-        {
-            _replica.Node.Tell(_awaitedDrain);
-            _awaitedDrain = null;
         }
     }
 
@@ -101,21 +98,16 @@ internal sealed class OutboxRelay
         }
     }
 
-    public void BeginDrain(DrainOutbox drain)
+    public void BeginDrain()
     {
         _isDraining = true;
-        _awaitedDrain = drain;
 
         // The leadership may end before these attempts do, but not through any fault of theirs.
         GetRunning().ForEach(_runner.WithdrawClaim);
         GetRunning().ForEach(static attempt => attempt.Recall());
     }
 
-    public void EndDrain()
-    {
-        _isDraining = false;
-        _awaitedDrain = null;
-    }
+    public void EndDrain() => _isDraining = false;
 
     /// <summary>Cancels all attempts. The next leader delivers whatever is still in the outbox.</summary>
     public void Stop()
@@ -135,8 +127,6 @@ internal sealed class OutboxRelay
     }
 
     private List<DeliveryAttempt> GetRunning() => [.. _attempts.Values.Where(static one => one.State == AttemptState.Running)];
-
-    private bool IsIdle() => _outcomes.IsEmpty && _bulkheads.Values.All(static bulkhead => bulkhead.Running == 0);
 
     private void Follow(ITransactionRouter router, long lastApplied)
     {
@@ -212,7 +202,7 @@ internal sealed class OutboxRelay
 
         if (record is { IsParked: false, Unfinished: >= AttemptRecord.MaxUnfinished })
         {
-            _runner.Park(attempt, record.WithError(AttemptRecord.FatalError));
+            OnInterruptedTwice(attempt);
             return;
         }
 
@@ -232,6 +222,19 @@ internal sealed class OutboxRelay
         else
         {
             MakeReady(attempt);
+        }
+    }
+
+    private void OnInterruptedTwice(DeliveryAttempt attempt)
+    {
+        if (_state.WasElectedByTransfer)
+        {
+            // The last leader is alive, but had no time to withdraw its claim.
+            _outcomes.AddRecord(attempt, attempt.Record with { Unfinished = AttemptRecord.MaxUnfinished - 1 });
+        }
+        else
+        {
+            _runner.Park(attempt, attempt.Record.WithError(AttemptRecord.FatalError));
         }
     }
 

@@ -155,7 +155,7 @@ internal sealed class Evaluator(
         }
 
         var (run, slot) = _running!.Value;
-        faults.OnAbandoned(run.Name, watch);
+        faults.OnAbandoned(run, slot, watch);
         var cause = new TimeoutException(
             $"the handler did not return within {limit.TotalSeconds:0.###} s (raft.transactions.timeout); let it wait for "
             + "nothing, and split long work into several commands");
@@ -219,11 +219,9 @@ internal sealed class Evaluator(
 
     private bool TryRun(CommandRun run, int slot, HandlerWatch watch)
     {
-        if (faults.HasHungTooOften(run.Name))
+        if (faults.FindObstacle(run, slot) is { } obstacle)
         {
-            var cause = new TimeoutException(
-                $"the handler was not run, because {HandlerFaults.MaxHangingPerType} earlier ones of this command still hang; "
-                + "fix it, and restart the server");
+            var cause = new TimeoutException($"the handler was not run, because {obstacle}; fix it, and restart the server");
             Complete(slot, run.Abandon(cause, hasHung: false));
             return true;
         }

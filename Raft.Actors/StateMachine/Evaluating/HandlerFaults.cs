@@ -15,11 +15,26 @@ internal sealed class HandlerFaults(ReplicaContext replica)
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly LogRateLimiter _logLimiter = new();
-    private readonly List<(string Command, HandlerWatch Watch)> _hanging = [];
+    private readonly List<(string Command, int Slot, string? Timer, HandlerWatch Watch)> _hanging = [];
     private string? _upkeepFailure;
 
-    public bool HasHungTooOften(string command) =>
-        _hanging.Count >= MaxHangingPerType && _hanging.Count(one => one.Command == command) >= MaxHangingPerType;
+    /// <summary>Returns why a handler must not run while earlier ones hang; null if it may.</summary>
+    public string? FindObstacle(CommandRun run, int slot)
+    {
+        var ofType = 0;
+        foreach (var one in _hanging)
+        {
+            // The retries of one timer would otherwise use up the threads of its whole type.
+            if (run.TimerName is not null && (one.Slot, one.Timer, one.Command) == (slot, run.TimerName, run.Name))
+            {
+                return "an earlier run of this timer still hangs";
+            }
+
+            ofType += one.Command == run.Name ? 1 : 0;
+        }
+
+        return ofType >= MaxHangingPerType ? $"{MaxHangingPerType} earlier ones of this command still hang" : null;
+    }
 
     public void OnFailed(Evaluation failed)
     {
@@ -47,9 +62,9 @@ internal sealed class HandlerFaults(ReplicaContext replica)
             server, timer is null ? failed.Name : $"{failed.Name} for the timer '{timer.Name}'", cause.Message, suppressed);
     }
 
-    public void OnAbandoned(string command, HandlerWatch watch)
+    public void OnAbandoned(CommandRun run, int slot, HandlerWatch watch)
     {
-        _hanging.Add((command, watch));
+        _hanging.Add((run.Name, slot, run.TimerName, watch));
         CheckHanging();
     }
 

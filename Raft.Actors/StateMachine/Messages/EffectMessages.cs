@@ -2,7 +2,7 @@ using Akka.Event;
 
 namespace Raft.Actors.StateMachine.Messages;
 
-/// <summary>From the node: start no more deliveries, and send this back once the outcomes of the others are applied.</summary>
+/// <summary>From the node: start no deliveries, withdraw all claims, and send this back once the outcomes are applied.</summary>
 /// <param name="Term">The leader's term.</param>
 /// <param name="StartedAt">Distinguishes the drains of that term.</param>
 internal sealed record DrainOutbox(long Term, TimeSpan StartedAt) : IDeadLetterSuppression;

@@ -86,7 +86,7 @@ internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore)
 }
 
 /// <summary>To the state machine actor: this server leads a term, or no longer leads if the term is null.</summary>
-internal sealed record LeadershipChanged(long? Term) : Akka.Event.IDeadLetterSuppression;
+internal sealed record LeadershipChanged(long? Term, bool IsTransfer = false) : Akka.Event.IDeadLetterSuppression;
 
 /// <summary>
 /// To the node: the version that the state machine supports. Sent at startup if it is above 0, and on request.

@@ -44,6 +44,9 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     /// <summary>The term that this server leads; null if it is not the leader.</summary>
     public long? LeaderTerm { get; set; }
 
+    /// <summary>Whether the previous leader asked for that term's election, and so has not crashed.</summary>
+    public bool WasElectedByTransfer { get; set; }
+
     /// <summary>Whether this server leads, and has applied everything that earlier leaders have committed.</summary>
     public bool IsLeader => LeaderTerm == LastAppliedTerm;
 

@@ -3,6 +3,7 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Typed;
 using Raft.Actors.StateMachine.Workers;
 
 namespace Raft.Actors.StateMachine.Timers;
@@ -25,6 +26,10 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
     // The last proposal, until it has taken effect or the retry interval has passed. Nothing else is proposed meanwhile.
     private (Apply Command, long Due, bool WasOverdue)? _proposed;
     private TimerClaims? _claims;
+    private bool _isDraining;
+
+    /// <summary>Whether a planned end of the leadership must wait, because it would look like a timer's crash.</summary>
+    public bool IsWithdrawingClaims => _isDraining && _claims is { HasOpenClaims: true };
 
     private WallTime WallTime => replica.GroupClock.Read(replica.Clock, replica.Settings.MaxClockSkew);
 
@@ -42,6 +47,10 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
         if (!state.IsLeader || condition.IsUnavailable)
         {
             _claims = null;
+        }
+        else if (state.Router is { } router)
+        {
+            _claims ??= CreateClaims(router);
         }
 
         if (Timers is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
@@ -119,6 +128,25 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
         }
     }
 
+    public void BeginDrain()
+    {
+        _isDraining = true;
+        CommandDue.SendAll(replica.Node, _claims?.Withdraw() ?? [], ActorRefs.Nobody);
+    }
+
+    public void EndDrain() => _isDraining = false;
+
+    private TimerClaims CreateClaims(ITransactionRouter router)
+    {
+        var claims = new TimerClaims(replica, router, state.LastAppliedTerm);
+        if (!state.WasElectedByTransfer)
+        {
+            claims.Inherit();
+        }
+
+        return claims;
+    }
+
     private bool IsNext(Apply command, long due)
     {
         if (Timers is not { } timers || timers.GetNextDue(ClockOffset) != due)
@@ -150,8 +178,8 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
         var commands = timers.GetDue(Math.Max(due, state.Sessions.Time), ClockOffset).Take(MaxInFlight).ToList();
         if (state.Router is { } router)
         {
-            _claims ??= new TimerClaims(replica, router);
-            commands = _claims.Plan(commands);
+            _claims ??= CreateClaims(router);
+            commands = _claims.Plan(commands, mayClaim: !_isDraining);
         }
 
         if (commands is [.., var last] && TryEncode(commands))

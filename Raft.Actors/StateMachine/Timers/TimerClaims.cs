@@ -10,17 +10,47 @@ namespace Raft.Actors.StateMachine.Timers;
 /// Finds the timer whose handler kills its process, within one term. Such a timer is among the first that the next leader fires,
 /// so that leader logs a claim before it fires them. A claim of an earlier term makes a timer a suspect, which fires alone.
 /// </summary>
-internal sealed class TimerClaims(ReplicaContext replica, ITransactionRouter router)
+/// <remarks>
+/// Only a leader that succeeds a lost one parks a timer. A transfer, a slot move or a restore is no evidence of a crash.
+/// </remarks>
+internal sealed class TimerClaims(ReplicaContext replica, ITransactionRouter router, long term)
 {
     private const int ClaimsPerTerm = 256;
+    private const int MaxBackoffMinutes = 60;
 
-    private readonly HashSet<(int Slot, TimerId Id, int Version)> _claims = [];
+    private readonly Dictionary<(int Slot, TimerId Id), OwnClaim> _claims = [];
+    private readonly Dictionary<string, TimeSpan> _parkedAtByType = new(StringComparer.Ordinal);
     private readonly List<Apply> _justClaimed = [];
     private readonly LogRateLimiter _logLimiter = new();
 
-    /// <summary>Returns what to propose for the timers that are due: their firings, or claims that precede them.</summary>
-    public List<Apply> Plan(List<Apply> firings)
+    /// <summary>Whether a claim of this leader is in the log or on its way there, and its timer has not run.</summary>
+    public bool HasOpenClaims => OpenClaims.Any();
+
+    private IEnumerable<OwnClaim> OpenClaims =>
+        _claims.Values.Where(claim => Find(claim.Due.Firing)?.Timer.Record.Version <= claim.Record.Version);
+
+    /// <summary>Marks the present timers as those that a lost leader has left behind.</summary>
+    public void Inherit()
     {
+        foreach (var target in router.Targets)
+        {
+            target.Machine.Rows.Timers.InheritedInTerm = term;
+        }
+    }
+
+    /// <summary>Returns the commands that withdraw the open claims, before a planned end of the leadership.</summary>
+    public List<Apply> Withdraw() =>
+        [.. OpenClaims.Select(static claim => ToCommand(claim.Due, claim.Record with { Unfinished = claim.Due.Interruptions }))];
+
+    /// <summary>Returns what to propose for the timers that are due: their firings, or claims that precede them.</summary>
+    public List<Apply> Plan(List<Apply> firings, bool mayClaim)
+    {
+        // The claims are being withdrawn, so only the timers that need none may fire.
+        if (!mayClaim && (_claims.Count < ClaimsPerTerm || firings.Exists(one => Find(one)?.Timer.Record.Unfinished > 0)))
+        {
+            return [];
+        }
+
         var claimed = _justClaimed.FindAll(firing => Find(firing) is { IsClaimed: true });
         _justClaimed.Clear();
         if (claimed.Count > 0)
@@ -29,9 +59,9 @@ internal sealed class TimerClaims(ReplicaContext replica, ITransactionRouter rou
         }
 
         var due = firings.Select(Find).OfType<DueTimer>().ToList();
-        if (ParkFatal(due) is [_, ..] parked)
+        if (SetAside(due) is [_, ..] changes)
         {
-            return parked;
+            return changes;
         }
 
         if (due is [{ Interruptions: > 0 } suspect, ..])
@@ -45,9 +75,9 @@ internal sealed class TimerClaims(ReplicaContext replica, ITransactionRouter rou
             : ordinary.ConvertAll(static one => one.Firing);
     }
 
-    private static Apply ToCommand(DueTimer due, AttemptRecord record)
+    private static Apply ToCommand(DueTimer due, AttemptRecord record, EffectAction action = EffectAction.Record)
     {
-        var change = new EffectChange(EffectRows.TimerKey(due.Timer.Name), EffectAction.Record)
+        var change = new EffectChange(EffectRows.TimerKey(due.Timer.Name), action)
         {
             TimerNumber = due.Timer.Id.Number,
             Record = record with { Version = record.Version + 1 },
@@ -64,44 +94,61 @@ internal sealed class TimerClaims(ReplicaContext replica, ITransactionRouter rou
             return null;
         }
 
-        var isClaimed = timer.Record.Unfinished > 0 && _claims.Contains((target.Slot, id, timer.Record.Version));
-        return new DueTimer(firing, timer, target.Slot, isClaimed);
+        var record = timer.Record;
+        var isClaimed = record.Unfinished > 0 && _claims.GetValueOrDefault((target.Slot, id))?.Record.Version == record.Version;
+        var interruptions = record.Unfinished - (isClaimed ? 1 : 0);
+        if (target.Machine.Rows.Timers.InheritedInTerm != term)
+        {
+            interruptions = Math.Min(interruptions, AttemptRecord.MaxUnfinished - 1);
+        }
+
+        return new DueTimer(firing, timer, target.Slot, isClaimed, interruptions);
     }
 
-    private List<Apply> ParkFatal(List<DueTimer> due)
+    /// <summary>Returns the commands that park the fatal timers, and postpone those of a type in a crash loop.</summary>
+    private List<Apply> SetAside(List<DueTimer> due)
     {
-        var fatalTypes = router.Targets.SelectMany(static target => target.Machine.Rows.Timers.Fatal)
-            .CountBy(static timer => timer.Type)
-            .Where(static type => type.Value >= AttemptRecord.MaxFatalPerHandler)
-            .Select(static type => type.Key)
-            .ToList();
+        var heldTypes = _parkedAtByType.Keys.Where(IsBackingOff).ToList();
         var commands = new List<Apply>();
         foreach (var one in due)
         {
             if (one.Interruptions >= AttemptRecord.MaxUnfinished)
             {
-                commands.Add(Park(one, AttemptRecord.FatalError));
+                commands.Add(Park(one));
             }
-            else if (fatalTypes.Count > 0 && fatalTypes.Contains(one.Timer.Type))
+            else if (heldTypes.Count > 0 && heldTypes.Contains(one.Timer.Type))
             {
-                commands.Add(Park(one, "it was not tried, because several timers with its command may have crashed a process"));
+                commands.Add(ToCommand(one, one.Timer.Record, EffectAction.Postpone));
             }
         }
 
         return commands;
     }
 
-    private Apply Park(DueTimer due, string error)
+    /// <summary>
+    /// Finding each fatal timer costs a crash, and a handler may be fatal for thousands. So from the third on, the others of its
+    /// type wait for a minute, and twice as long after each further one.
+    /// </summary>
+    private bool IsBackingOff(string type)
     {
-        if (_logLimiter.ShouldLog(error, replica.Clock.HighResMonotonicClock, out var suppressed))
+        var fatal = router.Targets.Sum(target => target.Machine.Rows.Timers.Fatal.Count(timer => timer.Type == type));
+        var doublings = fatal - AttemptRecord.MaxFatalPerHandler;
+        var elapsed = replica.Clock.HighResMonotonicClock - _parkedAtByType[type];
+        return doublings >= 0 && elapsed.TotalMinutes < Math.Min(Math.Pow(2, doublings), MaxBackoffMinutes);
+    }
+
+    private Apply Park(DueTimer due)
+    {
+        _parkedAtByType[due.Timer.Type] = replica.Clock.HighResMonotonicClock;
+        if (_logLimiter.ShouldLog(due.Timer.Type, replica.Clock.HighResMonotonicClock, out var suppressed))
         {
             replica.Log.Error(
                 "{Server} parked the timer '{Name}' ({Type}) until an operator retries or drops it: {Reason}{Suppressed}",
-                replica.Settings.PersistenceId, due.Timer.Name, due.Timer.Type, error,
+                replica.Settings.PersistenceId, due.Timer.Name, due.Timer.Type, AttemptRecord.FatalError,
                 LogRateLimiter.FormatSuppressed(suppressed));
         }
 
-        return ToCommand(due, due.Timer.Record.WithError(error) with { IsParked = true });
+        return ToCommand(due, due.Timer.Record.WithError(AttemptRecord.FatalError) with { IsParked = true });
     }
 
     private Apply ClaimSuspect(DueTimer due)
@@ -114,15 +161,14 @@ internal sealed class TimerClaims(ReplicaContext replica, ITransactionRouter rou
 
     private Apply Claim(DueTimer due)
     {
-        var record = due.Timer.Record;
-        _claims.Add((due.Slot, due.Timer.Id, record.Version + 1));
+        var record = due.Timer.Record with { Unfinished = due.Interruptions + 1 };
+        _claims[(due.Slot, due.Timer.Id)] = new OwnClaim(due, record with { Version = record.Version + 1 });
         _justClaimed.Add(due.Firing);
-        return ToCommand(due, record with { Unfinished = record.Unfinished + 1 });
+        return ToCommand(due, record);
     }
 
-    private sealed record DueTimer(Apply Firing, PendingTimer Timer, int Slot, bool IsClaimed)
-    {
-        /// <summary>The number of claims by earlier leaders.</summary>
-        public int Interruptions => Timer.Record.Unfinished - (IsClaimed ? 1 : 0);
-    }
+    /// <summary>A timer that is due, with the number of earlier leaders' claims that count against it.</summary>
+    private sealed record DueTimer(Apply Firing, PendingTimer Timer, int Slot, bool IsClaimed, int Interruptions);
+
+    private sealed record OwnClaim(DueTimer Due, AttemptRecord Record);
 }

@@ -102,7 +102,8 @@ public sealed class CommandContext
 
     /// <summary>
     /// Schedules a command for each time that matches a cron expression, until it is cancelled or replaced by name. Repeating the
-    /// call with the same expression and zone keeps the next run, so an application may make it at every start.
+    /// call with the same expression and zone keeps the next run, and retries a failing one at once, so an application may make
+    /// it at every start.
     /// </summary>
     /// <param name="name">The timer's name, such as <c>nightly</c>.</param>
     /// <param name="cron">
@@ -113,7 +114,10 @@ public sealed class CommandContext
     /// The zone's IANA name, such as <c>Europe/Berlin</c> or <c>UTC</c>. A time of day that a change of the clocks skips runs at
     /// that change, and one that occurs twice runs the first time. An interval, such as <c>*/30</c>, runs in both hours.
     /// </param>
-    /// <param name="command">The command. Each run commits once and never early; one that fails delays the later ones.</param>
+    /// <param name="command">
+    /// The command. Each run commits once and never early. One that fails is retried, and after <c>raft.timers.max-attempts</c>
+    /// gives way to the next, except with <see cref="MissedRuns.RunAll"/>.
+    /// </param>
     /// <param name="missed">What to do about the times that pass while the timer cannot fire.</param>
     /// <exception cref="InvalidOperationException">The state machine has no handler for the command.</exception>
     /// <exception cref="ArgumentException">
@@ -132,7 +136,9 @@ public sealed class CommandContext
         if (_transaction.Seek(EffectRows.TimerKey(name), SeekMode.At) is { } row
             && EffectRows.ReadTimer(row) is { Recurrence: { } old } pending && old with { Missed = missed } == recurrence)
         {
-            timer = pending with { Command = timer.Command, SchemaId = timer.SchemaId };
+            // The record stays, or a timer that kills its process would be released by each restart.
+            var due = pending.IsWallClock ? pending.Due : Math.Min(pending.Due, _input.LogTime);
+            timer = pending with { Due = due, Command = timer.Command, SchemaId = timer.SchemaId };
         }
 
         Write(timer with { Recurrence = recurrence });
@@ -185,13 +191,16 @@ public sealed class CommandContext
     }
 
     /// <summary>Schedules the next run of a recurring timer, which its handler may then cancel or replace.</summary>
-    internal void ScheduleSuccessor(PendingTimer timer)
+    /// <returns>The time of that run; null if there is none.</returns>
+    internal long? ScheduleSuccessor(PendingTimer timer)
     {
-        if (timer.Recurrence?.FindSuccessor(timer.ScheduledAt, _input.ReachedTime ?? timer.ScheduledAt) is { } next)
+        var next = timer.Recurrence?.FindSuccessor(timer.ScheduledAt, _input.ReachedTime ?? timer.ScheduledAt);
+        if (next is not null)
         {
-            var successor = timer with { Id = TakeTimerId(), Record = AttemptRecord.None };
-            Write(successor.ScheduleAt(next));
+            Write(timer.ScheduleAt(next.Value) with { Id = TakeTimerId(), Record = AttemptRecord.None });
         }
+
+        return next;
     }
 
     private static long ToMilliseconds(TimeSpan delay) => (long)Math.Ceiling(Math.Max(0, delay.TotalMilliseconds));

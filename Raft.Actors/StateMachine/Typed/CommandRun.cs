@@ -15,16 +15,13 @@ internal sealed class CommandRun
     private const int MaxBackfillBytes = 256 * 1024;
 
     private static readonly TimeSpan MaxBackfillDuration = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan MaxTimerBackoff = TimeSpan.FromMinutes(5);
-
-    // Each attempt of such a timer stalls the group for the time limit, and costs a thread.
-    private static readonly TimeSpan HungTimerBackoff = TimeSpan.FromHours(1);
 
     private readonly TypedStateMachine _machine;
     private readonly TransactionInput _input;
     private readonly Transaction _transaction;
     private readonly CommandContext _context;
     private readonly PendingTimer? _timer;
+    private long? _nextRun;
     private bool _isBackfill;
 
     // Attempts are recorded whatever the quota, or nothing could be delivered, parked or paused once it is used up.
@@ -45,6 +42,9 @@ internal sealed class CommandRun
 
     /// <summary>The type of the command, or of the timer's command.</summary>
     public string Name { get; }
+
+    /// <summary>The name of the timer that it fires; null for any other command.</summary>
+    public string? TimerName => _timer?.Name;
 
     private bool IsLibraryCommand => _input.Command.Format == PayloadFormat.Bytes;
 
@@ -72,7 +72,7 @@ internal sealed class CommandRun
     public Evaluation Abandon(TimeoutException cause, bool hasHung)
     {
         _transaction.End();
-        return Fail(cause, hasHung);
+        return Fail(cause, wasRun: hasHung);
     }
 
     private static string Truncate(string? text, int length) => text?.Length > length ? $"{text[..(length - 1)]}…" : text ?? "";
@@ -105,7 +105,7 @@ internal sealed class CommandRun
                 _transaction.ThrowIfAborted();
             }
 
-            return Fail(Exceptions.MakeReadable(_transaction.AbortCause ?? exception), hasHung: false);
+            return Fail(Exceptions.MakeReadable(_transaction.AbortCause ?? exception));
         }
         finally
         {
@@ -207,7 +207,7 @@ internal sealed class CommandRun
 
         _machine.RunDueEpoch(_transaction, _input);
         _transaction.Delete(EffectRows.TimerKey(timer.Name));
-        _context.ScheduleSuccessor(timer);
+        _nextRun = _context.ScheduleSuccessor(timer);
 
         // Only a run that has failed is timed in log time. It was begun in time, so it is not a missed one.
         if (!timer.IsWallClock || timer.Recurrence?.Skips(timer.ScheduledAt, _input.ReachedTime!.Value) != true)
@@ -247,7 +247,7 @@ internal sealed class CommandRun
     {
         if (_context.FullOutbox is { } full)
         {
-            return Fail(new CommandRefusedException(full), hasHung: false);
+            return Fail(new CommandRefusedException(full));
         }
 
         var growth = 0L;
@@ -266,13 +266,13 @@ internal sealed class CommandRun
         if (growth > reclaimable && _input.Quota is { } quota && quota.UsedBytes + growth > quota.QuotaBytes)
         {
             var exceeded = new QuotaExceeded(quota.UsedBytes, growth, quota.QuotaBytes);
-            return Fail(new CommandRefusedException(exceeded), hasHung: false);
+            return Fail(new CommandRefusedException(exceeded));
         }
 
         return evaluation with { Growth = growth };
     }
 
-    private Evaluation Fail(Exception cause, bool hasHung)
+    private Evaluation Fail(Exception cause, bool wasRun = true)
     {
         var discarded = new Evaluation(Name, [], Evaluation.NoResult) { Timestamp = _input.Timestamp };
         if (_timer is null && cause is CommandRefusedException refused)
@@ -289,19 +289,8 @@ internal sealed class CommandRun
             return discarded with { Exception = cause, Failure = failure };
         }
 
-        // A full outbox or quota is not the timer's fault, and ends without an operator's retry.
-        var attempts = _timer.Record.Attempts + 1;
-        var isParked = attempts >= _input.MaxTimerAttempts && cause is not CommandRefusedException;
-        var record = new AttemptRecord(_timer.Record.Version + 1, attempts, Unfinished: 0, isParked, LastError: null);
-
-        // A timer that was only rolled back would stay first in line, and no other would fire.
-        var backoff = hasHung
-            ? HungTimerBackoff.TotalMilliseconds
-            : Math.Min(MaxTimerBackoff.TotalMilliseconds, 1000 * Math.Pow(2, attempts - 1));
-        var postponed = _timer.PostponeTo(_input.LogTime + (long)backoff) with
-        {
-            Record = record.WithError($"{failure.ExceptionType}: {failure.Reason}"),
-        };
+        var isOwnFault = wasRun && cause is not CommandRefusedException;
+        var postponed = TimerRules.BackOff(_timer, $"{failure.ExceptionType}: {failure.Reason}", isOwnFault, _nextRun, _input);
         return discarded with { Exception = cause, FailedTimer = postponed, Writes = [EffectRows.ToRow(postponed)] };
     }
 }

@@ -6,6 +6,8 @@ namespace Raft.Actors.StateMachine.Typed;
 /// <summary>Carries out the leader's and the operator's changes to pending messages and timers, in a transaction.</summary>
 internal static class EffectChanges
 {
+    private const long PostponementMilliseconds = 60_000;
+
     /// <summary>Returns whether the change had an effect.</summary>
     public static bool TryApply(Transaction transaction, EffectChange change, long logTime)
     {
@@ -48,12 +50,22 @@ internal static class EffectChanges
 
     private static bool TryChangeTimer(Transaction transaction, EffectChange change, PendingTimer timer, long logTime)
     {
-        if (timer.Id.Number != change.TimerNumber)
+        var isSelected = change.Action == EffectAction.Cancel
+            ? change.TimerType is null || change.TimerType == timer.Type
+            : change.TimerNumber == timer.Id.Number;
+        if (!isSelected)
         {
             return false;
         }
 
-        if (change.Action == EffectAction.Remove)
+        if (change.Action == EffectAction.Postpone)
+        {
+            var dueAt = timer.IsWallClock ? logTime : Math.Max(timer.Due, logTime);
+            transaction.Write(EffectRows.ToRow(timer.PostponeTo(dueAt + PostponementMilliseconds)));
+            return true;
+        }
+
+        if (change.Action is EffectAction.Remove or EffectAction.Cancel)
         {
             transaction.Delete(change.Key.Span);
             return true;

@@ -3,6 +3,8 @@ namespace Raft.Actors.StateMachine.Typed;
 /// <summary>Decides when a timer runs. Times are in milliseconds.</summary>
 internal static class TimerRules
 {
+    private const long MinBackoff = 1000;
+    private const long MaxBackoff = 300_000;
     private const long MaxRoundingError = 2;
 
     // A larger step corrects a wrong clock, which may have been years ahead. No delay waits for that time to return.
@@ -38,5 +40,29 @@ internal static class TimerRules
 
         var remaining = timer.ScheduledAt - input.Timestamp;
         return remaining is > 0 and <= MaxClockSetback ? timer.PostponeTo(input.LogTime + remaining) : null;
+    }
+
+    /// <summary>Returns a timer after a failed attempt. If it stayed first in line, no other would fire.</summary>
+    /// <param name="timer">The timer.</param>
+    /// <param name="error">The description of the failure.</param>
+    /// <param name="isOwnFault">False if it was refused, as by a full outbox, which ends without an operator's retry.</param>
+    /// <param name="nextRun">The time of a recurring timer's next run, if that is known.</param>
+    /// <param name="input">The transaction's input.</param>
+    public static PendingTimer BackOff(
+        PendingTimer timer, string error, bool isOwnFault, long? nextRun, in TransactionInput input)
+    {
+        var attempts = timer.Record.Attempts + 1;
+        var isExhausted = isOwnFault && attempts >= input.MaxTimerAttempts;
+        var isParked = isExhausted && timer.Recurrence is null;
+        var record = new AttemptRecord(timer.Record.Version + 1, attempts, Unfinished: 0, isParked, null).WithError(error);
+        var backoff = (long)Math.Min(MaxBackoff, MinBackoff * Math.Pow(2, attempts - 1));
+
+        // A run that keeps failing counts as missed once the next is near. The margin allows for a retry that is late.
+        if (isExhausted && timer.Recurrence?.Missed != MissedRuns.RunAll && nextRun <= input.Timestamp + (2 * backoff))
+        {
+            return timer.ScheduleAt(nextRun.Value) with { Record = record with { Attempts = 0 } };
+        }
+
+        return timer.PostponeTo(input.LogTime + backoff) with { Record = record };
     }
 }

@@ -57,6 +57,9 @@ internal sealed class TimerTable : ITimerQueue
 
     public bool IsPaused { get; set; }
 
+    /// <summary>The term in which this server took these timers over from a lost leader. It is not replicated.</summary>
+    public long? InheritedInTerm { get; set; }
+
     public int Count => _byName.Count;
 
     /// <summary>The number of timers that have failed, and are retried.</summary>

@@ -125,7 +125,7 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
             LogDrop(logger, subject, group.Name, ids);
         }
 
-        var changed = await group.ChangeAsync(targets, action, request.Aborted);
+        var changed = await group.ChangeAsync(targets, action, query, request.Aborted);
         var cursor = DataRequest.Format(page.Next);
         return new { Outcome = Done, Group = group.Name, Matched = page.Items.Count, Changed = changed, Cursor = cursor };
     }

@@ -87,7 +87,8 @@ internal sealed class DataGroup(string name, RaftClient? client, PartitionClient
     }
 
     /// <summary>Retries or drops timers or messages, and returns the number on which that had an effect.</summary>
-    public Task<int> ChangeAsync(IEnumerable<EffectView> effects, EffectAction action, CancellationToken cancellationToken)
+    public Task<int> ChangeAsync(
+        IEnumerable<EffectView> effects, EffectAction action, DataQuery selection, CancellationToken cancellationToken)
     {
         // A retry rewrites a timer's row, which alone may be as large as a transaction.
         var commands = from effect in effects
@@ -96,9 +97,17 @@ internal sealed class DataGroup(string name, RaftClient? client, PartitionClient
                        select (slot.Key, EffectChangeFormat.WriteChanges(Array.ConvertAll(batch, ToChange)));
         return ApplyAllAsync(commands, cancellationToken);
 
-        EffectChange ToChange(EffectView effect) => effect.TimerNumber is { } number
-            ? new(EffectRows.TimerKey(effect.Id), action) { TimerNumber = number }
-            : new(EffectRows.MessageKey(RaftClient.ParseOutboxId(effect.Id)), action);
+        // A timer that keeps scheduling itself is another one by now, and is dropped if the selection still covers it.
+        EffectChange ToChange(EffectView effect) => effect.TimerNumber switch
+        {
+            null => new(EffectRows.MessageKey(RaftClient.ParseOutboxId(effect.Id)), action),
+            _ when action == EffectAction.Remove && !selection.IsParked =>
+                new(EffectRows.TimerKey(effect.Id), EffectAction.Cancel)
+                {
+                    TimerType = selection.Type is null ? null : effect.Type,
+                },
+            { } number => new(EffectRows.TimerKey(effect.Id), action) { TimerNumber = number },
+        };
     }
 
     public Task SetPausedAsync(EffectKinds kinds, bool isPaused, CancellationToken cancellationToken) => ApplyAllAsync(

@@ -30,7 +30,7 @@ internal sealed partial record Mutation
             "is { IsPaused: false } served", "is { } served", needs: "pause effects"),
         ForTyped("outbox: a copy is not paused", "StateMachine/Typed/EffectControl.cs",
             "isForeign ? EffectKinds.All : ", string.Empty, needs: "backup,new cluster"),
-        ForTyped("outbox: a transfer does not wait", Relay, "(router is null || IsIdle())", "true"),
+        ForTyped("outbox: a transfer does not wait", "StateMachine/StateMachineActor.cs", "_relay.IsIdle", "true"),
     ];
 
     private static IEnumerable<Mutation> TypedTimers =>
@@ -38,11 +38,14 @@ internal sealed partial record Mutation
         ForTyped("typed timers: omitted from snapshots", "StateMachine/Typed/AppliedRows.cs",
             "Timers = loaded.Timers;", string.Empty),
         ForTyped("typed timers: fire again", CommandRun, "_transaction.Delete(EffectRows.TimerKey(timer.Name));", string.Empty),
-        ForTyped("typed timers: never parked", CommandRun, "attempts >= _input.MaxTimerAttempts", "false"),
+        ForTyped("typed timers: never parked", TimerRules, "attempts >= input.MaxTimerAttempts", "false"),
         ForTyped("typed timers: fire by the leader's clock", "StateMachine/Workers/GroupClock.cs",
             "new WallTime(now, Math.Min(reached, now),", "new WallTime(own, own,", needs: "clock step"),
         ForTyped("typed timers: a delay ends before its scheduled time", TimerRules,
             "remaining is > 0 and <= MaxClockSetback", "false", needs: "clock step"),
+        ForTyped("typed timers: a recurring one is parked", TimerRules, "isExhausted && timer.Recurrence is null", "isExhausted"),
+        ForTyped("typed timers: a transfer leaves its claims behind", "StateMachine/StateMachineActor.cs",
+            "_timedCommands.BeginDrain();", string.Empty),
         ForTyped("typed timers: a missed run is omitted", "StateMachine/Typed/Recurrence.cs",
             "=> FindNext(scheduledAt),", "=> FindNext(Math.Max(scheduledAt, now)),", needs: "pause effects"),
     ];

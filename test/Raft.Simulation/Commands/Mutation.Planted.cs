@@ -19,7 +19,7 @@ internal sealed partial record Mutation
         ForTyped("planted: backfill leaves old index entries behind", "StateMachine/Tables/OpenTable.cs",
             "Indexes.Update(row.KeySpan, stored, next);", "Indexes.Update(row.KeySpan, before: null, next);", "release"),
         ForTyped("planted: recurring timer stays in log time after a failed run", "StateMachine/Typed/CommandContext.cs",
-            "Due = next, IsWallClock = true, ScheduledAt = next", "Due = next, ScheduledAt = next"),
+            "timer.ScheduleAt(next.Value) with {", "timer with { Due = next.Value, ScheduledAt = next.Value,"),
         ForTyped("planted: timer proposed before a pause still fires", "StateMachine/Typed/CommandRun.cs",
             "EffectControl.Read(_input.Rows).Paused.HasFlag(EffectKinds.Timers)",
             "_machine.Rows.Control.Paused.HasFlag(EffectKinds.Timers)", "pause effects"),

@@ -120,6 +120,8 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
 
         if (Services is [TypedService { IsPartitioned: false } typed])
         {
+            await typed.Effects.Transfers.CheckAsync();
+            await CheckReplicasAsync(typed, bound);
             await typed.Deliveries.CheckTransferAsync();
         }
 

@@ -119,7 +119,7 @@ internal sealed class EffectOperator(TypedService service)
 
     private IEnumerable<EffectChange> ChangeTimers(AppliedRows rows)
     {
-        foreach (var timer in rows.Timers.ToArray().Where(timer => IsChosen(timer.Record)))
+        foreach (var timer in rows.Timers.ToArray().Where(timer => IsChosen(timer.Record) || HasLongBackoff(timer)))
         {
             var change = new EffectChange(EffectRows.TimerKey(timer.Name), PickAction()) { TimerNumber = timer.Id.Number };
             if (change.Action == EffectAction.Retry)
@@ -134,6 +134,9 @@ internal sealed class EffectOperator(TypedService service)
             yield return change;
         }
     }
+
+    // A recurring timer is not parked, and its backoff may outlast the run.
+    private static bool HasLongBackoff(PendingTimer timer) => timer.Record.Attempts > EffectRules.MaxTimerAttempts;
 
     // After the faults, whatever is not parked must end without help.
     private bool IsChosen(AttemptRecord record) => record.IsParked || (!Cluster.IsHealed && _random.Chance(0.1));

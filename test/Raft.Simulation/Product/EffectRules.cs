@@ -17,6 +17,8 @@ internal sealed class EffectRules(TypedService service)
     /// <summary>The replica on which the current handler of a command runs.</summary>
     public Replica Evaluating { get; set; } = null!;
 
+    public PlannedTransfers Transfers { get; } = new(service);
+
     private SimulatedCluster Cluster => service.Cluster;
 
     public void OnWritten(long write) => _origins[write] = service.Deployment;
@@ -78,6 +80,7 @@ internal sealed class EffectRules(TypedService service)
                 var record = EffectRows.ReadRecord(StoredRow.Of(key, value.Span));
                 var isPermanent = record.LastError?.StartsWith(nameof(NotSupportedException), StringComparison.Ordinal) == true;
                 Require(!isPermanent || record.IsParked, "a permanent failure did not park its message");
+                Transfers.OnRecorded(id.Number, record);
                 CheckParking("message", rows.Outbox.Find(id)?.Record, record, service.Operator.RetriedMessages.Contains(id));
             }
         }
@@ -88,7 +91,10 @@ internal sealed class EffectRules(TypedService service)
         if (write.Value is { } value && EffectRows.ReadTimer(StoredRow.Of(write.Key.Span, value.Span)) is var after
             && after.Id == before.Id)
         {
-            Require(after.Record is { Attempts: < MaxTimerAttempts } or { IsParked: true }, "a failing timer was not parked");
+            var isExhausted = after is { Recurrence: null, Record.Attempts: >= MaxTimerAttempts };
+            Require(!isExhausted || after.Record.IsParked, "a failing timer was not parked");
+            Require(isExhausted || !after.Record.IsParked || after.Record.IsFatal, "a timer was parked without a reason");
+            Transfers.OnRecorded(after.Id.Number, after.Record);
             CheckParking("timer", before.Record, after.Record, service.Operator.RetriedTimers.Contains(before.Id));
         }
     }

@@ -170,6 +170,7 @@ internal sealed class TransactionRules(TypedService service)
         public IRowReader OnEvaluating(TypedStateMachine machine, TransactionInput input)
         {
             effects.Evaluating = replica;
+            effects.Transfers.OnEvaluating(replica, input);
             return serial.OnEvaluating(machine, input);
         }
 
