@@ -171,6 +171,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
             RowMemory = _environment.RowMemory,
             Approval = _environment.Approval,
             GroupClock = _machine.GroupClock,
+            DeliveryLease = _machine.DeliveryLease,
             Queries = _machine.Queries,
             MaxEntryBytes = FrameSizeCheck.GetMaxFrameSize(Context.System) - FrameSizeCheck.Overhead,
         };

@@ -1,8 +1,8 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// To the node: propose one of the state machine's own commands, or a barrier that records the log time until one is due. Only a
-/// leader handles it, like a client's request.
+/// To the node: one of the state machine's own requests, such as a timer's command, or a barrier that records the log time until
+/// that is due. Only a leader handles it, like a client's request.
 /// </summary>
 internal sealed record CommandDue(IRaftRequest Command)
 {

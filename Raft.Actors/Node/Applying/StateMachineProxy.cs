@@ -185,6 +185,8 @@ internal sealed class StateMachineProxy(
     /// <summary>The wall time for handlers and timers, which the leader role keeps up to date.</summary>
     public GroupClock GroupClock { get; } = new();
 
+    public DeliveryLease DeliveryLease { get; } = new();
+
     /// <summary>Describes a state machine that has work to do, but makes no progress; otherwise null.</summary>
     public string? StallReason
     {

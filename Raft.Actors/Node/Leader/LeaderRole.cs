@@ -137,6 +137,7 @@ internal sealed class LeaderRole
         LimitCommitToDurable(_state.Journal.DurableIndex);
         Followers.Start();
         Clocks.Compare();
+        RenewDeliveryLease();
         Reads.TakeOver(pendingReads);
         _leadership.StartTimer(_effects.Timers);
     }
@@ -242,6 +243,7 @@ internal sealed class LeaderRole
         _effects.Timers.Cancel(NodeTick.Leadership);
         _effects.Timers.Cancel(NodeTick.EnqueueDeadline);
         _effects.Timers.Cancel(NodeTick.Check);
+        _machine.DeliveryLease.Revoke();
         Followers.StopAll();
         Quiescence.End();
         Drain.Finish();
@@ -338,8 +340,22 @@ internal sealed class LeaderRole
         if (JournalIdentityCheck.CountsTowardQuorum(_state, _effects, header))
         {
             _leadership.Lease.RecordContact(header.From, acknowledged.SentAt);
+            RenewDeliveryLease();
             Reads.OnRoundAcknowledged(header.From, acknowledged.Round);
         }
+    }
+
+    private void RenewDeliveryLease()
+    {
+        if (!_machine.HasTransactions || _leadershipTransfer.IsInProgress || _leadership.ConfirmedAt is not { } confirmedAt)
+        {
+            return;
+        }
+
+        // A single voter gets no heartbeat responses, and nothing can replace it.
+        var isAlone = _state.Configuration.QuorumSize == 1 && _state.IsVoter;
+        var until = isAlone ? TimeSpan.MaxValue : confirmedAt + _state.Settings.LeaderLeaseTimeout;
+        _machine.DeliveryLease.Renew(_leadership.Term, until);
     }
 
     private void OnLaterTermSeen(LaterTermSeen seen)
@@ -387,6 +403,7 @@ internal sealed class LeaderRole
             CompareReleases();
             Followers.PublishWriteTimes();
             Clocks.Compare();
+            RenewDeliveryLease();
             Drain.OnTick();
             TransferInitiator.OnTick();
             Checks.OnTick();

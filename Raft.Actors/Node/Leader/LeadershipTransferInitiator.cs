@@ -331,6 +331,7 @@ internal sealed class LeadershipTransferInitiator(
     private void SendTimeoutNow(Server target)
     {
         leadership.OnTimeoutNowSent();
+        machine.DeliveryLease.Revoke();
         var timeoutNow = new TimeoutNow(state.HeaderTo(target.Id));
         if (!leadershipTransfer.IsShutdownRequested || !(machine.ReplaysCommands || machine.IsDurable))
         {

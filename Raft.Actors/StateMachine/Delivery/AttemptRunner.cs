@@ -45,8 +45,9 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes)
         }
     }
 
-    public void Start(DeliveryAttempt attempt, PendingMessage message)
+    public void Start(DeliveryAttempt attempt, PendingMessage message, long term)
     {
+        var clock = replica.Clock;
         attempt.Recalling = new CancellationTokenSource();
         var delivery = new OutboxDelivery(message.FormatId(attempt.Key.Slot), message.Payload, attempt.Number)
         {
@@ -54,6 +55,7 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes)
             TraceParent = message.TraceParent,
             Timeout = attempt.Bulkhead.Policy.Timeout,
             Recalled = attempt.Recalling.Token,
+            HasLease = () => replica.DeliveryLease.IsHeld(term, clock),
         };
         attempt.State = AttemptState.Running;
         Running++;

@@ -55,6 +55,8 @@ internal sealed class Bulkhead(OutboxSettings policy)
     /// <summary>The number of its messages that were parked because leaders were lost.</summary>
     public int Fatal { get; set; }
 
+    public bool HasWaiting => Array.Exists(_queues, static queue => queue.Waiting.Count > 0);
+
     private WaitQueue this[QueueKind kind] => _queues[(int)kind];
 
     public void Add(DeliveryAttempt attempt)

@@ -20,6 +20,7 @@ internal sealed class OutboxRelay
     private static readonly TimeSpan SuspectHeadStart = TimeSpan.FromSeconds(1);
     private static readonly Resume Continue = new();
     private static readonly HeadStartEnded HeadStart = new();
+    private static readonly LeaseRequestEnded LeaseRequest = new();
 
     private readonly ReplicaContext _replica;
     private readonly AppliedState _state;
@@ -50,6 +51,8 @@ internal sealed class OutboxRelay
     public bool IsIdle => _seenIndex is null || (_outcomes.IsEmpty && _bulkheads.Values.All(static one => one.Running == 0));
 
     private bool MayStart => !_isDraining && !_replica.Settings.Outbox.Paused && _replica.Outbox.IsRunning();
+
+    private bool HasLease => _replica.DeliveryLease.IsHeld(_state.LastAppliedTerm, _replica.Clock);
 
     /// <summary>Starts the attempts and proposals that are due. Called after each message.</summary>
     /// <param name="router">The state; null unless it is trusted, and this server leads and has applied earlier terms.</param>
@@ -165,9 +168,9 @@ internal sealed class OutboxRelay
         {
             Visit(attempt.Key, mustBackOff: true);
         }
-        else if (MayStart && IsNext(attempt))
+        else if (MayStart && HasLease && IsNext(attempt))
         {
-            _runner.Start(attempt, _outboxes.Read(attempt.Id));
+            _runner.Start(attempt, _outboxes.Read(attempt.Id), _state.LastAppliedTerm);
         }
         else
         {
@@ -312,6 +315,12 @@ internal sealed class OutboxRelay
             return;
         }
 
+        if (!HasLease)
+        {
+            RequestLease();
+            return;
+        }
+
         // Any handler may come first, so that none keeps the suspects' turn to itself.
         var count = _bulkheads.Count;
         var first = _replica.Random.Next(count);
@@ -334,6 +343,17 @@ internal sealed class OutboxRelay
             {
                 Begin(next);
             }
+        }
+    }
+
+    /// <summary>Asks for a round of heartbeats, because a quiescent leader would not renew its lease by itself.</summary>
+    private void RequestLease()
+    {
+        if (!_replica.Timers.IsTimerActive(LeaseRequest) && _bulkheads.Values.Any(static bulkhead => bulkhead.HasWaiting))
+        {
+            var replyTo = new WrappingRef(_replica.Self, "outbox", static _ => LeaseRequest);
+            _replica.Node.Tell(new CommandDue(new VerifyLeader()), replyTo);
+            _replica.Timers.StartSingleTimer(LeaseRequest, LeaseRequest, StartPollInterval);
         }
     }
 
@@ -362,7 +382,7 @@ internal sealed class OutboxRelay
         }
         else
         {
-            _runner.Start(attempt, _outboxes.Read(attempt.Id));
+            _runner.Start(attempt, _outboxes.Read(attempt.Id), _state.LastAppliedTerm);
         }
     }
 
@@ -402,6 +422,8 @@ internal sealed class OutboxRelay
     private sealed record BackoffEnded(DeliveryAttempt Attempt) : RelayMessage;
 
     private sealed record HeadStartEnded : RelayMessage;
+
+    private sealed record LeaseRequestEnded : RelayMessage;
 
     private sealed record Resume : RelayMessage;
 }

@@ -26,11 +26,7 @@ internal sealed class ActorHandler(Func<CancellationToken, Task<IActorRef>> reso
         try
         {
             await turn.Value.Task.WaitAsync(delivery.Recalled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (delivery.Recalled.IsCancellationRequested)
-            {
-                throw new DeliveryRecalledException();
-            }
-
+            delivery.ThrowIfRecalled();
             if (await SendAsync(actor, message, delivery, turn).ConfigureAwait(false) is not Status.Success and var other)
             {
                 throw (other as Status.Failure)?.Cause ?? new InvalidOperationException(

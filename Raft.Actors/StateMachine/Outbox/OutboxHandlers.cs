@@ -111,6 +111,7 @@ public sealed class OutboxHandlers
         }
 
         var (handler, body) = Resolve(delivery.Payload);
+        delivery.ThrowIfRecalled();
         OutboxScope.Enter();
         using var span = Traces.Continue("raft.deliver", delivery.TraceParent);
         span?.SetTag("raft.message.type", TypedPayloads.TypeNameIn(delivery.Payload))

@@ -16,6 +16,19 @@ internal sealed record OutboxDelivery(string Id, EncodedPayload Payload, int Att
 
     /// <summary>Cancelled when the message must no longer be begun here, as before a handover or during a pause.</summary>
     public CancellationToken Recalled { get; init; }
+
+    /// <summary>Returns whether the leader lease still lasts. Any thread may call it.</summary>
+    public Func<bool> HasLease { get; init; } = static () => true;
+
+    /// <summary>Called just before the handler, because an attempt may have waited for a thread or for an actor.</summary>
+    /// <exception cref="DeliveryRecalledException">The message must no longer be begun here.</exception>
+    public void ThrowIfRecalled()
+    {
+        if (Recalled.IsCancellationRequested || !HasLease())
+        {
+            throw new DeliveryRecalledException();
+        }
+    }
 }
 
 /// <summary>Ends an attempt that was recalled before its handler saw the message. That is no failure.</summary>

@@ -39,6 +39,9 @@ internal record ReplicaEnvironment(
     /// <summary>The wall time that the servers agree on, while this one leads.</summary>
     public GroupClock GroupClock { get; init; } = new();
 
+    /// <summary>Limits the time in which deliveries may begin.</summary>
+    public DeliveryLease DeliveryLease { get; init; } = new();
+
     /// <summary>The queries that the node has sent.</summary>
     public QueryBacklog Queries { get; init; } = new();
 

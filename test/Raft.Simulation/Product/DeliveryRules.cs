@@ -32,6 +32,10 @@ internal sealed record Attempt(
 /// <summary>Judges the calls of a <see cref="TypedService"/>'s outbox handlers.</summary>
 internal sealed class DeliveryRules(TypedService service)
 {
+    // Twice the leader lease, because clocks drift.
+    private static readonly TimeSpan MaxOverlap = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<(ReplicaGroup Group, long Term), TimeSpan> _firstAttempts = [];
     private readonly List<Attempt> _running = [];
     private readonly HashSet<(string Kind, long Write)> _delivered = [];
     private readonly Dictionary<string, (string Kind, long Write)> _messagesById = [];
@@ -123,6 +127,11 @@ internal sealed class DeliveryRules(TypedService service)
 
     private string? FindRepeat(Attempt attempt)
     {
+        if (IsReplaced(attempt.Replica))
+        {
+            return "a former leader began a delivery after its lease";
+        }
+
         var write = attempt.Message.Write;
         if (attempt.IsNotice && !_noticeIds.TryAdd(write, attempt.Id) && _noticeIds[write] != attempt.Id)
         {
@@ -147,6 +156,18 @@ internal sealed class DeliveryRules(TypedService service)
             && confirmed.Term <= attempt.Term
                 ? "a confirmed message was delivered again"
                 : null;
+    }
+
+    private bool IsReplaced(Replica replica)
+    {
+        if (replica.Node is not { } node || service.IsRewinding)
+        {
+            return false;
+        }
+
+        _firstAttempts.TryAdd((replica.Group, node.Term), Cluster.Now);
+        return node.Role != RaftRole.Leader || _firstAttempts.Any(
+            first => first.Key.Group == replica.Group && first.Key.Term > node.Term && Cluster.Now - first.Value > MaxOverlap);
     }
 
     private void NoteConfirmation(Attempt attempt)

@@ -231,6 +231,36 @@ public sealed class OutboxRelayTests
     }
 
     [Fact]
+    public void Paused_former_leader_begins_no_delivery_when_it_resumes()
+    {
+        var office = new PostOffice(3) { OnAttempt = static _ => { } };
+        Array.ForEach(["1", "2", "3"], text => office.Post(text));
+        office.Group.Advance(seconds: 1);
+        office.OnAttempt = static attempt => attempt.Succeed();
+
+        office.Group.Leader.Incarnation!.PausedUntil = office.Group.FromNow(seconds: 6);
+        office.Attempts[0].Succeed();
+        office.Group.Advance(seconds: 10);
+
+        Assert.Equal(["1", "1", "2", "3"], office.Tried);
+    }
+
+    [Fact]
+    public void Quiescent_leader_renews_its_lease_for_a_retry()
+    {
+        var settings = new OutboxSettings { MinBackoff = TimeSpan.FromSeconds(30) };
+        var office = new PostOffice(3, settings, canQuiesce: true) { OnAttempt = static attempt => attempt.Fail() };
+        office.Post("a");
+        office.Group.Advance(seconds: 14);
+        Assert.True(office.Group.Status.IsQuiescent);
+        office.OnAttempt = static attempt => attempt.Succeed();
+
+        office.Group.Advance(seconds: 25);
+
+        Assert.Single(office.Delivered);
+    }
+
+    [Fact]
     public void Deliveries_resume_after_a_refused_transfer()
     {
         var office = new PostOffice(1);

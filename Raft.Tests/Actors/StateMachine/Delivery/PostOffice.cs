@@ -11,14 +11,14 @@ namespace Raft.Tests.Actors.StateMachine.Delivery;
 /// <summary>A simulated group whose outbox attempts a test watches, and ends when and how it likes.</summary>
 internal sealed class PostOffice
 {
-    public PostOffice(int servers, OutboxSettings? outbox = null, string name = "test")
+    public PostOffice(int servers, OutboxSettings? outbox = null, string name = "test", bool canQuiesce = false)
     {
         Settings = new RaftSettings { Group = name, ServerId = new("n1"), Outbox = outbox ?? new OutboxSettings() };
         Group = new ScriptedGroup(servers, static () => new Scripted<int>(), environment => environment with
         {
             Settings = environment.Settings with { Outbox = Settings.Outbox, Timers = Settings.Timers },
             Outbox = Handlers.ForGroup(name) with { DeliverAsync = Begin },
-        });
+        }, canQuiesce);
     }
 
     public ScriptedGroup Group { get; }
