@@ -18,14 +18,22 @@ internal sealed record AttemptRecord(int Version, int Attempts, int Unfinished, 
         + "example with a stack overflow or by exhausting the memory. While three are parked this way, its others are held back";
 
     private const int MaxErrorLength = 500;
+    private const int BriefErrorLength = 32;
 
     public static readonly AttemptRecord None = new(0, 0, 0, false, null);
 
     /// <summary>Whether it was parked because leaders were lost.</summary>
     public bool IsFatal => IsParked && Unfinished >= MaxUnfinished;
 
-    public AttemptRecord WithError(string error) =>
-        this with { LastError = error.Length > MaxErrorLength ? $"{error[..(MaxErrorLength - 1)]}…" : error };
+    public AttemptRecord WithError(string error) => this with { LastError = Truncate(error, MaxErrorLength) };
+
+    /// <summary>
+    /// Shortens the error, for use while memory is short. Failures cannot be refused, and a million full errors would take
+    /// several times the memory of their timers or messages. The server's log has the rest.
+    /// </summary>
+    public AttemptRecord Abbreviate() => this with { LastError = Truncate(LastError, BriefErrorLength) };
+
+    private static string? Truncate(string? text, int length) => text?.Length > length ? $"{text[..(length - 1)]}…" : text;
 }
 
 internal enum EffectAction : byte

@@ -134,7 +134,7 @@ public sealed record DiskFull(ServerId Server, long FreeBytes, long ReserveBytes
 /// applied. Reads and other commands still work.
 /// </summary>
 /// <param name="Messages">The number of undelivered messages of that type.</param>
-/// <param name="Bytes">Their size in memory, in bytes.</param>
+/// <param name="Bytes">Their size, in bytes.</param>
 public sealed record OutboxFull(long Messages, long Bytes) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <summary>Always true: the command fails until messages are delivered or dropped.</summary>
@@ -142,8 +142,8 @@ public sealed record OutboxFull(long Messages, long Bytes) : RaftFailure(RaftOut
 
     /// <inheritdoc />
     public override string Message =>
-        $"the outbox is full, with {Messages} undelivered messages of {Bytes} bytes (raft.outbox.max-bytes); fix the handler "
-        + "that the health check 'outbox' reports, and writing resumes by itself";
+        $"the outbox is full, with {Messages} undelivered messages of {Bytes} bytes (raft.outbox.max-bytes, or their share "
+        + "of the memory); fix the handler that the health check 'outbox' reports, and writing resumes by itself";
 }
 
 /// <summary>

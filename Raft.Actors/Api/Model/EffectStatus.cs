@@ -22,6 +22,9 @@ internal sealed record EffectStatus
     /// <summary>The size of the messages of the type that has the most, as <c>raft.outbox.max-bytes</c> counts it.</summary>
     public long FullestBytes { get; init; }
 
+    /// <summary>Whether a type has used up its share of the memory for the process's outboxes.</summary>
+    public bool IsShortOfMemory { get; init; }
+
     public EffectSample? OldestMessage { get; init; }
 
     /// <summary>When that message began to wait, on the monotonic clock.</summary>

@@ -103,14 +103,14 @@ internal static class HealthRules
         }
 
         var usage = $"{effects.Messages} messages are undelivered, and use {100 * effects.FullestBytes / settings.MaxBytes}% of "
-            + "raft.outbox.max-bytes";
+            + (effects.IsShortOfMemory ? "raft.outbox.max-bytes, but all of their share of the memory" : "raft.outbox.max-bytes");
         if (effects.ParkedMessage is { } parked)
         {
             return $"{effects.ParkedMessages} messages are parked, such as {parked.Name} ({parked.LastError}). Fix the cause, "
                 + $"and run 'raftctl outbox retry --parked'. In all, {usage}";
         }
 
-        if (!(age >= settings.StuckAfter || effects.FullestBytes >= settings.MaxBytes / 4 * 3))
+        if (!(age >= settings.StuckAfter || effects.IsShortOfMemory || effects.FullestBytes >= settings.MaxBytes / 4 * 3))
         {
             return null;
         }

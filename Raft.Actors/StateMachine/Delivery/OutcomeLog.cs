@@ -37,6 +37,11 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
 
     public void AddRecord(DeliveryAttempt attempt, AttemptRecord record)
     {
+        if (replica.RowMemory.Outbox.Free < 0)
+        {
+            record = record.Abbreviate();
+        }
+
         var version = Math.Max(attempt.Record.Version, outboxes.Find(attempt.Id)?.Record.Version ?? 0);
         attempt.Record = record with { Version = version + 1 };
         Add(attempt, EffectAction.Record);

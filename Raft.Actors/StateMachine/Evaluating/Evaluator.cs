@@ -19,6 +19,9 @@ internal sealed class Evaluator(
     private const int MaxBatchSize = 256;
     private const long UnknownIndex = long.MaxValue;
 
+    // The outbox's limits see only applied messages, so a burst exceeds them by this much.
+    private const long MaxPendingMessageBytes = 8 * 1024 * 1024;
+
     private static readonly TimeSpan MaxBatchDuration = TimeSpan.FromMilliseconds(2);
 
     private readonly IScheduler _clock = replica.Clock;
@@ -39,7 +42,7 @@ internal sealed class Evaluator(
     private (CommandRun Run, int Slot)? _running;
 
     private bool CanEvaluate => _queue.Count > 0 && _drainIndex is null && !_mustDrain
-        && _pending.Bytes < replica.Settings.Admission.MaxBytesInFlight;
+        && _pending.Bytes < replica.Settings.Admission.MaxBytesInFlight && _pending.MessageBytes < MaxPendingMessageBytes;
 
     private WallTime WallTime => replica.GroupClock.Read(_clock, replica.Settings.MaxClockSkew);
 
@@ -284,7 +287,7 @@ internal sealed class Evaluator(
             ReachedTime = wall.IsConfirmed ? wall.Reached : null,
             Outbox = replica.Outbox,
             FullTypes = state.Effects.FullTypes,
-            MaxOutboxBytes = proposal.IsFromOutbox ? 2 * settings.Outbox.MaxBytes : 0,
+            MaxOutboxBytes = proposal.IsFromOutbox ? state.Effects.MaxBytesForHandlers : 0,
             MaxTimerAttempts = settings.Timers.MaxAttempts,
             TraceParent = proposal.TraceParent,
             SchemaConflict = checker.SchemaConflict,

@@ -53,7 +53,7 @@ internal sealed class HandlerFaults(ReplicaContext replica)
         {
             replica.Log.Error(
                 "{Server} parked the timer '{Name}' ({Type}) until an operator retries or drops it: {Reason}{Suppressed}",
-                server, timer.Name, failed.Name, timer.Record.LastError, suppressed);
+                server, timer.Name, failed.Name, $"{cause.GetType()}: {cause.Message}", suppressed);
             return;
         }
 

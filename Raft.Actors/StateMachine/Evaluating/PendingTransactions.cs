@@ -10,6 +10,8 @@ namespace Raft.Actors.StateMachine.Evaluating;
 /// </summary>
 internal sealed class PendingTransactions
 {
+    private const int MessageOverhead = 1024;
+
     private readonly Queue<Pending> _queue = new();
     private readonly Dictionary<int, RowTree> _writesBySlot = [];
 
@@ -23,6 +25,9 @@ internal sealed class PendingTransactions
 
     /// <summary>The memory that they add to the rows, in bytes.</summary>
     public long Growth { get; private set; }
+
+    /// <summary>The approximate memory that their messages will take, in bytes.</summary>
+    public long MessageBytes { get; private set; }
 
     /// <summary>Returns the rows of a state as they will be after these transactions.</summary>
     public IRowReader GetRows(TransactionTarget target) => _writesBySlot.TryGetValue(target.Slot, out var writes)
@@ -39,6 +44,7 @@ internal sealed class PendingTransactions
         foreach (var row in evaluation.Writes)
         {
             writes.Put(row);
+            MessageBytes += MeasureMessage(row);
         }
 
         var resultBytes = evaluation.Result.Length + (evaluation.Failure?.Reason.Length ?? 0);
@@ -67,10 +73,15 @@ internal sealed class PendingTransactions
         }
     }
 
+    private static int MeasureMessage(StoredRow row) =>
+        RowKeys.KindOf(row.KeySpan) == RowKind.Outbox && !row.IsTombstone ? row.Length + MessageOverhead : 0;
+
     private void Remove(Pending applied)
     {
         foreach (var row in applied.Writes)
         {
+            MessageBytes -= MeasureMessage(row);
+
             // A later transaction may have written the same key.
             if (applied.Store.Find(row.KeySpan)?.IsSameInstance(row) == true)
             {

@@ -29,7 +29,7 @@ internal sealed class SlotData(TransactionTarget target, ReadOnlyMemory<byte> ex
             .Select(static table => new TableSummary(table.Name, table.Keys.Signature, 0, 0));
         return new DataSummary(
             [.. stored, .. declared, new TableSummary(RowKeys.RootTable, null, 0, 0)],
-            Rows.Store.Bytes,
+            Rows.QuotaBytes,
             Count(EffectKinds.Timers, Rows.Timers.Count, Rows.Timers.ParkedCount, settings.Timers.Paused),
             Count(EffectKinds.Outbox, Rows.Outbox.Count, Rows.Outbox.ParkedCount, settings.Outbox.Paused));
 

@@ -32,15 +32,28 @@ internal sealed record PendingMessage(OutboxId Id, string Group, string Key, Enc
 /// <param name="Group">See <see cref="PendingMessage.Group"/>.</param>
 /// <param name="Key">The ordering key.</param>
 /// <param name="Type">The stored name of its type.</param>
-/// <param name="Size">The approximate size in memory, in bytes.</param>
+/// <param name="Size">Its size as <c>raft.outbox.max-bytes</c> counts it, in bytes.</param>
 /// <param name="Record">Its attempts.</param>
 internal sealed record QueuedMessage(OutboxId Id, string Group, string Key, string Type, long Size, AttemptRecord Record)
 {
+    // Beyond its size: its row's key and trace, its entries in a table, and a leader's attempt if it is the first of its key.
+    private const int Overhead = 640;
+
+    /// <summary>The most memory that it takes, with its rows, in bytes. Its record is both an object and a row.</summary>
+    public long MemoryBytes =>
+        Overhead + Size + HeapSize.Of(Group) + HeapSize.Of(Key) + HeapSize.Of(Type) + (2 * HeapSize.Of(Record));
+
     /// <inheritdoc cref="PendingMessage.SchemaId"/>
     public ulong? SchemaId { get; init; }
 
     /// <inheritdoc cref="PendingMessage.FormatId"/>
     public string FormatId(int slot) => (Id with { Slot = slot }).Format(Group);
+}
+
+/// <summary>The number of some messages, and the sums of their sizes and of their memory.</summary>
+internal readonly record struct OutboxUsage(int Count, long Bytes, long MemoryBytes)
+{
+    public OutboxUsage Add(OutboxUsage other) => new(Count + other.Count, Bytes + other.Bytes, MemoryBytes + other.MemoryBytes);
 }
 
 /// <summary>The messages among the applied rows, by ordering key. A message stays until a transaction deletes it.</summary>
@@ -53,7 +66,7 @@ internal sealed class OutboxTable
 
     private readonly Dictionary<OutboxId, LinkedListNode<QueuedMessage>> _byId = [];
     private readonly Dictionary<string, LinkedList<QueuedMessage>> _byKey = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, (int Count, long Bytes)> _byType = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, OutboxUsage> _byType = new(StringComparer.Ordinal);
     private readonly SortedSet<OutboxId> _heads = new(BySendOrder);
     private readonly SortedSet<OutboxId> _parked = new(BySendOrder);
 
@@ -68,7 +81,7 @@ internal sealed class OutboxTable
     /// <summary>The first message of each ordering key, the oldest first.</summary>
     public IEnumerable<QueuedMessage> Heads => _heads.Select(id => _byId[id].Value);
 
-    public IReadOnlyDictionary<string, (int Count, long Bytes)> UsageByType => _byType;
+    public IReadOnlyDictionary<string, OutboxUsage> UsageByType => _byType;
 
     /// <summary>
     /// Receives the ordering key of each change, so that the leader need not scan the keys; null on a follower.
@@ -103,7 +116,9 @@ internal sealed class OutboxTable
     public void SetRecord(OutboxId id, AttemptRecord record)
     {
         var node = _byId.GetValueOrDefault(id) ?? throw new InvalidDataException("a record of attempts belongs to no message");
+        AddUsage(node.Value, count: -1);
         node.Value = node.Value with { Record = record };
+        AddUsage(node.Value, count: 1);
         _parked.Remove(id);
         if (record.IsParked)
         {
@@ -140,8 +155,7 @@ internal sealed class OutboxTable
     private void AddUsage(QueuedMessage message, int count)
     {
         ref var usage = ref CollectionsMarshal.GetValueRefOrAddDefault(_byType, message.Type, out _);
-        usage.Count += count;
-        usage.Bytes += count * message.Size;
+        usage = usage.Add(new OutboxUsage(count, count * message.Size, count * message.MemoryBytes));
         if (usage.Count == 0)
         {
             _byType.Remove(message.Type);

@@ -6,11 +6,26 @@ namespace Raft.Actors.StateMachine.Replica;
 /// <summary>Adds up the timers and messages of all slots, for the outbox's limit, health checks and metrics.</summary>
 internal sealed class EffectUsage(ReplicaContext replica)
 {
-    private readonly Dictionary<string, (int Count, long Bytes)> _byType = new(StringComparer.Ordinal);
-    private (OutboxId? Id, TimeSpan Since) _oldest;
+    // A type may take this multiple of the memory that is still free, so some always remains for the other types.
+    private const int FairShareFactor = 4;
 
-    /// <summary>The messages of each type that has reached <c>raft.outbox.max-bytes</c>.</summary>
+    private readonly Dictionary<string, OutboxUsage> _byType = new(StringComparer.Ordinal);
+    private (OutboxId? Id, TimeSpan Since) _oldest;
+    private long _memoryBytes;
+
+    /// <summary>The messages of each type that has reached <c>raft.outbox.max-bytes</c>, or its share of the memory.</summary>
     public ImmutableDictionary<string, OutboxFull> FullTypes { get; private set; } = [];
+
+    /// <summary>The size up to which an outbox handler's commands may send such a type nevertheless.</summary>
+    public long MaxBytesForHandlers => Memory.Used / 2 < Memory.Limit ? 2 * replica.Settings.Outbox.MaxBytes : 0;
+
+    private SharedMemory Memory => replica.RowMemory.Outbox;
+
+    public void SetMemoryUsed(long bytes)
+    {
+        Memory.Add(bytes - _memoryBytes);
+        _memoryBytes = bytes;
+    }
 
     public EffectStatus Measure(IEnumerable<TransactionTarget> targets)
     {
@@ -34,6 +49,7 @@ internal sealed class EffectUsage(ReplicaContext replica)
             }
         }
 
+        SetMemoryUsed(_byType.Count == 0 ? 0 : _byType.Values.Sum(static usage => usage.MemoryBytes));
         FullTypes = FindFullTypes();
         status = status with { Timers = timers };
         return oldest is var (message, messageSlot) ? AddMessages(status, message, messageSlot) : status;
@@ -72,8 +88,7 @@ internal sealed class EffectUsage(ReplicaContext replica)
     {
         foreach (var (type, usage) in outbox.UsageByType)
         {
-            var sum = _byType.GetValueOrDefault(type);
-            _byType[type] = (sum.Count + usage.Count, sum.Bytes + usage.Bytes);
+            _byType[type] = usage.Add(_byType.GetValueOrDefault(type));
         }
     }
 
@@ -82,7 +97,7 @@ internal sealed class EffectUsage(ReplicaContext replica)
         var full = ImmutableDictionary<string, OutboxFull>.Empty;
         foreach (var (type, usage) in _byType)
         {
-            if (usage.Bytes >= replica.Settings.Outbox.MaxBytes)
+            if (usage.Bytes >= replica.Settings.Outbox.MaxBytes || IsShortOfMemory(usage))
             {
                 full = full.Add(type, new OutboxFull(usage.Count, usage.Bytes));
             }
@@ -90,6 +105,8 @@ internal sealed class EffectUsage(ReplicaContext replica)
 
         return full;
     }
+
+    private bool IsShortOfMemory(OutboxUsage usage) => usage.MemoryBytes / FairShareFactor >= Memory.Free;
 
     private EffectStatus AddMessages(EffectStatus status, QueuedMessage oldest, int slot)
     {
@@ -104,6 +121,7 @@ internal sealed class EffectUsage(ReplicaContext replica)
         {
             Messages = _byType.Values.Sum(static usage => usage.Count),
             FullestBytes = _byType.Values.Max(static usage => usage.Bytes),
+            IsShortOfMemory = _byType.Values.Any(IsShortOfMemory),
             OldestMessage = new EffectSample(oldest.FormatId(slot), oldest.Record.LastError),
             OldestSince = _oldest.Since,
         };

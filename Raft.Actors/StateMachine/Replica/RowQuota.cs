@@ -1,23 +1,33 @@
 namespace Raft.Actors.StateMachine.Replica;
 
-/// <summary>
-/// The memory that the rows of all replicas in a process share, unless they have quotas of their own. Thread-safe.
-/// </summary>
+/// <summary>Counts the use of memory that the replicas of a process share. Thread-safe.</summary>
 /// <param name="limit">The memory, in bytes.</param>
-internal sealed class RowMemory(long limit)
+internal class SharedMemory(long limit)
 {
-    // Installing a snapshot holds the old and the new rows at once, and the log and the garbage collector need room too.
-    private const double ShareOfHeap = 0.3;
-
     private long _used;
-
-    public static RowMemory OfProcess { get; } = new((long)(ShareOfHeap * GC.GetGCMemoryInfo().TotalAvailableMemoryBytes));
 
     public long Limit => limit;
 
     public long Used => Interlocked.Read(ref _used);
 
+    public long Free => limit - Used;
+
     public void Add(long bytes) => Interlocked.Add(ref _used, bytes);
+}
+
+/// <summary>
+/// The memory that the rows of all replicas in a process share, unless they have quotas of their own. Thread-safe.
+/// </summary>
+/// <param name="limit">The memory, in bytes.</param>
+internal sealed class RowMemory(long limit) : SharedMemory(limit)
+{
+    // Installing a snapshot holds the old and the new rows at once, and the log and the garbage collector need room too.
+    private const double ShareOfHeap = 0.3;
+
+    public static RowMemory OfProcess { get; } = new((long)(ShareOfHeap * GC.GetGCMemoryInfo().TotalAvailableMemoryBytes));
+
+    /// <summary>The further memory that all outboxes share, so that no backlog takes the room of rows.</summary>
+    public SharedMemory Outbox { get; } = new(limit / 3);
 }
 
 /// <summary>Measures the rows of one replica against <c>raft.transactions.quota</c>.</summary>

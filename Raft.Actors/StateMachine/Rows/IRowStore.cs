@@ -22,6 +22,7 @@ internal interface IStoreView : IDisposable
 {
     /// <summary>Returns all rows in order, without verifying their values.</summary>
     /// <exception cref="StateDamagedException">A key is damaged.</exception>
+    /// <exception cref="IOException">The view has expired, because too many rows have changed.</exception>
     IEnumerable<StoredRow> Read();
 }
 

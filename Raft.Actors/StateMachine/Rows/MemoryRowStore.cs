@@ -10,7 +10,7 @@ namespace Raft.Actors.StateMachine.Rows;
 /// One thread at a time may call the methods. Any thread may read a view. What runs for each row is optimized at once, because
 /// .NET optimizes nothing while a process starts, and that is when all rows are loaded.
 /// </remarks>
-internal sealed class MemoryRowStore : IRowStore
+internal sealed class MemoryRowStore(UndoBudget? undoBudget = null) : IRowStore
 {
     private const int MaxPackedBytes = 2048;
     private const int CellAlignment = 16;
@@ -82,8 +82,10 @@ internal sealed class MemoryRowStore : IRowStore
 
     public IStoreView TakeView()
     {
-        var view = new StoreView(_rows, _lock, Unpack);
-        _views.RemoveAll(static weak => GetOpen(weak) is null);
+        var budget = undoBudget ?? UndoBudget.OfProcess;
+        var view = new StoreView(_rows, _lock, Unpack, budget);
+        budget.Register(view);
+        _views.RemoveAll(static weak => StoreView.GetOpen(weak) is null);
         _views.Add(new WeakReference<StoreView>(view));
         return view;
     }
@@ -100,9 +102,6 @@ internal sealed class MemoryRowStore : IRowStore
 
     /// <summary>Returns a row that never changes, for one whose key is verified.</summary>
     private static StoredRow Unpack(StoredRow row) => CellBytesOf(row) is null ? row : row.Copy();
-
-    private static StoreView? GetOpen(WeakReference<StoreView> weak) =>
-        weak.TryGetTarget(out var view) && view.IsOpen ? view : null;
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private StoredRow Pack(StoredRow row)
@@ -147,7 +146,7 @@ internal sealed class MemoryRowStore : IRowStore
     {
         for (var i = _views.Count - 1; i >= 0; i--)
         {
-            if (GetOpen(_views[i]) is { } view)
+            if (StoreView.GetOpen(_views[i]) is { } view)
             {
                 view.OnChanging(key, current, isDeletion);
             }

@@ -16,6 +16,9 @@ internal sealed class TableSizes
     /// <summary>Whether any table has a row. The root row does not count.</summary>
     public bool HasTableRows => _tables.Exists(static table => table.Rows > 0 && table.Prefix[0] == (byte)RowKind.Table);
 
+    /// <summary>The memory of the rows of messages and their attempts, in bytes.</summary>
+    public long OutboxBytes { get; private set; }
+
     public long CountRows(byte[] prefix) => _tables.Find(table => table.Prefix.AsSpan().SequenceEqual(prefix)).Rows;
 
     public void Add(StoredRow row) => Count(row.KeySpan, row.MemoryBytes, sign: 1);
@@ -28,6 +31,7 @@ internal sealed class TableSizes
         var prefix = RowKeys.TablePrefixOf(key);
         if (prefix.IsEmpty)
         {
+            OutboxBytes += RowKeys.KindOf(key) is RowKind.Outbox or RowKind.Attempts ? sign * bytes : 0;
             return;
         }
 

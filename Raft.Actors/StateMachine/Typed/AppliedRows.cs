@@ -25,6 +25,9 @@ internal sealed class AppliedRows
 
     public TableSizes Sizes { get; private set; } = new();
 
+    /// <summary>The memory that counts toward the quota, in bytes. Messages have their own limits.</summary>
+    public long QuotaBytes => Store.Bytes - Sizes.OutboxBytes + Timers.MemoryBytes;
+
     public StateHeader Header { get; private set; }
 
     public EffectControl Control { get; private set; }
@@ -44,6 +47,15 @@ internal sealed class AppliedRows
 
     /// <inheritdoc cref="SchemaUsage.GetCatalog"/>
     public SchemaCatalog Catalog => Schemas.GetCatalog(Store);
+
+    /// <summary>Returns the memory that a row takes once it is applied, in bytes, unless it belongs to the outbox.</summary>
+    public static long Measure(StoredRow? row) => row switch
+    {
+        null or { IsTombstone: true } => 0,
+        { } timer when RowKeys.KindOf(timer.KeySpan) == RowKind.Timer =>
+            timer.MemoryBytes + EffectRows.ReadTimer(timer).MemoryBytes,
+        { } other => other.MemoryBytes,
+    };
 
     /// <summary>Applies a write, and returns the new row or a tombstone; null if there was nothing to delete.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]

@@ -256,8 +256,8 @@ internal sealed class CommandRun
             // The outbox has its own limit, and a deletion that sends a message must work when the quota is used up.
             if (RowKeys.KindOf(row.KeySpan) is not (RowKind.Outbox or RowKind.Schema or RowKind.Writer))
             {
-                growth += row.IsTombstone ? 0 : row.MemoryBytes;
-                growth -= _input.Rows.Seek(row.KeySpan, SeekMode.At)?.MemoryBytes ?? 0;
+                growth += AppliedRows.Measure(row);
+                growth -= AppliedRows.Measure(_input.Rows.Seek(row.KeySpan, SeekMode.At));
             }
         }
 
@@ -291,6 +291,11 @@ internal sealed class CommandRun
 
         var isOwnFault = wasRun && cause is not CommandRefusedException;
         var postponed = TimerRules.BackOff(_timer, $"{failure.ExceptionType}: {failure.Reason}", isOwnFault, _nextRun, _input);
+        if (_input.Quota is { Utilization: > 1 })
+        {
+            postponed = postponed with { Record = postponed.Record.Abbreviate() };
+        }
+
         return discarded with { Exception = cause, FailedTimer = postponed, Writes = [EffectRows.ToRow(postponed)] };
     }
 }

@@ -30,7 +30,7 @@ internal interface ITransactionRouter
     /// <summary>Whether the application's state machine is typed. If not, no other member is used.</summary>
     bool HasTransactions { get; }
 
-    /// <summary>The memory that all applied rows and their local indexes take, in bytes.</summary>
+    /// <summary>The memory that the applied rows, timers and local indexes take, without the messages, in bytes.</summary>
     long RowBytes { get; }
 
     /// <summary>Sees the transactions in a test; null in production.</summary>

@@ -10,6 +10,10 @@ namespace Raft.Actors.StateMachine.Typed;
 /// <param name="Command">The serialized command.</param>
 internal sealed record PendingTimer(TimerId Id, string Name, long Due, bool IsWallClock, EncodedPayload Command)
 {
+    // This object, its entries in a table's collections, and the header of its row's array.
+    private const int Overhead = 272;
+    private const int RecurrenceOverhead = 40;
+
     /// <summary>The wall time for which it was scheduled. Failures postpone only <see cref="Due"/>.</summary>
     public long ScheduledAt { get; init; }
 
@@ -29,6 +33,10 @@ internal sealed record PendingTimer(TimerId Id, string Name, long Due, bool IsWa
 
     /// <summary>The stored name of its command's type.</summary>
     public string Type => TypedPayloads.TypeNameIn(Command);
+
+    /// <summary>The memory that it takes in a <see cref="TimerTable"/>, beside its row, in bytes.</summary>
+    public long MemoryBytes => Overhead + HeapSize.Of(Name) + HeapSize.Of(TraceParent) + HeapSize.Of(Record)
+        + (Recurrence is { } rule ? RecurrenceOverhead + HeapSize.Of(rule.Cron) + HeapSize.Of(rule.TimeZone) : 0);
 
     public long DueInLogTime(long clockOffset) => IsWallClock ? Due - clockOffset : Due;
 
@@ -62,6 +70,9 @@ internal sealed class TimerTable : ITimerQueue
 
     public int Count => _byName.Count;
 
+    /// <summary>The sum of <see cref="PendingTimer.MemoryBytes"/>.</summary>
+    public long MemoryBytes { get; private set; }
+
     /// <summary>The number of timers that have failed, and are retried.</summary>
     public int FailingCount => _failing.Count;
 
@@ -82,6 +93,7 @@ internal sealed class TimerTable : ITimerQueue
     {
         Remove(timer.Name);
         _byName.Add(timer.Name, timer);
+        MemoryBytes += timer.MemoryBytes;
         QueueOf(timer).Add(timer);
         if (timer.Record.IsFatal)
         {
@@ -97,6 +109,7 @@ internal sealed class TimerTable : ITimerQueue
     {
         if (_byName.Remove(name, out var timer))
         {
+            MemoryBytes -= timer.MemoryBytes;
             QueueOf(timer).Remove(timer);
             _failing.Remove(timer);
             _fatal.Remove(timer);

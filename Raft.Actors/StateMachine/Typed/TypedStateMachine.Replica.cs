@@ -27,7 +27,7 @@ public abstract partial class TypedStateMachine
 
     bool ITransactionRouter.HasTransactions => true;
 
-    long ITransactionRouter.RowBytes => Rows.Store.Bytes + (Rows.Check?.Bytes ?? 0);
+    long ITransactionRouter.RowBytes => Rows.QuotaBytes + (Rows.Check?.Bytes ?? 0);
 
     ITransactionObserver? ITransactionRouter.Observer => Observer;
 

@@ -132,6 +132,27 @@ public sealed class TransactionTests
     }
 
     [Fact]
+    public void Backlog_of_messages_is_bounded_by_the_memory_and_refuses_neither_rows_nor_other_types()
+    {
+        var group = new ScriptedGroup(1, static () => new Depot(), static environment => environment with
+        {
+            RowMemory = new RowMemory(300_000),
+            Settings = environment.Settings with { Outbox = new() { Paused = true } },
+        });
+        var send = Scripts.Command<Depot>(static (_, context) =>
+        {
+            context.Send(new Letter(new string('x', 10_000)));
+            return null;
+        });
+
+        var responses = Enumerable.Range(0, 40).Select(_ => group.Ask(new Apply(send))).ToList();
+
+        group.Do(static (Depot depot) => depot.Data.Notes["large"] = new string('x', 280_000));
+        group.Do(static (Depot _, CommandContext context) => context.Send(new Ring("other")));
+        Assert.InRange(responses.OfType<OutboxFull>().Count(), 30, 35);
+    }
+
+    [Fact]
     public void Small_commands_with_large_writes_stop_at_the_limit_of_the_log()
     {
         var group = new ScriptedGroup(3, static () => new Depot(), ScriptedGroup.With(static settings => settings with
