@@ -9,6 +9,7 @@ using Raft.Actors.Node.Supervision;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Watching;
+using Raft.Actors.Transport.FastPath;
 using Raft.Settings;
 
 namespace Raft.Actors.Node;
@@ -245,7 +246,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         var encoded = _encoder?.Encode(message, out refusal) ?? message;
         if (refusal is null)
         {
-            _node?.Forward(encoded);
+            _node?.Tell(encoded, BoundedRemoteRef.Wrap(Sender, encoded, Context.System));
         }
         else
         {

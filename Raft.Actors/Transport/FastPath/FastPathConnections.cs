@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Raft.Actors.Transport.Frames;
+using Raft.Actors.Transport.Sockets;
 
 namespace Raft.Actors.Transport.FastPath;
 
@@ -64,6 +65,9 @@ internal interface IFastPathConnection
 
     /// <summary>Whether the connection is currently used for sending.</summary>
     bool IsOpen { get; }
+
+    /// <summary>The results that Akka.Remote has yet to write to it; null if Akka.Remote does not use it.</summary>
+    ResultBacklog? Backlog => null;
 
     /// <summary>
     /// Copies a frame into the send queue. Returns false if the queue is full or the connection is closing.

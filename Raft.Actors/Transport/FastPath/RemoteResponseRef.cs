@@ -15,7 +15,7 @@ internal sealed class RemoteResponseRef(byte[] path, FastPathActorRef client, IA
     : ActorRefBase, IResponseRef
 {
     // A failure in place of a response of this size would save no memory.
-    private const int SmallResponseBytes = 1024;
+    public const int SmallResponseBytes = 1024;
 
     private IActorRef? _remote;
 
@@ -41,7 +41,8 @@ internal sealed class RemoteResponseRef(byte[] path, FastPathActorRef client, IA
         Remote.Tell(length > SmallResponseBytes ? DropResult(message) : message, sender);
     }
 
-    private static object DropResult(object response) => response switch
+    /// <summary>Returns the failure that reports a response's outcome without its result.</summary>
+    public static object DropResult(object response) => response switch
     {
         Applied => ResultNotRetained.Dropped,
         ReadResult or ChangesRead => new Overloaded(1, PendingRead.RetryAfter),

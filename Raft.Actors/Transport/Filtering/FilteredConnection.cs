@@ -28,6 +28,7 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
         _filter = filter;
         _connection = connection;
         _isOutgoing = isOutgoing;
+        Backlog = new ResultBacklog(filter.MaxFrame, ResultBudget.OfProcess);
         _peer = filter.GetPeerIdentity(connection);
         System = InboundFilter.ToActorSystemAddress(connection.RemoteAddress);
         _ = ReadHandlerSource.Task.ContinueWith(
@@ -45,6 +46,9 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
 
     /// <inheritdoc />
     public bool IsOpen => _isOpen;
+
+    /// <inheritdoc />
+    public ResultBacklog Backlog { get; }
 
     // With Akka's own transport, every message passes through Akka.Remote's endpoints. An adapter must see every message too.
     private bool HasFastPath => _connection is SocketConnection && !_filter.HasAdapters;
@@ -73,7 +77,13 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
             _hasResponded = true;
         }
 
-        return _connection.Write(payload);
+        var isWritten = _connection.Write(payload);
+        if (isWritten)
+        {
+            Backlog.OnWritten(payload.Length);
+        }
+
+        return isWritten;
     }
 
     /// <inheritdoc />
@@ -108,6 +118,7 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
     {
         _isClosed = true;
         _isOpen = false;
+        Backlog.Close();
         if (_isOutgoing)
         {
             _filter.FastPath.Unregister(this);

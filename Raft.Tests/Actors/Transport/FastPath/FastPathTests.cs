@@ -5,6 +5,7 @@ using Raft.Actors.Node.Leader;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.FastPath;
 using Raft.Actors.Transport.Frames;
+using Raft.Actors.Transport.Sockets;
 using Raft.Tests.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;
 
@@ -118,6 +119,34 @@ public sealed class FastPathTests : IAsyncLifetime
         Assert.Equal(RaftOutcome.NotDone, Assert.IsType<Overloaded>(Respond(new ReadResult(1, new byte[5000]))).Outcome);
         Assert.Equal(RaftOutcome.Done, Assert.IsType<ResultNotRetained>(Respond(new Applied(1, 1, new byte[5000]))).Outcome);
         Assert.IsType<Applied>(Respond(new Applied(1, 1, "small")));
+
+        object Respond(IRaftReply response)
+        {
+            replyTo.Tell(response, ActorRefs.NoSender);
+            return Next().Message;
+        }
+    }
+
+    [Fact]
+    public async Task Results_for_a_plain_remote_actor_are_dropped_only_while_its_connection_is_stalled()
+    {
+        var (here, there) = (Start(""), Start(""));
+        var client = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "client"));
+        await OpenAsync(here, client, ActorRefs.Nobody);
+        var replyTo = BoundedRemoteRef.Wrap(((ExtendedActorSystem)here).Provider.ResolveActorRef(client.Path), new Read(1), here);
+        var result = new byte[4 << 20];
+
+        // In all, these exceed the process's budget.
+        Assert.All(Enumerable.Range(0, 70), _ => Assert.IsType<ReadResult>(Respond(new ReadResult(1, result))));
+
+        var budget = new ResultBudget(result.Length);
+        var stalled = new FullConnection(AddressOf(there)) { Backlog = new ResultBacklog(ownBytes: 0, budget) };
+        FastPathConnections.Of(here).Register(stalled);
+        Assert.IsType<Applied>(Respond(new Applied(1, 1, result)));
+        Assert.IsType<ResultNotRetained>(Respond(new Applied(2, 1, result)));
+        Assert.IsType<Overloaded>(Respond(new ReadResult(2, result)));
+        stalled.Backlog.Close();
+        Assert.True(budget.TryReserve(result.Length));
 
         object Respond(IRaftReply response)
         {
@@ -245,6 +274,8 @@ public sealed class FastPathTests : IAsyncLifetime
 
     private sealed class FullConnection(Address system) : IFastPathConnection
     {
+        public ResultBacklog? Backlog { get; init; }
+
         public int SendAttempts { get; private set; }
 
         public Address System => system;
