@@ -2,6 +2,10 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Typed;
+using Raft.Collections;
+using Raft.Collections.StateMachine;
+using Raft.Locks;
+using Raft.Locks.Messages;
 using Raft.Tests.Actors.StateMachine.Delivery;
 using Raft.Tests.Actors.StateMachine.Typed;
 using Raft.Tests.Infrastructure;
@@ -62,6 +66,32 @@ public sealed class HeapUsageTests
         }
 
         Assert.Equal(0, Count(rows));
+    }
+
+    [Theory]
+    [InlineData("keys")]
+    [InlineData("counters")]
+    [InlineData("locks")]
+    public void Quota_of_a_built_in_state_machine_covers_the_heap(string kind)
+    {
+        IStateMachine machine = kind == "keys" ? new KeyValueStateMachine() : new Coordinator();
+        var before = GC.GetTotalMemory(forceFullCollection: true);
+
+        for (var index = 1; index <= 40_000; index++)
+        {
+            var owner = $"owner {(index - 1) / 100}";
+            ReadOnlyMemory<byte> command = kind switch
+            {
+                "keys" => KeyValueCommandCodec.Encode(KeyValueCommand.Put(BitConverter.GetBytes(index), new byte[1])),
+                "counters" => CoordinationJson.Write(new Add($"{index}", 1)),
+                _ when index % 100 == 1 => CoordinationJson.Write(new Enter(owner, 5000, null)),
+                _ => CoordinationJson.Write(new Acquire($"{index}", owner, 0, false, 1)),
+            };
+            machine.Apply(new Command(index, 1, command, null, default, 0));
+        }
+
+        var heap = GC.GetTotalMemory(forceFullCollection: true) - before;
+        Assert.InRange((double)heap / ((IQuotaReporter)machine).Quota!.UsedBytes, 0.3, 1.15);
     }
 
     [Fact]

@@ -1,3 +1,5 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Typed;
 using Raft.Actors.StateMachine.Workers;
 using Raft.Tests.Actors.StateMachine.Delivery;
 using Raft.Tests.Actors.StateMachine.Typed;
@@ -175,6 +177,40 @@ public sealed class TimerFailureTests
 
         Assert.Equal(deaths - 1, office.Rows.Timers.ParkedCount);
         Assert.Single(office.Attempts.DistinctBy(static attempt => attempt.Id));
+    }
+
+    /// <summary>A leader that lags, or whose drain times out, transfers without withdrawing its claims.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Second_unfinished_claim_parks_after_a_crash_but_not_after_a_transfer(bool isCrash)
+    {
+        var office = new PostOffice(3);
+        office.SetPaused(EffectKinds.All, isPaused: true);
+        office.Post("a");
+        office.Do(static context => context.Schedule("a", TimeSpan.Zero, PostOffice.Command(static _ => { })));
+        var claim = new EffectChange(EffectRows.TimerKey("a"), EffectAction.Record)
+        {
+            TimerNumber = office.Rows.Timers.Find("a")!.Id.Number,
+            Record = AttemptRecord.None with { Version = 2, Unfinished = 2 },
+        };
+        var messageClaim = claim with { Key = EffectRows.MessageKey(office.Rows.Outbox.Oldest!.Id) };
+        office.Group.Ask(new Apply(EffectChangeFormat.WriteChanges([claim, messageClaim])));
+
+        if (isCrash)
+        {
+            office.KillLeader();
+        }
+        else
+        {
+            office.Group.Ask(new TransferLeadership());
+        }
+
+        office.SetPaused(EffectKinds.All, isPaused: false);
+
+        var rows = office.Rows;
+        int[] counts = [rows.Timers.Count, rows.Timers.ParkedCount, rows.Outbox.Count, rows.Outbox.ParkedCount];
+        Assert.All(counts, count => Assert.Equal(isCrash ? 1 : 0, count));
     }
 
     private static PostOffice CreateWithThreeAttempts()

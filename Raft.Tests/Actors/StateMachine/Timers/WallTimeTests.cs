@@ -215,6 +215,21 @@ public sealed class WallTimeTests
         static long Parse(string time) => DateTimeOffset.Parse(time, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
     }
 
+    [Theory]
+    [InlineData(3, 29, 60)]
+    [InlineData(10, 25, 30)]
+    public void Nightly_timer_in_Dublin_runs_once_when_the_clocks_change(int month, int day, int minuteInUtc)
+    {
+        var zone = OperatingSystem.IsWindows() ? "GMT Standard Time" : "Europe/Dublin";
+        var recurrence = new Recurrence("30 1 * * *", zone, MissedRuns.RunAll);
+        var midnight = new DateTimeOffset(2026, month, day, 0, 0, 0, TimeSpan.Zero);
+
+        var run = recurrence.FindNext(midnight.AddHours(-2).ToUnixTimeMilliseconds())!.Value;
+
+        Assert.Equal(midnight.AddMinutes(minuteInUtc).ToUnixTimeMilliseconds(), run);
+        Assert.True(recurrence.FindNext(run) > midnight.AddDays(1).ToUnixTimeMilliseconds());
+    }
+
     private static void StepClocks(PostOffice office, TimeSpan by)
     {
         office.Group.Group.Servers.ForEach(server => server.StepClock(by));
