@@ -149,6 +149,17 @@ public sealed class HttpLockTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Wait_that_is_longer_than_the_time_to_live_ends_early_with_409()
+    {
+        await SendAsync(HttpMethod.Post, "/locks/l?owner=a");
+
+        var waiting = SendAsync(HttpMethod.Post, "/locks/l?owner=b&ttl-ms=200&wait-ms=600000");
+
+        // Half of the request timeout, 30 s, would end the wait too.
+        Assert.Equal(HttpStatusCode.Conflict, (await waiting.WaitAsync(TimeSpan.FromSeconds(29))).Status);
+    }
+
+    [Fact]
     public async Task Waiter_that_timed_out_or_disconnected_is_not_granted_the_lock()
     {
         var held = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");

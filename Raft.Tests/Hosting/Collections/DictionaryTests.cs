@@ -1,10 +1,16 @@
 using System.Text;
 using Akka.Actor.Dsl;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Raft.Collections;
 using Raft.Collections.StateMachine;
 using Raft.Hosting;
+using Raft.Tests.Documentation;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting.Collections;
 
@@ -288,6 +294,64 @@ public sealed class DictionaryTests : IDisposable
         await host.StopAsync();
     }
 
+    [Fact]
+    public async Task Shared_settings_arrive_between_the_constructor_and_the_start_of_an_earlier_service()
+    {
+        Commit(("Shop:Banner", "Sale"));
+        using var host = BuildWithSharedSettings(static builder => builder.Services.AddHostedService<BannerReader>());
+
+        await host.StartAsync(_timeout.Token);
+
+        var reader = host.Services.GetServices<IHostedService>().OfType<BannerReader>().Single();
+        Assert.Null(reader.InConstructor);
+        Assert.Equal("Sale", reader.AtStart);
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task Invalid_shared_setting_is_logged_and_its_options_throw()
+    {
+        using var log = new AwaitedLog("rejected the current contents of dictionary 'd'", CollectionsGroup.Timeout);
+        Commit(("Shop:Discount", "no number"));
+        using var host = BuildWithSharedSettings(builder => builder.Services
+            .AddSingleton<ILoggerProvider>(log)
+            .Configure<CollectionsExample.ShopOptions>(builder.Configuration.GetSection("Shop")));
+        var monitor = host.Services.GetRequiredService<IOptionsMonitor<CollectionsExample.ShopOptions>>();
+
+        await host.StartAsync(_timeout.Token);
+
+        await log.NextAsync();
+        Assert.Throws<InvalidOperationException>(() => monitor.CurrentValue);
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task Data_protection_uses_its_cached_keys_while_the_group_is_unavailable()
+    {
+        var services = new ServiceCollection().AddLogging();
+        services.AddDataProtection().PersistKeysToRaft("d");
+        services.AddKeyedSingleton<IReplicatedDictionary<Guid, string>>("d", Open<Guid, string>());
+        await using var process = services.BuildServiceProvider();
+        var protector = process.GetDataProtector("cookies");
+        var cookie = protector.Protect("ann");
+
+        _intercept = static _ => new DeadlineExceeded(RaftOutcome.NotDone, 1, "");
+
+        Assert.Equal("ann", protector.Unprotect(cookie));
+        Assert.Equal("bob", protector.Unprotect(protector.Protect("bob")));
+    }
+
+    /// <summary>Builds a host that can read its shared settings, but receives no changes.</summary>
+    private IHost BuildWithSharedSettings(Action<HostApplicationBuilder> addEarlierServices)
+    {
+        _intercept = static request => request is Read ? null : new DeadlineExceeded(RaftOutcome.NotDone, 1, "");
+        var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        addEarlierServices(builder);
+        builder.Services.AddRaft(raft => raft.UseTemporaryServer().AddSharedSettings(builder.Configuration, "d"));
+        builder.Services.AddKeyedSingleton("collections", _client);
+        return builder.Build();
+    }
+
     private ReplicatedDictionary<TKey, TValue> Open<TKey, TValue>()
         where TKey : notnull
         where TValue : notnull => new(_client, "d");
@@ -325,6 +389,21 @@ public sealed class DictionaryTests : IDisposable
                 => new ChangesRead(next, [.. changes]) { Source = _source },
             _ => new ChangesCompacted(_feed.CompactedIndex),
         };
+    }
+
+    private sealed class BannerReader(IConfiguration configuration) : IHostedService
+    {
+        public string? InConstructor { get; } = configuration["Shop:Banner"];
+
+        public string? AtStart { get; private set; }
+
+        public Task StartAsync(CancellationToken cancellationToken)
+        {
+            AtStart = configuration["Shop:Banner"];
+            return Task.CompletedTask;
+        }
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     private sealed record Price(decimal Amount);

@@ -44,6 +44,18 @@ public sealed class ReshapingTests
         Assert.Null(Map.Move);
     }
 
+    [Fact]
+    public void Running_client_and_partitions_continue_while_the_map_has_no_quorum()
+    {
+        Write(slot: 0, "before");
+
+        _state.SetOutage(Partition.MapId, isDown: true);
+        _world.RunUntil(_world.Elapsed + TimeSpan.FromSeconds(30));
+
+        Assert.Equal("before", Write(slot: 0, "during"));
+        Assert.Equal(string.Empty, Write(Slots.Count - 1, "first in its partition"));
+    }
+
     [Theory]
     [Trait("Category", LongTest.Category)]
     [InlineData(3, false)]

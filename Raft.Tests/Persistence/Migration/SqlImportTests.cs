@@ -302,6 +302,23 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Import_that_moves_a_projection_writes_nothing_to_the_source()
+    {
+        var application = Start();
+        await WriteAsync(application.System, Main, ["order"], 1, "placed");
+        await SaveAsync(application.System, Main, "projection", 0, new Checkpoint(1));
+        var triggers =
+            from table in new[] { "journal", "tags", "snapshot" }
+            from write in new[] { "INSERT", "UPDATE", "DELETE" }
+            select $"CREATE TRIGGER {table}_{write} BEFORE {write} ON {table} BEGIN SELECT RAISE(ABORT, 'read-only'); END;";
+        _sql.Execute(Main, string.Concat(triggers));
+
+        var report = await JournalImport.RunAsync(application.System, [WithProjection(Sources[0], "projection")]);
+
+        Assert.Equal([new Checkpoint(((Sequence)report.LastOffset).Value)], await application.RecoverAsync("projection"));
+    }
+
+    [Fact]
     public async Task Misconfigured_source_is_refused_instead_of_being_imported_as_empty()
     {
         var system = Start($"{SnapshotsOf(Sharding)}.connection-string = \"\"").System;

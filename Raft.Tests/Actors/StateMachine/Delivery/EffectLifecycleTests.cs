@@ -72,6 +72,22 @@ public sealed class EffectLifecycleTests
     }
 
     [Fact]
+    public void Timers_that_fired_since_a_backup_fire_again_after_its_restore_and_send_new_IDs()
+    {
+        var office = new PostOffice(1);
+        office.Do(static context => context.Schedule("delay", TimeSpan.FromSeconds(30), SendLater));
+        office.Do(static context => context.Schedule("time", context.Timestamp.AddSeconds(30), SendLater));
+        var backup = office.BackUp();
+        office.Group.Advance(seconds: 40);
+        Assert.Equal(2, office.Attempts.Count);
+
+        office.Restore(backup);
+
+        Assert.Equal(4, office.Attempts.Count);
+        Assert.Distinct(office.Attempts.Select(static attempt => attempt.Id));
+    }
+
+    [Fact]
     public void Delay_does_not_end_early_in_a_group_whose_log_time_is_far_ahead()
     {
         var age = TimeSpan.FromSeconds(100);

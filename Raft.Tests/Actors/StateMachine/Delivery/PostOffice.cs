@@ -2,7 +2,6 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Health;
 using Raft.Actors.StateMachine.Outbox;
 using Raft.Actors.StateMachine.Typed;
-using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;
 using Raft.Tests.Actors.StateMachine.Typed;
 
@@ -89,20 +88,9 @@ internal sealed class PostOffice
     public void RetryTimer(string name) => Operate(EffectChangeFormat.WriteChanges(
         [new(EffectRows.TimerKey(name), EffectAction.Retry) { TimerNumber = Rows.Timers.Find(name)!.Id.Number }]));
 
-    public byte[] BackUp()
-    {
-        using var snapshot = Group.Leader.StateMachine!.TakeSnapshot();
-        return [.. SnapshotFrames.Write([], [], snapshot.Blocks()).SelectMany(static part => part.ToArray())];
-    }
+    public byte[] BackUp() => Group.BackUp();
 
-    public void Restore(byte[] backup)
-    {
-        Group.Advance(seconds: 5);
-        var id = Assert.IsType<RestoreBegun>(Group.Ask(new BeginRestore(backup.Length, Crc32C.Of(backup)))).RestoreId;
-        Assert.IsType<RestoreBlockAccepted>(Group.Ask(new RestoreBlock(id, 0, backup)));
-        Assert.IsType<SnapshotRestored>(Group.Ask(new CompleteRestore(id)));
-        Group.Advance(seconds: 5);
-    }
+    public void Restore(byte[] backup) => Group.Restore(backup);
 
     private void Operate(byte[] command)
     {

@@ -297,6 +297,22 @@ public sealed class SchemaChangeTests
     }
 
     [Fact]
+    public void Rows_of_an_older_backup_pass_all_migrations_after_its_restore()
+    {
+        var group = Start(servers: 1, rows: 3);
+        var backup = group.BackUp();
+        group.Deploy(static () => new MigratedTwice());
+        group.Advance(seconds: 10);
+        group.Do(static (MigratedTwice release) => release.Prices[1] = new(7));
+
+        group.Restore(backup);
+        group.Advance(seconds: 10);
+
+        Assert.Equal([0, 1000, 2000], ValuesOf<Mills>(group).Select(static row => row.Count));
+        Assert.All(group.RowsOf(RowKind.Table), static row => Assert.Equal(2, RowValue.Decode(row.Value).Version));
+    }
+
+    [Fact]
     public void Row_that_cannot_be_migrated_fails_only_its_requests_and_shows_in_health()
     {
         var group = Start(servers: 1, rows: 3);
@@ -369,6 +385,8 @@ public sealed class SchemaChangeTests
 
     private sealed record Cents(int Value);
 
+    private sealed record Mills(int Count);
+
     private sealed class Books<TKey, TRow>
         where TKey : notnull
         where TRow : notnull
@@ -439,6 +457,23 @@ public sealed class SchemaChangeTests
             version,
             up: static (Euros old) => new Cents(checked(100 * old.Amount)),
             down: static cents => new Euros(cents.Value / 100));
+    }
+
+    private sealed class MigratedTwice : Release<Mills>
+    {
+        public MigratedTwice()
+        {
+            Migrate(
+                static books => books.Prices,
+                version: 1,
+                up: static (Euros old) => new Cents(100 * old.Amount),
+                down: static cents => new Euros(cents.Value / 100));
+            Migrate(
+                static books => books.Prices,
+                version: 2,
+                up: static (Cents old) => new Mills(10 * old.Value),
+                down: static mills => new Cents(mills.Count / 10));
+        }
     }
 
     private sealed class Grown : Scripted<Shelves>

@@ -123,6 +123,21 @@ public sealed class TableTests
     }
 
     [Fact]
+    public void Object_under_two_keys_is_shared_only_until_its_command_ends()
+    {
+        Add(("Rome", 1));
+
+        _group.Do(static (Depot depot) =>
+        {
+            depot.Parcels[1] = depot.Parcels[0];
+            depot.Parcels[1].Weight = 2;
+        });
+        _group.Do(static (Depot depot) => depot.Parcels[1].Weight = 3);
+
+        Assert.Equal((2, 3), _group.Get(static (Depot depot) => (depot.Parcels[0].Weight, depot.Parcels[1].Weight)));
+    }
+
+    [Fact]
     public void Query_changes_nothing()
     {
         Add(("Rome", 1));

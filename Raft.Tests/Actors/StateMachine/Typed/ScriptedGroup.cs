@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 using Akka.Event;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;
 using Raft.Simulation.Product;
 using Raft.TestKit.Groups;
@@ -157,6 +159,21 @@ internal sealed class ScriptedGroup
             _releases[server] = release;
             Group.Start(server);
         }
+    }
+
+    public byte[] BackUp()
+    {
+        using var snapshot = Leader.StateMachine!.TakeSnapshot();
+        return [.. SnapshotFrames.Write([], [], snapshot.Blocks()).SelectMany(static part => part.ToArray())];
+    }
+
+    public void Restore(byte[] backup)
+    {
+        Advance(seconds: 5);
+        var id = Assert.IsType<RestoreBegun>(Ask(new BeginRestore(backup.Length, Crc32C.Of(backup)))).RestoreId;
+        Assert.IsType<RestoreBlockAccepted>(Ask(new RestoreBlock(id, 0, backup)));
+        Assert.IsType<SnapshotRestored>(Ask(new CompleteRestore(id)));
+        Advance(seconds: 5);
     }
 
     public void MakeLeader(SimulatedServer server)

@@ -33,6 +33,18 @@ public sealed class TypedStateMachineTests
         Assert.Contains(message, Assert.ThrowsAny<Exception>(create).Message, StringComparison.Ordinal);
 
     [Fact]
+    public void Query_sees_only_the_rows_of_its_slot_within_one_partition()
+    {
+        var slots = new RaftTestPartitionedGroup(1, 1, static () => new Planner());
+
+        slots.Apply("a", new Ring("a"));
+        slots.Apply("b", new Ring("b"));
+
+        Assert.Equal("a", Assert.Single(slots.Read("a", new GetRung())).Name);
+        Assert.Equal("b", Assert.Single(slots.Read("b", new GetRung())).Name);
+    }
+
+    [Fact]
     public async Task Command_without_a_handler_never_enters_the_log()
     {
         var group = new RaftTestGroup(3, static () => new Planner());
