@@ -5,6 +5,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
 using Raft.Actors.Common;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Collections;
@@ -303,9 +304,9 @@ public sealed class RaftBuilder
         AddKeyedDictionary<string, string>(name, group);
         var source = new ReplicatedConfigurationProvider();
         configuration.Add(source);
-        services.AddDictionaryFollower(name, group, delaysStart: !optional, (_, copy, _) =>
+        services.AddDictionaryFollower(name, group, delaysStart: !optional, (provider, copy, _) =>
         {
-            source.Replace(copy);
+            source.Replace(copy, provider.GetRequiredService<ILogger<ReplicatedConfigurationProvider>>());
             return Task.CompletedTask;
         });
         return this;

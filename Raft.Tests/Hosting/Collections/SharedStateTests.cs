@@ -78,6 +78,7 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
 
         await Poll.UntilAsync(() => seen.All(static changes => changes.Contains("1 Closed")));
         Assert.All(seen, static changes => Assert.Equal(["20 Sale", "1 Sale", "1 Closed"], changes));
+        await settings.SetAsync("shop:banner", "Ignored");
         await group.StopAsync(2);
         await group.StartAsync(2);
         Assert.Equal("Closed", group[2].GetRequiredService<IConfiguration>()["Shop:Banner"]);
