@@ -188,6 +188,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _queries.RefuseWaiting();
         _state.Quota.SetUsed(0);
         _state.Effects.SetMemoryUsed(0);
+        _state.Quota.SetPlanned(0);
         _replica.Metrics.HandlerProblem = null;
         _replica.Metrics.ReleaseConflict = null;
         _replica.Metrics.Effects = null;

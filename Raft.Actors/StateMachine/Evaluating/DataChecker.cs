@@ -208,19 +208,25 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
             : null;
     }
 
-    /// <summary>Once a migration has begun, a full quota could neither be avoided nor be rolled back.</summary>
+    /// <summary>
+    /// Once a migration has begun, a full quota could neither be avoided nor be rolled back. Partitions begin together, and the
+    /// one that ends its check last sees the growth of all.
+    /// </summary>
     private string? FindMigrationShortage(ITransactionRouter router)
     {
         if (state.Version >= state.SupportedVersion || _incomplete.Any(static one => one.Check.IsScanning))
         {
+            state.Quota.SetPlanned(0);
             return null;
         }
 
         var growth = router.Targets.Select(static target => target.Machine.Rows)
-            .Sum(static rows => rows.Sizes.All.Sum(static table => table.Bytes) * rows.Check!.MigrationGrowth / 1000);
-        var level = state.Quota.GetLevel(growth);
+            .Sum(static rows => rows.Sizes.All.Sum(static table => table.Rows) * rows.Check!.MigrationGrowth / 1000);
+        state.Quota.SetPlanned(Math.Max(0, growth));
+        var planned = state.Quota.PlannedBytes;
+        var level = state.Quota.GetLevel(planned);
         return growth > 0 && level.UsedBytes > level.QuotaBytes
-            ? $"the migrations of this release add about {growth} bytes, which do not fit into {level.QuotaBytes} beside the "
+            ? $"the migrations of this release add about {planned} bytes, which do not fit into {level.QuotaBytes} beside the "
                 + "rows. Roll back, remove rows, or raise raft.transactions.quota"
             : null;
     }

@@ -18,7 +18,7 @@ internal sealed class DataCheck : ILocalIndexes
     private readonly HashSet<TableDefinition> _outdated = [];
     private ScanPosition _rowScan;
     private IndexCorrections _corrections;
-    private long _checkedBytes;
+    private long _checkedRows;
     private long _growthBytes;
 
     // The rows that another build has written behind the scan. Their tables' indexes cannot be used meanwhile.
@@ -67,7 +67,7 @@ internal sealed class DataCheck : ILocalIndexes
     public long Bytes => _corrections.Bytes + Findings.Bytes + _foreign.Bytes + _marked.Bytes;
 
     /// <inheritdoc cref="WriterStamp.MigrationGrowth"/>
-    public long MigrationGrowth => IsVerified ? Stamp!.MigrationGrowth : 1000 * _growthBytes / Math.Max(1, _checkedBytes);
+    public long MigrationGrowth => IsVerified ? Stamp!.MigrationGrowth : 1000 * _growthBytes / Math.Max(1, _checkedRows);
 
     public bool IsScanning => !_rowScan.HasEnded || !_effectScan.HasEnded;
 
@@ -322,7 +322,7 @@ internal sealed class DataCheck : ILocalIndexes
             return;
         }
 
-        _checkedBytes += row.MemoryBytes;
+        _checkedRows++;
         _growthBytes += verdict.Growth;
         var storedKeys = RowValue.Decode(row.Value).IndexKeys;
         if (verdict.LocalKeys is { } localKeys)

@@ -35,7 +35,7 @@ internal sealed record WriterStamp(ulong Build, int Version)
     /// <summary>Whether the backfill has left out a row that had a finding, so that it must run again.</summary>
     public bool HasSkippedRows { get; init; }
 
-    /// <summary>The growth of the tables in that build's pending migrations, in thousandths; known once it is verified.</summary>
+    /// <summary>The bytes by which 1,000 rows grow in that build's pending migrations; known once it is verified.</summary>
     public long MigrationGrowth { get; init; }
 
     private static ReadOnlySpan<byte> Key => [(byte)RowKind.Writer];

@@ -5,6 +5,7 @@ namespace Raft.Actors.StateMachine.Replica;
 internal class SharedMemory(long limit)
 {
     private long _used;
+    private long _planned;
 
     public long Limit => limit;
 
@@ -12,7 +13,12 @@ internal class SharedMemory(long limit)
 
     public long Free => limit - Used;
 
+    /// <summary>The bytes that migrations will add which have not begun.</summary>
+    public long Planned => Interlocked.Read(ref _planned);
+
     public void Add(long bytes) => Interlocked.Add(ref _used, bytes);
+
+    public void AddPlanned(long bytes) => Interlocked.Add(ref _planned, bytes);
 }
 
 /// <summary>
@@ -36,6 +42,17 @@ internal sealed class RowMemory(long limit) : SharedMemory(limit)
 internal sealed class RowQuota(long configured, RowMemory memory)
 {
     private long _bytes;
+    private long _planned;
+
+    /// <summary>The bytes that the migrations of all replicas which share this quota will add.</summary>
+    public long PlannedBytes => configured > 0 ? _planned : memory.Planned;
+
+    /// <summary>Records the bytes that this replica's migrations will add.</summary>
+    public void SetPlanned(long bytes)
+    {
+        memory.AddPlanned(bytes - _planned);
+        _planned = bytes;
+    }
 
     public void SetUsed(long bytes)
     {

@@ -1,4 +1,5 @@
 using Raft.Actors.Servers.Health;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.StateMachine.Workers;
 using Raft.TestKit.Servers;
@@ -126,6 +127,21 @@ public sealed class DataCheckTests
         group.Do(static (Padded next) => next.Data.From(40).Keys.ToList().ForEach(key => next.Data.Remove(key)));
         group.Advance(seconds: 5);
         Assert.Equal(1, group.Status.Configuration.StateMachineVersion);
+    }
+
+    [Theory]
+    [InlineData(300_000, 0)]
+    [InlineData(600_000, 1)]
+    public void Migrations_of_replicas_that_share_their_memory_must_fit_together(int limit, int version)
+    {
+        var group = Start(servers: 3);
+        var memory = new RowMemory(limit);
+        group.Configure = environment => environment with { RowMemory = memory };
+
+        Deploy(group, static () => new Padded(width: 1000));
+
+        Assert.Equal(version, group.Status.Configuration.StateMachineVersion);
+        Assert.InRange(memory.Used, 0, limit);
     }
 
     [Fact]
