@@ -97,7 +97,7 @@ internal static class RowCheck
                 key = null;
             }
 
-            differs |= !FindStoredKey(stored, index).SequenceEqual(key);
+            differs |= !RowValue.FindIndexKey(stored.IndexKeys, index.Prefix).SequenceEqual(key);
             if (key is not null)
             {
                 keys.Add(key);
@@ -105,19 +105,6 @@ internal static class RowCheck
         }
 
         return differs ? verdict with { LocalKeys = [.. keys] } : verdict;
-    }
-
-    private static ReadOnlySpan<byte> FindStoredKey(RowValue stored, IndexDefinition index)
-    {
-        foreach (var key in stored.IndexKeys)
-        {
-            if (key.Span.StartsWith(index.Prefix))
-            {
-                return key.Span;
-            }
-        }
-
-        return [];
     }
 
     private static void RequireSameKey(TableDefinition? table, StoredRow row)

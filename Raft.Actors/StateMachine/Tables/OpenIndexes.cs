@@ -31,7 +31,7 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
     /// <summary>Returns the start of the key of a saved row's entry; null if it has none.</summary>
     public byte[]? FindSavedKey(IndexDefinition index, ReadOnlySpan<byte> rowKey, RowValue row)
     {
-        var key = Array.Find(GetListedKeys(rowKey, row), one => one.Span.StartsWith(index.Prefix));
+        var key = RowValue.FindIndexKey(GetListedKeys(rowKey, row), index.Prefix);
         return key.IsEmpty ? null : key.ToArray();
     }
 
@@ -74,8 +74,8 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
 
         foreach (var indexKey in after?.IndexKeys ?? [])
         {
-            var isNewValue = !Contains(listed, indexKey.Span);
-            if (isNewValue || !Contains(stored, indexKey.Span))
+            var isNewValue = !RowValue.Contains(listed, indexKey.Span);
+            if (isNewValue || !RowValue.Contains(stored, indexKey.Span))
             {
                 transaction.Write(IndexDefinition.CreateEntry(indexKey.Span, rowKey));
             }
@@ -107,19 +107,6 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
                 throw new ConstraintException($"{duplicate}; look the value up in the index before you write it");
             }
         }
-    }
-
-    private static bool Contains(ReadOnlyMemory<byte>[] keys, ReadOnlySpan<byte> key)
-    {
-        foreach (var one in keys)
-        {
-            if (one.Span.SequenceEqual(key))
-            {
-                return true;
-            }
-        }
-
-        return false;
     }
 
     private IEnumerable<StoredRow> ReadWhileChanging(IndexDefinition index, KeyRange range)

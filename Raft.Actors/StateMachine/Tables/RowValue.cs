@@ -25,7 +25,34 @@ internal readonly record struct RowValue(int Version, ReadOnlyMemory<byte>[] Ind
         return new RowValue(version, indexKeys, reader.Bytes());
     }
 
-    public bool HasIndexKey(ReadOnlyMemory<byte> key) => Array.Exists(IndexKeys, own => own.Span.SequenceEqual(key.Span));
+    /// <summary>Returns the one of a row's index keys that belongs to an index; empty if there is none.</summary>
+    public static ReadOnlySpan<byte> FindIndexKey(ReadOnlyMemory<byte>[] keys, ReadOnlySpan<byte> prefix)
+    {
+        foreach (var key in keys)
+        {
+            if (key.Span.StartsWith(prefix))
+            {
+                return key.Span;
+            }
+        }
+
+        return [];
+    }
+
+    public static bool Contains(ReadOnlyMemory<byte>[] keys, ReadOnlySpan<byte> key)
+    {
+        foreach (var one in keys)
+        {
+            if (one.Span.SequenceEqual(key))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    public bool HasIndexKey(ReadOnlyMemory<byte> key) => Contains(IndexKeys, key.Span);
 
     public byte[] Encode()
     {
