@@ -35,6 +35,8 @@ internal sealed partial record Mutation
             "Findings == 0 && CheckedTerm == term", "Findings == 0", "release"),
         ForTyped("release: each partition migrates on its own", "Node/Leader/CommandVersionGate.cs",
             "machine.Approval?.Version ?? int.MaxValue", "int.MaxValue", "release"),
+        ForTyped("release: a property may change its type", "Api/Schemas/SchemaComparison.cs",
+            "declared.Kind == stored.Kind && declared", "declared.Kind != stored.Kind || declared"),
         ForTyped("release: other partitions' schemas are ignored", "StateMachine/Evaluating/DataChecker.cs",
             " ?? current.MapConflict;", ";"),
         ForTyped("release: a refused one stores its schema in an empty slot", "StateMachine/Typed/CommandRun.cs",
