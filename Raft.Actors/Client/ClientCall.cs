@@ -50,6 +50,12 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// </summary>
     public WatchPoll? Poll { get; init; }
 
+    /// <inheritdoc cref="ClientRequest.ReportsRetry"/>
+    public bool ReportsRetry { get; init; }
+
+    /// <inheritdoc cref="ClientRequest.RequiredSession"/>
+    public long RequiredSession { get; init; }
+
     /// <summary>How long the request allows the server to wait before it responds.</summary>
     public TimeSpan ServerWait => _request is ReadChanges read ? read.Wait : TimeSpan.Zero;
 
@@ -191,6 +197,18 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
         Attempts = 0;
         IsBackingOff = false;
         IsParked = false;
+    }
+
+    /// <summary>Returns what to report after a successful attempt.</summary>
+    public object ToFinalResult(object response)
+    {
+        var hasUncertainAttempt = _hasUnknownOutcome || _attemptsInFlight > 1;
+        if (ReportsRetry && hasUncertainAttempt && response is Applied applied && Session is { } session)
+        {
+            return new RetryApplied(applied, session.SessionId);
+        }
+
+        return Poll?.Check(response) ?? response;
     }
 
     /// <summary>

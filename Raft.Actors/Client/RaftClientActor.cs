@@ -89,7 +89,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 break;
             case ClientRequest request:
                 var caller = request.ResponseRefOf(Sender);
-                Start(request.Request, GetSendMode(request), request.Timeout ?? _settings.Timeout, caller, request.Poll);
+                Start(request.Request, GetSendMode(request), request.Timeout ?? _settings.Timeout, caller, request);
                 break;
             case ServerRequest request when _servers.At(request.Position) is { } address:
                 _resolve(address).Forward(request.Request);
@@ -179,10 +179,16 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     /// <param name="mode">How the request is queued and sent.</param>
     /// <param name="timeout">The time limit, including retries.</param>
     /// <param name="caller">The actor that receives the response; null for this actor's own requests.</param>
-    /// <param name="poll">Set if the request belongs to a watch.</param>
-    private ClientCall Start(IRaftRequest request, SendMode mode, TimeSpan timeout, IActorRef? caller, WatchPoll? poll = null)
+    /// <param name="options">The caller's message; null for this actor's own requests.</param>
+    private ClientCall Start(
+        IRaftRequest request, SendMode mode, TimeSpan timeout, IActorRef? caller, ClientRequest? options = null)
     {
-        var call = new ClientCall(++_lastNumber, request, mode, caller, Now + timeout) { Poll = poll };
+        var call = new ClientCall(++_lastNumber, request, mode, caller, Now + timeout)
+        {
+            Poll = options?.Poll,
+            ReportsRetry = options?.ReportsRetry ?? false,
+            RequiredSession = options?.RequiredSession ?? 0,
+        };
         if (call.PayloadBytes > _frameBytes)
         {
             // Reject the request here: Akka.Remote would silently drop every oversized attempt, and the outcome would be
@@ -192,7 +198,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
 
         // The response to a poll must pass through this actor, which checks its source.
-        call.ReplyTo = new ResponseRef(Self, call, _clientPath, poll is null ? caller as ResponseTask : null);
+        call.ReplyTo = new ResponseRef(Self, call, _clientPath, call.Poll is null ? caller as ResponseTask : null);
         Send(call);
         return call;
     }
@@ -342,7 +348,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 break;
             default:
                 _servers.RecordResponse(call, Sender);
-                Finish(call, call.Poll?.Check(response) ?? response);
+                Finish(call, call.ToFinalResult(response));
                 break;
         }
     }

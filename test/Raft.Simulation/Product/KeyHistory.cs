@@ -19,7 +19,7 @@ internal sealed class Rewind(TimeSpan start, Dictionary<KeyHistory, long[]> kept
 /// The model of one key. Every workload appends unique numbers to a list, so each result, replica and archive shows the key's
 /// whole history (as in Jepsen's Elle), and must continue everything that was seen before it was requested.
 /// </summary>
-internal sealed class KeyHistory(SimulatedCluster cluster, string name, IReadOnlyList<Rewind> rewinds, bool isPartitioned)
+internal sealed class KeyHistory(SimulatedCluster cluster, string name, IReadOnlyList<Rewind> rewinds)
 {
     private readonly List<Observation> _observations = [];
     private readonly Dictionary<long, TimeSpan> _refusals = [];
@@ -44,12 +44,6 @@ internal sealed class KeyHistory(SimulatedCluster cluster, string name, IReadOnl
         }
         catch (Exception failure) when (SimulatedCluster.OutcomeOf(failure) == RaftOutcome.NotDone)
         {
-            // That a slot is moving is a result from the log, like a failed condition (seed 510002486).
-            if (isPartitioned && failure is not RaftRequestException { Failure: DeadlineExceeded { Attempts: 0 } })
-            {
-                _refusals[write] = cluster.Now;
-            }
-
             Refuse(write);
             throw;
         }

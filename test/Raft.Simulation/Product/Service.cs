@@ -212,7 +212,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
     {
         var count = IsPartitioned ? 5 : 2;
         Keys.AddRange(Enumerable.Range(0, count)
-            .Select(key => new KeyHistory(cluster, $"k{key}-{Random.Next(1000)}", Rewinds, IsPartitioned)));
+            .Select(key => new KeyHistory(cluster, $"k{key}-{Random.Next(1000)}", Rewinds)));
     }
 
     /// <summary>Starts a client, and returns its router from keys to groups.</summary>

@@ -14,6 +14,15 @@ internal sealed record RoutedCall(int Slot, ClientRequest Request, IActorRef Rep
     /// <summary>How often a partition has responded that it does not serve the slot.</summary>
     public int Refusals { get; init; }
 
+    /// <summary>The session of each partition whose refusal was a <see cref="RetryApplied"/>.</summary>
+    public ImmutableDictionary<int, long> RetriedSessions { get; init; } = [];
+
+    /// <summary>The map's <see cref="PartitionMap.LastRecovery"/> when the router received the request.</summary>
+    public long LastRecovery { get; init; }
+
+    /// <summary>Whether the refusals leave open that another attempt takes effect.</summary>
+    public bool MayBeApplied => !RetriedSessions.IsEmpty || (Refusals > 0 && Request.IsIdempotent);
+
     /// <summary>The caller's original request if it polls for changes; otherwise null.</summary>
     public ReadChanges? Watch { get; init; }
 

@@ -17,6 +17,12 @@ internal sealed partial class RouterActor
 
     private void OnCommandResponse(RoutedCall call, int partition, object response)
     {
+        if (response is RetryApplied retry)
+        {
+            response = retry.Applied;
+            call = call with { RetriedSessions = call.RetriedSessions.SetItem(partition, retry.Session) };
+        }
+
         var commands = _commands[call.Slot]!;
         if (IsRefusal(response))
         {
@@ -46,6 +52,11 @@ internal sealed partial class RouterActor
             {
                 Finish(call, new CommandOutOfOrder($"slot {call.Slot} was moving, and a later command may have been applied"));
             }
+            else if (call.MayBeApplied && call.LastRecovery != Map.LastRecovery)
+            {
+                var reason = $"slot {call.Slot} was moving, and a forced recovery may since have committed an earlier attempt";
+                Finish(call, new Unavailable($"{reason}; read the state before you send the command again"));
+            }
             else if (call.Deadline <= Now)
             {
                 Finish(call, CreateDeadlineFailure(call));
@@ -73,8 +84,11 @@ internal sealed partial class RouterActor
             return false;
         }
 
+        // The map may not show a recovery yet. But each ends the partition's sessions, so the command cannot be applied twice.
+        var session = call.RetriedSessions.GetValueOrDefault(partition.Id);
+        var request = call.Request with { Timeout = call.Deadline - Now, ReportsRetry = true, RequiredSession = session };
         commands.OnSent(call, partition.Id);
-        Ask(partition.Id, call.Request with { Timeout = call.Deadline - Now }, new SlotCall(call, partition.Id, false));
+        Ask(partition.Id, request, new SlotCall(call, partition.Id, false));
         return true;
     }
 

@@ -18,7 +18,8 @@ internal sealed record ReplicaRequest(int Slot, int Position, object Request) : 
 /// <summary>
 /// Routes each request to the partition that owns its hash slot. A command is retried at that partition, within a session
 /// there, until its log entry yields a result. It is rerouted only if that result says that the partition does not serve the
-/// slot. Sessions therefore never move between partitions, and no command is applied twice.
+/// slot. Sessions therefore never move between partitions, and no command is applied twice. A forced recovery could still
+/// commit an earlier attempt of a refused command, so such a command ends there with an unknown outcome.
 /// </summary>
 internal sealed partial class RouterActor(GroupAccess groups, PayloadCodec codec) : MapActor(groups)
 {
@@ -147,6 +148,7 @@ internal sealed partial class RouterActor(GroupAccess groups, PayloadCodec codec
             var call = new RoutedCall(slot, routed, replyTo, Now, deadline)
             {
                 Number = ++_lastNumber,
+                LastRecovery = Map.LastRecovery,
                 Watch = request.Request as ReadChanges,
                 Poll = request.Poll,
             };
@@ -267,11 +269,8 @@ internal sealed partial class RouterActor(GroupAccess groups, PayloadCodec codec
     private void Finish(RoutedCall call, object response)
     {
         _pendingCount--;
-
-        // Without a session, a refusal proves only that this attempt was not applied. A duplicate may have been.
-        var mayBeApplied = call is { Refusals: > 0, Request.IsIdempotent: true };
         call.ReplyTo.Tell(
-            mayBeApplied && response is RaftFailure { Outcome: RaftOutcome.NotDone } failure
+            call.MayBeApplied && response is RaftFailure { Outcome: RaftOutcome.NotDone } failure
                 ? failure with { Outcome = RaftOutcome.Unknown }
                 : response,
             Self);

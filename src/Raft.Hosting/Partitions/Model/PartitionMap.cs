@@ -49,6 +49,11 @@ public sealed record PartitionMap
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal string? Schemas { get; init; }
 
+    /// <summary>The generation in which a partition's forced recovery or the map's rebuild last began; 0 if none has.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal long LastRecovery { get; init; }
+
     /// <summary>The partitions, ordered by ID.</summary>
     public ImmutableArray<Partition> Partitions { get; init; } = [];
 

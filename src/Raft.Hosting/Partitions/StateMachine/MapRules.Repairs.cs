@@ -31,7 +31,7 @@ internal static partial class MapRules
 
     private static PartitionMap Recover(PartitionMap map, int id, string survivor, ChosenReplica? chosen)
     {
-        map = EndReshapingOf(map, id);
+        map = EndReshapingOf(map, id) with { LastRecovery = map.Generation };
         return Replace(map, map.Find(id)!, map.Find(id)! with { Wanted = [survivor], IsRecovering = true, Chosen = chosen });
     }
 
@@ -112,6 +112,7 @@ internal static partial class MapRules
         {
             Identity = identity,
             Generation = generation,
+            LastRecovery = generation,
             IsRecovered = false,
             LastId = SkipLostIds(Math.Max(map.LastId, partitions[^1].Id), timestamp),
             Servers =
