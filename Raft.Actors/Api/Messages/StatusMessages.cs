@@ -115,6 +115,9 @@ public sealed record RaftStatus(
     /// <summary>Whether the server's readiness waits for its data check.</summary>
     internal bool IsReleaseUnchecked { get; init; }
 
+    /// <summary>Whether the server has no state, and cannot compute one from its own snapshots and log.</summary>
+    internal bool LacksState { get; init; }
+
     /// <summary>Changes with the schemas of a typed partition's data; 0 in any other group, and while it is unknown.</summary>
     internal ulong SchemaDigest { get; init; }
 

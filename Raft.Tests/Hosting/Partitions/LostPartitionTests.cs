@@ -58,6 +58,7 @@ public sealed class LostPartitionTests
             var map = await service.Partitions!.RecoverAllAsync();
 
             Assert.False(map.NeedsRebuild);
+            Assert.InRange(map.LastRecovery, 1, map.Generation);
             Assert.Equal(owners.AsEnumerable(), map.Owners);
             await cluster.UntilAsync(() => service.DataGroups.TrueForAll(static group => group.Leader is not null));
             Assert.Equal([true, true, false], Enumerable.Range(1, 3).Select(id => WasRecovered(service.GroupOf(id))));
@@ -148,6 +149,33 @@ public sealed class LostPartitionTests
                 survey.EndRound(map, TimeSpan.Zero);
                 return LostPartition.Find(map, survey, 1, out var _);
             }
+        });
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public void Survivor_without_a_usable_snapshot_is_refused_and_the_partition_can_still_return() =>
+        Run("sharded", 1, seconds: 60, script: async (cluster, service) =>
+        {
+            var group = service.GroupOf(1);
+            var survivor = group[N1];
+            await cluster.UntilAsync(() => survivor.Node?.Log.BaseIndex > 0);
+            var lost = RecoveryActions.Lose(group, survivor);
+            for (var chunk = 0; chunk < 1000; chunk++)
+            {
+                survivor.Disk.Snapshots.Damage(0, isLost: true);
+            }
+
+            RecoveryActions.Remount(survivor);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(10));
+
+            var chosen = await Assert.ThrowsAsync<RaftRequestException>(() => service.Partitions!.RecoverAsync(1));
+            await Assert.ThrowsAsync<RaftRequestException>(() => service.Partitions!.RecoverAsync(1, "n1"));
+            await Assert.ThrowsAsync<RaftRequestException>(() => service.Partitions!.RecoverAllAsync());
+
+            Assert.Contains("on n1 could not serve alone: it has no state", chosen.Message);
+            Assert.False(service.State.Map.Find(1)!.IsRecovering);
+            lost.ForEach(static replica => RecoveryActions.Remount(replica.Old));
+            service.IsRecovering = false;
         });
 
     [Theory]

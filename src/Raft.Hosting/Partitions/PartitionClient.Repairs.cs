@@ -24,10 +24,10 @@ public sealed partial class PartitionClient
     /// <remarks>
     /// The servers of the lost replicas must be stopped, and not merely cut off. They may be started again later. The other
     /// replicas are deleted once the recovered one serves. A split or merge of this partition is cancelled. The replica's
-    /// uncommitted entries become committed, even a write whose retry the lost replicas refused.
+    /// uncommitted entries become committed, even a write whose retry had another result on the lost replicas.
     /// </remarks>
     /// <exception cref="RaftRequestException">
-    /// The partition has a leader or a majority, no replica survives, or the request's outcome is unknown.
+    /// The partition has a leader or a majority, the survivor is missing or has no state, or the request's outcome is unknown.
     /// </exception>
     public async Task<PartitionMap> RecoverAsync(
         int partition, string? server = null, CancellationToken cancellationToken = default)
@@ -42,6 +42,11 @@ public sealed partial class PartitionClient
 
         server ??= survivors.FirstOrDefault()
             ?? throw Refused($"no replica of partition {partition} responds with data; start one, or reset the partition");
+
+        if (lost.FindObstacle(server) is { } obstacle)
+        {
+            throw Refused(obstacle);
+        }
 
         // During a recovery the other replicas are stopped, and cannot respond.
         return survivors.Contains(server) || (lost.Partition.IsRecovering && lost.Partition.Replicas.Contains(server))
@@ -72,7 +77,7 @@ public sealed partial class PartitionClient
         }
 
         var lost = await FindAllLostAsync(map, cancellationToken).ConfigureAwait(false);
-        var undecided = lost.FindAll(static one => one.Survivors.IsEmpty || one.MayHaveStartingReplica);
+        var undecided = lost.FindAll(static one => !one.HasClearChoice);
         foreach (var partition in lost.Except(undecided))
         {
             var recover = partition.RecoverFrom(partition.Survivors[0].ServerId.Value);
@@ -88,8 +93,8 @@ public sealed partial class PartitionClient
         if (undecided.Count > 0)
         {
             var ids = string.Join(", ", undecided.Select(static one => one.Partition.Id));
-            throw Unfinished($"these partitions are still lost: {ids}. No replica survives, or one on a running server does not "
-                + "respond; see 'raftctl partition recover ID'");
+            throw Unfinished($"these partitions are still lost: {ids}. No replica survives, the newest has no state, or one "
+                + "on a running server does not respond; see 'raftctl partition recover ID'");
         }
 
         await AwaitLeadersAsync(map, cancellationToken).ConfigureAwait(false);

@@ -12,6 +12,24 @@ internal sealed record LostPartition(Partition Partition, int Slots, ImmutableAr
     /// <summary>Whether a running server's replica is silent. It may have the newest log, and still be reading it.</summary>
     public bool MayHaveStartingReplica { get; init; }
 
+    /// <summary>Whether the newest survivor is known to be the best one. Any other choice is the operator's.</summary>
+    public bool HasClearChoice => Survivors is [{ LacksState: false }, ..] && !MayHaveStartingReplica;
+
+    /// <summary>Returns why a server's replica would not serve after a recovery; null if no reason is known.</summary>
+    public string? FindObstacle(string server)
+    {
+        if (Survivors.FirstOrDefault(status => status.ServerId.Value == server) is not { LacksState: true } unusable)
+        {
+            return null;
+        }
+
+        var remedy = Survivors.FirstOrDefault(static status => !status.LacksState) is { } usable
+            ? $"name another survivor (--from {usable.ServerId}, whose log ends at entry {usable.LastLogIndex})"
+            : "reset the partition and restore a backup";
+        return $"the replica of partition {Partition.Id} on {server} could not serve alone: {unusable.NotServing}. "
+            + $"Repair its files and restart it, or {remedy}";
+    }
+
     /// <summary>Returns the command that recovers the partition from a server's replica, as the survey saw it.</summary>
     public RecoverPartition RecoverFrom(string server)
     {
@@ -35,6 +53,7 @@ internal sealed record LostPartition(Partition Partition, int Slots, ImmutableAr
             .. partition.Replicas.Select(server => survey.StatusOf(id, server)).OfType<RaftStatus>()
                 .Where(static status => !status.Configuration.Servers.IsEmpty)
                 .OrderByDescending(static status => (status.LastLogTerm, status.LastLogIndex))
+                .ThenBy(static status => status.LacksState)
                 .ThenByDescending(static status => status.NotServing is null),
         ];
 
