@@ -60,6 +60,10 @@ public sealed class WatchedTableTests
     }
 
     [Fact]
+    public async Task Watcher_whose_constructor_would_change_a_value_fails() =>
+        Assert.Contains("changes the stored 'Capped.Amount'", await FailAsync(Watch<int, Capped>(release: null)));
+
+    [Fact]
     public async Task Watch_of_a_slot_converts_the_rows_of_an_old_leader()
     {
         Func<TypedStateMachine> release = static () => new Prices<Noted>();
@@ -104,6 +108,11 @@ public sealed class WatchedTableTests
     private sealed record Noted(int Amount, string Note = "none");
 
     private sealed record Cents(int Value);
+
+    private sealed record Capped(int Amount)
+    {
+        public int Amount { get; } = Math.Min(Amount, 5);
+    }
 
     private class Prices<TRow> : Scripted<Table<int, TRow>>
         where TRow : notnull;

@@ -59,6 +59,51 @@ public sealed class OlderRowTests
         Assert.Contains("[1].Count", Assert.Throws<JsonException>(() => codec.Rewrite(codec.Read(stored), stored)).Message);
     }
 
+    [Theory]
+    [InlineData("Limit", """{"Limit":null,"Labels":["A"],"Stock":{"A":1}}""")]
+    [InlineData("Labels", """{"Limit":1,"Labels":["a"],"Stock":{"A":1}}""")]
+    [InlineData("Stock", """{"Limit":1,"Labels":["A"],"Stock":{"a":1}}""")]
+    public void Constructor_that_would_replace_a_null_an_item_or_a_key_is_reported(string name, string json)
+    {
+        var codec = RowCodec.Of(typeof(Normalizing));
+        var stored = Encoding.UTF8.GetBytes(json);
+        var row = codec.Read(stored);
+
+        Assert.Contains($"Normalizing.{name}", Assert.Throws<JsonException>(() => codec.RequireUnalteredIn(row, stored)).Message);
+    }
+
+    [Fact]
+    public void Static_instance_that_an_added_property_would_turn_into_a_copy_is_reported()
+    {
+        var codec = RowCodec.Of(typeof(List<Phase>));
+        var stored = """[{"Name":"open"},{"Name":"other"},{"Name":"closed"}]"""u8.ToArray();
+        var phases = (List<Phase>)codec.Read(stored);
+
+        Assert.Same(Phase.Open, phases[0]);
+        Assert.NotSame(Phase.Closed, phases[2]);
+        Assert.Contains("[2]", Assert.Throws<JsonException>(() => codec.RequireUnalteredIn(phases, stored)).Message);
+    }
+
+    private sealed class Normalizing(int? limit, IReadOnlyCollection<string> labels, Dictionary<string, int> stock)
+    {
+        public int? Limit { get; } = limit ?? 0;
+
+        public IReadOnlyCollection<string> Labels { get; } = labels.Select(static one => one.ToUpperInvariant()).ToList();
+
+        public Dictionary<string, int> Stock { get; } =
+            stock.ToDictionary(static one => one.Key.ToUpperInvariant(), static one => one.Value);
+    }
+
+    private sealed class Phase(string name, bool isFinal)
+    {
+        public static readonly Phase Open = new("open", isFinal: false);
+        public static readonly Phase Closed = new("closed", isFinal: true);
+
+        public string Name { get; } = name;
+
+        public bool IsFinal { get; } = isFinal;
+    }
+
     [JsonConverter(typeof(CustomerIdConverter))]
     private readonly record struct CustomerId(int? Number)
     {

@@ -1,6 +1,7 @@
 using System.CodeDom.Compiler;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using Raft.Actors.StateMachine.Keys;
 using Raft.Tests.Actors.StateMachine.Typed;
 
 namespace Raft.Tests.Actors.StateMachine.Keys;
@@ -29,6 +30,13 @@ public sealed class KeySemanticsTests
             where TKey : notnull =>
             Assert.Contains(reason, Assert.Throws<RaftConfigurationException>(() => new Scripted<Table<TKey, int>>()).Message);
     }
+
+    [Theory]
+    [InlineData(typeof(Contact), "would be two rows")]
+    [InlineData(typeof(Period), "would sort contrary")]
+    [InlineData(typeof(Shift), "would sort contrary")]
+    public void Comparison_is_tested_with_each_pair_of_parts_despite_validation(Type key, string reason) =>
+        Assert.Contains(reason, Assert.Throws<NotSupportedException>(() => KeyCodec.Of(key)).Message);
 
     [Fact]
     public void Plain_comparison_and_normalizing_constructor_are_kept()
@@ -129,6 +137,27 @@ public sealed class KeySemanticsTests
     private readonly record struct YearAndMonth(int Year, int Month) : IComparable<YearAndMonth>
     {
         public int CompareTo(YearAndMonth other) => (Year, Month).CompareTo((other.Year, other.Month));
+    }
+
+    private readonly record struct Contact(string Address, string Name)
+    {
+        public string Address { get; } = Address.Contains('@') ? Address : throw new FormatException("not an address");
+
+        public bool Equals(Contact other) => Address == other.Address;
+
+        public override int GetHashCode() => 0;
+    }
+
+    private readonly record struct Period(int Month, int Year) : IComparable<Period>
+    {
+        public int Year { get; } = Year >= 2000 ? Year : throw new FormatException("not a year");
+
+        public int CompareTo(Period other) => (Year, Month).CompareTo((other.Year, other.Month));
+    }
+
+    private readonly record struct Shift(Guid Worker, DayOfWeek Day) : IComparable<Shift>
+    {
+        public int CompareTo(Shift other) => (Day, Worker).CompareTo((other.Day, other.Worker));
     }
 
     [GeneratedCode("a generator of typed IDs", "1")]

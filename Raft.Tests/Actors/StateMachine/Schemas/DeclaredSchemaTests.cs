@@ -85,6 +85,24 @@ public sealed class DeclaredSchemaTests
     }
 
     [Fact]
+    public void Default_is_fixed_although_the_constructor_validates()
+    {
+        var group = Start(1, new Row<int>(1));
+
+        Assert.Null(Deploy<int, ValidatedEuros>(group));
+        Assert.Contains("have the default \"EUR\", but would have \"USD\"", Deploy<int, ValidatedDollars>(group));
+    }
+
+    [Fact]
+    public void Validation_may_be_added_after_properties_were()
+    {
+        var group = Start(1, new Row<int>(1));
+
+        Assert.Null(Deploy<int, Unvalidated>(group));
+        Assert.Null(Deploy<int, ValidatedEuros>(group));
+    }
+
+    [Fact]
     public void Default_that_changes_only_daily_is_refused() =>
         Assert.Contains("'Day' gives a stored row another value", Change<Row<int>, Dated>(new(1)));
 
@@ -222,6 +240,27 @@ public sealed class DeclaredSchemaTests
     private sealed record InEuros(int Item, string Unit = "EUR");
 
     private sealed record InDollars(int Item, string Unit = "USD");
+
+    private sealed record Unvalidated(int Item, string Note, string Unit = "EUR", int Count = 3);
+
+    private abstract class Validated(int item, int count)
+    {
+        public int Item { get; } = item is > 0 and < 10 ? item : throw new ArgumentOutOfRangeException(nameof(item));
+
+        public int Count { get; } = count;
+
+        public required string Note { get; init; }
+    }
+
+    private sealed class ValidatedEuros(int item, int count = 3) : Validated(item, count)
+    {
+        public string Unit { get; init; } = "EUR";
+    }
+
+    private sealed class ValidatedDollars(int item, int count = 3) : Validated(item, count)
+    {
+        public string Unit { get; init; } = "USD";
+    }
 
     private sealed record Reused(int Item, Guid Unit);
 

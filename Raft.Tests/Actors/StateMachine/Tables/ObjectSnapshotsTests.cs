@@ -27,6 +27,10 @@ public sealed class ObjectSnapshotsTests
     }
 
     [Fact]
+    public void Change_that_an_index_reads_through_an_immutable_base_class_is_found() =>
+        AssertFound(static order => order.IsEmpty, static order => order.Bin.Load++);
+
+    [Fact]
     public void Index_of_read_only_properties_needs_no_snapshot()
     {
         var inputs = IndexInputs.Of(static (Order order) => (order.Customer.ToUpperInvariant(), order.Pair.Number));
@@ -46,8 +50,15 @@ public sealed class ObjectSnapshotsTests
         Assert.NotEmpty(snapshots.FindChanged());
     }
 
-    private sealed record Order(string Customer) : IRated
+    private record Document
     {
+        public virtual bool IsEmpty => true;
+    }
+
+    private sealed record Order(string Customer) : Document, IRated
+    {
+        public override bool IsEmpty => Bin.Load == 0;
+
         public double? Rate { get; set; } = double.NaN;
 
         public Bin Bin { get; } = new();
