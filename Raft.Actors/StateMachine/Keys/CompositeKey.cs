@@ -78,7 +78,7 @@ internal sealed class CompositeKey : KeyCodec
         return schema;
     }
 
-    /// <summary>Varies one part at a time, which also shows the part by which two keys sort first.</summary>
+    /// <summary>Varies each part of a valid key, and each pair of parts, which shows the one that sorts first.</summary>
     public override IEnumerable<object?> CreateSamples()
     {
         var samples = Array.ConvertAll(_parts, static part => part.Codec.CreateSamples().Take(MaxSamplesPerPart).ToList());
@@ -87,10 +87,31 @@ internal sealed class CompositeKey : KeyCodec
             return [];
         }
 
-        var combinations = samples.Index().SelectMany(
-            static varied => varied.Item,
-            (varied, value) => samples.Select((values, position) => position == varied.Index ? value : values[0]).ToArray());
-        return KeySemantics.CreateValid(combinations, values => _constructor.Invoke(values.AsSpan()));
+        var firsts = Array.ConvertAll(samples, static values => values[0]);
+        var keys = VaryEachPart(firsts, samples);
+        if (_parts.Length == 1 || keys.Count == 0)
+        {
+            return keys;
+        }
+
+        // If the constructor rejects the first sample of one part, then no other part has been varied yet.
+        var origin = Array.ConvertAll(_parts, part => part.Get(keys[0]));
+        if (!Enumerable.SequenceEqual(origin, firsts))
+        {
+            keys.AddRange(VaryEachPart(origin, samples));
+        }
+
+        return keys.Concat(VaryEachPair(origin, keys));
+    }
+
+    /// <summary>Returns whether the constructor accepts enough samples to show how each part is compared.</summary>
+    public bool HasEnoughSamples()
+    {
+        var keys = CreateSamples().OfType<object>().ToList();
+        return keys.Count > 1 && (_parts.Length == 1
+            || Array.TrueForAll(_parts, part => Varies(keys.Select(part.Get)) || !Varies(part.Codec.CreateSamples())));
+
+        static bool Varies(IEnumerable<object?> values) => values.Distinct().Count() > 1;
     }
 
     public override void Write(List<byte> bytes, object? key)
@@ -133,6 +154,28 @@ internal sealed class CompositeKey : KeyCodec
     private static MemberInfo? FindMember(Type type, ParameterInfo part) => Array.Find(
         type.GetMember(part.Name ?? string.Empty, PublicMember),
         member => ((member as PropertyInfo)?.GetMethod?.ReturnType ?? (member as FieldInfo)?.FieldType) == part.ParameterType);
+
+    private static object?[] Replace(object?[] values, int position, object? value) =>
+        [.. values[..position], value, .. values[(position + 1)..]];
+
+    private List<object> CreateValid(IEnumerable<object?[]> combinations) =>
+        KeySemantics.CreateValid(combinations, values => _constructor.Invoke(values.AsSpan()));
+
+    private List<object> VaryEachPart(object?[] origin, List<object?>[] samples) =>
+        CreateValid(samples.SelectMany((values, position) => values.Select(value => Replace(origin, position, value))));
+
+    private List<object> VaryEachPair(object?[] origin, List<object> keys)
+    {
+        var changes = _parts.SelectMany((part, position) => keys.Select(part.Get)
+            .Where(value => !Equals(value, origin[position]))
+            .Take(1)
+            .Select(value => (Position: position, Value: value))).ToList();
+        return CreateValid(
+            from one in changes
+            from other in changes
+            where one.Position < other.Position
+            select Replace(Replace(origin, one.Position, one.Value), other.Position, other.Value));
+    }
 
     /// <summary>Describes data that the parts lack, so that two keys could share a row; null if there is none.</summary>
     private string? FindOtherData()

@@ -19,7 +19,7 @@ internal static class KeySemantics
         }
 
         using var culture = InvariantCultureScope.Enter();
-        if (methods.Count > 0 && codec.CreateSamples().Count() < 2)
+        if (methods.Count > 0 && !codec.HasEnoughSamples())
         {
             return $"its own {methods[0].Name.Split('.')[^1]} cannot be tested, since its constructor rejects all samples";
         }
