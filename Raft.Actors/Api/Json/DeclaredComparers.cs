@@ -48,7 +48,8 @@ internal static class DeclaredComparers
         }
     }
 
-    private static object Construct(JsonTypeInfo info)
+    /// <summary>Creates an object from empty arguments. It is incomplete if its constructor rejects them.</summary>
+    public static object Construct(JsonTypeInfo info)
     {
         if (info.CreateObject is { } create)
         {

@@ -139,7 +139,8 @@ internal static class MissingProperties
     private static bool IsStatedNull(object owner, JsonPropertyInfo property) =>
         StatedNulls.TryGetValue(owner, out var names) && names.Contains(property.Name);
 
-    private static object? Replace(JsonPropertyInfo property, object? value) =>
+    /// <summary>Returns the value that a property has after a given value was deserialized.</summary>
+    public static object? Replace(JsonPropertyInfo property, object? value) =>
         IsMissing(value) && !MayBeNull(property) ? GetEmptyValue(property.PropertyType, property.Options) : value;
 
     /// <summary>Only the application's converter knows whether its type has an empty value.</summary>

@@ -26,14 +26,23 @@ internal sealed class Initializers
 
     private Initializers(Assembly application) => _application = application;
 
-    public static bool UsesEnvironment(JsonTypeInfo owner, FieldInfo field)
+    public static bool UsesEnvironment(JsonTypeInfo owner, FieldInfo field) => !JsonContract.IsFrameworkType(owner.Type)
+        && new Initializers(field.Module.Assembly).AssignsVarying(ConstructorOf(owner), field);
+
+    /// <summary>Returns whether a type's constructor uses a field, also through the type's other methods.</summary>
+    public static bool MayAssign(JsonTypeInfo owner, FieldInfo field)
     {
-        var constructor = owner.CreateObject is null
-            ? owner.ConstructorAttributeProvider as ConstructorInfo
-            : owner.Type.GetConstructor(Instance, []);
-        return !JsonContract.IsFrameworkType(owner.Type)
-            && new Initializers(field.Module.Assembly).AssignsVarying(constructor, field);
+        var visited = new HashSet<MethodBase>();
+        return UsesField(ConstructorOf(owner));
+
+        bool UsesField(MethodBase? method) => MembersUsedBy(method).Any(one => one.Member is MethodBase called
+            ? owner.Type.IsAssignableTo(called.DeclaringType) && visited.Add(called) && UsesField(called)
+            : one.Member.HasSameMetadataDefinitionAs(field));
     }
+
+    private static ConstructorInfo? ConstructorOf(JsonTypeInfo owner) => owner.CreateObject is null
+        ? owner.ConstructorAttributeProvider as ConstructorInfo
+        : owner.Type.GetConstructor(Instance, []);
 
     private static IEnumerable<(OpCode Code, MemberInfo Member)> MembersUsedBy(MethodBase? method) => FieldWrites
         .InstructionsOf(method?.GetMethodBody()?.GetILAsByteArray() ?? [])

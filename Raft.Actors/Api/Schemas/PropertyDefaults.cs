@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -28,9 +29,7 @@ internal static class PropertyDefaults
     public static (object? Value, string Text) Find(JsonTypeInfo owner, JsonPropertyInfo property)
     {
         var (value, text) = Read(owner, property);
-        var field = property.AttributeProvider is PropertyInfo declared
-            ? ValueModel.BackingFieldOf(declared)
-            : property.AttributeProvider as FieldInfo;
+        var field = FieldOf(property);
         var isVarying = text != Read(owner, property).Text || (field is not null && Initializers.UsesEnvironment(owner, field));
         return (value, isVarying ? Varying : text);
     }
@@ -46,16 +45,44 @@ internal static class PropertyDefaults
     private static IEnumerable<(string Path, string Value)> PartsOf(string text) => text.Split('\n')
         .Select(static line => line.Split('\t') is [var path, var value] ? (path, value) : (string.Empty, line));
 
+    private static FieldInfo? FieldOf(JsonPropertyInfo property) => property.AttributeProvider is PropertyInfo declared
+        ? ValueModel.BackingFieldOf(declared)
+        : property.AttributeProvider as FieldInfo;
+
     private static (object? Value, string Text) Read(JsonTypeInfo owner, JsonPropertyInfo property) =>
         TryRead(owner, property, CreateSample(owner, property))
         ?? TryRead(owner, property, [])
+        ?? (JsonContract.IsFrameworkType(owner.Type) ? null : TryReadDeclared(owner, property))
         ?? (null, JsonSerializer.Serialize($"(declared as {property.AssociatedParameter?.DefaultValue})"));
 
-    private static (object? Value, string Text)? TryRead(JsonTypeInfo owner, JsonPropertyInfo property, JsonObject stored)
+    private static (object? Value, string Text)? TryRead(JsonTypeInfo owner, JsonPropertyInfo property, JsonObject stored) =>
+        TryRead(property, () => property.Get!(JsonSerializer.Deserialize(stored.ToJsonString(), owner)!));
+
+    /// <summary>Finds a default although the constructor rejects all samples; null if it is unknown.</summary>
+    private static (object? Value, string Text)? TryReadDeclared(JsonTypeInfo owner, JsonPropertyInfo property)
+    {
+        var zero = JsonDefaults.ZeroOf(property.PropertyType);
+        if (property.AssociatedParameter is { } parameter)
+        {
+            var declared = parameter.HasDefaultValue ? parameter.DefaultValue : null;
+            return TryRead(property, () => MissingProperties.Replace(property, declared ?? zero));
+        }
+
+        if (FieldOf(property) is { } field && !Initializers.MayAssign(owner, field))
+        {
+            return TryRead(property, () => MissingProperties.Replace(property, zero));
+        }
+
+        // Zero may only mean that the constructor has failed before the assignment.
+        var initial = TryRead(property, () => property.Get!(DeclaredComparers.Construct(owner)));
+        return initial is { } found && !RuntimeHelpers.Equals(found.Value, zero) ? initial : null;
+    }
+
+    private static (object? Value, string Text)? TryRead(JsonPropertyInfo property, Func<object?> read)
     {
         try
         {
-            var value = property.Get!(JsonSerializer.Deserialize(stored.ToJsonString(), owner)!);
+            var value = read();
             var text = ToText(string.Empty, value, JsonDefaults.ContractOf(property), depth: 0);
             return (value, text.Length <= MaxLength ? text : $"(hash {XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(text)):x})");
         }
