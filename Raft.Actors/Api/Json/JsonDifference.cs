@@ -14,14 +14,19 @@ internal static class JsonDifference
     /// <param name="read">The same after this release has read and written it.</param>
     public static string? FindAltered(RowNode stored, RowNode read)
     {
-        if (stored.Json is null || stored.Shape.Kind == JsonShapeKind.Opaque || JsonNode.DeepEquals(stored.Json, read.Json))
+        if (stored.Shape.Kind == JsonShapeKind.Opaque || JsonNode.DeepEquals(stored.Json, read.Json))
         {
             return null;
         }
 
+        if (stored.Json is null)
+        {
+            return read.Json!.GetPath()[1..];
+        }
+
         var hasSameSize = stored.Shape.Kind == JsonShapeKind.Record || stored.Children.Length == read.Children.Length;
         var isKept = stored.Json is JsonValue ? stored.Normalize() == read.Normalize() : read.Json is not null && hasSameSize;
-        if (!isKept)
+        if (!isKept || KeysOf(stored).Except(KeysOf(read)).Any())
         {
             return stored.Json.GetPath()[1..];
         }
@@ -33,6 +38,12 @@ internal static class JsonDifference
 
         static string IdentityOf(RowNode node) => node.Identity;
     }
+
+    /// <summary>Returns the items of a set or the keys of a dictionary, if every release spells them alike.</summary>
+    private static IEnumerable<string> KeysOf(RowNode node) =>
+        node.Shape is { Kind: JsonShapeKind.Set, Element.Kind: JsonShapeKind.Scalar } || node.Shape.Key.Type == typeof(string)
+            ? node.Children.Select(static child => child.Identity)
+            : [];
 
     private static string? Find(JsonNode? one, JsonNode? other, string? path)
     {
