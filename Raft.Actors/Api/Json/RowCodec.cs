@@ -157,7 +157,8 @@ internal sealed class RowCodec
 
     private string? FindAltered(ReadOnlySpan<byte> stored, byte[] read) =>
         !stored.SequenceEqual(read) && JsonDifference.FindAltered(Parse(stored), Parse(read)) is { } path
-            ? $"a constructor, a setter or a collection changes the stored '{_type.Name}{path}' when it is read"
+            ? $"a static instance, a constructor, a setter or a collection changes the stored '{_type.Name}{path}' when it is "
+                + "read"
             : null;
 
     private void RequireUnaltered(ReadOnlySpan<byte> stored, byte[] read)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
@@ -61,6 +62,11 @@ internal sealed class StaticInstances
         var json = JsonContract.States.Write(read, read.GetType());
         return Array.Find(candidates, one => one.Json.AsSpan().SequenceEqual(json)).Instance ?? read;
     }
+
+    /// <summary>Returns whether one of several instances was stored, but has since gained data that its row lacks.</summary>
+    public static bool BecomesCopy(RowNode stored, RowNode read) => stored.Shape.Kind == JsonShapeKind.Record
+        && ValueModel.Of(stored.Shape.Type).StaticInstances is { _instances.Length: > 1 } known
+        && known.HasInstanceLike(stored) && !known.HasInstanceLike(read);
 
     /// <summary>
     /// Returns whether a value is one of several static instances, and <c>==</c> is false for its copy. A single instance is
@@ -127,6 +133,9 @@ internal sealed class StaticInstances
             return [];
         }
     }
+
+    private bool HasInstanceLike(RowNode value) => Resolvable.Select(static one => JsonNode.Parse(one.Json)!)
+        .Any(instance => Array.TrueForAll(value.Children, child => JsonNode.DeepEquals(child.Json, instance[child.Name!])));
 
     private bool AreEqual(object left, object? right) =>
         ReferenceEquals(left, right) || _equality?.Invoke(null, [left, right]) is true;
