@@ -63,15 +63,23 @@ internal sealed class WatcherTypes(TableDefinition table, TableDefinition? local
         using var culture = InvariantCultureScope.Enter();
         if (local is null || row.Version == local.Rows.LatestVersion)
         {
-            return table.Rows.Codec.Read(row.Json.Span);
+            return ReadUnaltered(row.Json.Span);
         }
 
         // The watcher's type may have only some of the row's properties.
-        return table.Rows.Codec.Read(local.Rows.Codec.Write(local.Rows.Read(row)));
+        return ReadUnaltered(local.Rows.Codec.Write(local.Rows.Read(row)));
     }
 
     private static string? Compare(TypeSchema reader, IEnumerable<TypeSchema> writers, SchemaUse use) =>
         DeclaredSchemas.ComparePart(SchemaRows.ValuePart, reader, writers, use, Remedy);
+
+    /// <summary>No data check has tried the watcher's constructors and setters on the stored rows.</summary>
+    private object ReadUnaltered(ReadOnlySpan<byte> json)
+    {
+        var value = table.Rows.Codec.Read(json);
+        table.Rows.Codec.RequireUnalteredIn(value, json);
+        return value;
+    }
 
     /// <summary>A migration may change what a property means, so the watcher's type must identify the row's version.</summary>
     private string? FindConflictWithoutMigrations(int version, ILookup<int, TypeSchema> versions)
