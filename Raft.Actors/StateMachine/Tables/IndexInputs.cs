@@ -38,7 +38,12 @@ internal sealed class IndexInputs
     }
 
     private static bool IsImmutable(Type type) =>
-        type is { IsByRef: false, IsByRefLike: false, IsPointer: false } && ValueModel.Of(type).IsImmutable;
+        type is { IsByRef: false, IsByRefLike: false, IsPointer: false } && ValueModel.Of(type).IsImmutable
+        && !IsConcreteBaseClass(type);
+
+    /// <summary>The model of such a class omits its subclasses, but the row may be one, with overrides that can change.</summary>
+    private static bool IsConcreteBaseClass(Type type) => type is { IsSealed: false, IsAbstract: false }
+        && ValueModel.LoadableTypesOf(type.Assembly).Any(one => one.IsSubclassOf(type));
 
     private bool TryAddReadsOf(MethodBase method, HashSet<MethodBase> visited)
     {
