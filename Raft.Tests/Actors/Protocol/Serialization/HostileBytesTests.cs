@@ -113,7 +113,7 @@ public sealed class HostileBytesTests
     [InlineData("j.e", "07FFFFFFFF0701")]
     [InlineData("r.s", "070167FFFFFFFF07")]
     [InlineData("f.ir", "07FFFFFFFF07")]
-    [InlineData("p.ae", "0C01670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
+    [InlineData("p.ae", "0D01670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
         + "0000000000FFFFFFFF0701")]
     public void Huge_length_or_count_is_rejected_without_a_large_allocation(string manifest, string hex)
     {
