@@ -27,7 +27,8 @@ internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries
     /// <inheritdoc />
     public IEnumerable<ReadOnlyMemory<byte>> Blocks()
     {
-        var block = new ArrayBufferWriter<byte>(BlockBytes);
+        // A partition has a snapshot for each of its slots, and most are far smaller than a block.
+        var block = new ArrayBufferWriter<byte>();
         WriteHeader(block);
         yield return block.WrittenMemory;
         block.ResetWrittenCount();
