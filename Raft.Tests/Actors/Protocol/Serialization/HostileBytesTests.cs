@@ -111,8 +111,8 @@ public sealed class HostileBytesTests
     [Theory]
     [InlineData("j.e", "07FFFFFFFFFFFFFFFF7F01")]
     [InlineData("j.e", "07FFFFFFFF0701")]
-    [InlineData("r.s", "070167FFFFFFFF07")]
-    [InlineData("f.ir", "07FFFFFFFF07")]
+    [InlineData("r.s", "080167FFFFFFFF07")]
+    [InlineData("f.ir", "08FFFFFFFF07")]
     [InlineData("p.ae", "0D01670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
         + "0000000000FFFFFFFF0701")]
     public void Huge_length_or_count_is_rejected_without_a_large_allocation(string manifest, string hex)
