@@ -153,6 +153,27 @@ public sealed class TransactionTests
     }
 
     [Fact]
+    public void Full_outbox_accepts_messages_once_another_group_has_freed_the_memory()
+    {
+        var memory = new RowMemory(300_000);
+        var group = new ScriptedGroup(1, static () => new Depot(), environment => environment with
+        {
+            RowMemory = memory,
+            Settings = environment.Settings with { Outbox = new() { Paused = true } },
+        });
+        memory.Outbox.Add(memory.Outbox.Limit);
+        Assert.IsType<Applied>(Send());
+        group.Advance(seconds: 5);
+        Assert.IsType<OutboxFull>(Send());
+
+        memory.Outbox.Add(-memory.Outbox.Limit);
+
+        Assert.IsType<Applied>(Send());
+
+        object Send() => group.Try(static (Depot _, CommandContext context) => context.Send(new Letter("text")));
+    }
+
+    [Fact]
     public void Small_commands_with_large_writes_stop_at_the_limit_of_the_log()
     {
         var group = new ScriptedGroup(3, static () => new Depot(), ScriptedGroup.With(static settings => settings with

@@ -73,33 +73,33 @@ public sealed class TimerFailureTests
     }
 
     [Fact]
-    public void Timer_that_timed_out_is_retried_once_its_handler_has_returned()
+    public void Timer_that_timed_out_is_retried_unless_two_of_its_runs_still_hang()
     {
         HandlerWatch? current = null;
-        HandlerWatch? hung = null;
+        var hung = new List<HandlerWatch>();
         var runs = 0;
         var group = new ScriptedGroup(1, static () => new Scripted<int>(), environment => environment with { RunHandlers = Run });
-        var command = PostOffice.Command(_ => Assert.True(++runs > 1 || current!.TryAbandon(current.Running!.Value)));
+        var command = PostOffice.Command(_ => Assert.True(++runs > 2 || current!.TryAbandon(current.Running!.Value)));
         group.Do((object _, CommandContext context) => context.Schedule("slow", TimeSpan.FromSeconds(1), command));
         group.Advance(seconds: 6);
-        Assert.Equal(1, runs);
+        Assert.Equal(2, runs);
 
-        hung!.TryExit(handler: 1);
+        hung[0].TryExit(handler: 1);
         group.Advance(seconds: 6);
 
-        Assert.Equal(2, runs);
+        Assert.Equal(3, runs);
 
         bool Run(Action work, HandlerWatch watch, TimeSpan limit)
         {
             current = watch;
             work();
-            if (runs == 0 || hung is not null)
+            if (hung.Count == Math.Min(runs, 2))
             {
                 return true;
             }
 
             // The simulation has one thread, so the handler has returned. This makes it look as if it had not.
-            hung = watch;
+            hung.Add(watch);
             watch.Enter();
             Assert.True(watch.IsHanging);
             return false;
@@ -211,6 +211,22 @@ public sealed class TimerFailureTests
         var rows = office.Rows;
         int[] counts = [rows.Timers.Count, rows.Timers.ParkedCount, rows.Outbox.Count, rows.Outbox.ParkedCount];
         Assert.All(counts, count => Assert.Equal(isCrash ? 1 : 0, count));
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public void Backoff_of_timers_that_kill_their_process_outlasts_a_transfer()
+    {
+        var office = new PostOffice(3);
+        var fatal = PostOffice.Command(_ => office.KillLeader());
+        var delay = TimeSpan.FromSeconds(1);
+        office.Do(context => Enumerable.Range(0, 20).ToList().ForEach(number => context.Schedule($"{number}", delay, fatal)));
+        office.Supervise(seconds: 100);
+        Assert.Equal(4, office.Rows.Timers.ParkedCount);
+
+        office.Group.MakeLeader(office.Group.Group.Servers.First(server => server != office.Group.Leader));
+
+        Assert.Equal(0, office.Supervise(seconds: 55));
     }
 
     private static PostOffice CreateWithThreeAttempts()
