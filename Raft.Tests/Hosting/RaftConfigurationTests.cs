@@ -43,12 +43,12 @@ public sealed class RaftConfigurationTests
     {
         var config = Read(
             "SERVERID=n1", "ElectionTimeout=00:00:01.5", "PreVote=False", "Storage:Provider=Files",
-            @"Storage:Directory=C:\a ""b"" ${c}", "Servers:n1=[::1]:1", "Servers:n2:Address=b:2", "Servers:n2:Suffrage=Nonvoter",
+            @"Storage:Directory=/c\a ""b"" ${c}", "Servers:n1=[::1]:1", "Servers:n2:Address=b:2", "Servers:n2:Suffrage=Nonvoter",
             "ObjectFormats:0=Json", "Hocon=raft { pre-vote = on, snapshots.retain = 7 }");
 
         var (server, storage) = (RaftSettings.Create(config), RaftStorageSettings.Create(config));
         Assert.Equal((1.5, false, 7), (server.ElectionTimeout.TotalSeconds, server.PreVote, server.Snapshots.Retain));
-        Assert.Equal((@"C:\a ""b"" ${c}", StorageProvider.Files), (storage.Directory, storage.Provider));
+        Assert.Equal((@"/c\a ""b"" ${c}", StorageProvider.Files), (storage.Directory, storage.Provider));
         Assert.Equal(["json"], config.GetStringList("raft.object-formats"));
         Assert.Equal(
             [("akka.tcp://raft@[::1]:1", Suffrage.Voter), ("akka.tcp://raft@b:2", Suffrage.Nonvoter)],
@@ -60,6 +60,16 @@ public sealed class RaftConfigurationTests
     [InlineData("2147483648", 1L << 31)]
     public void Size_whose_default_is_a_bare_number_accepts_any_size(string text, long bytes) =>
         Assert.Equal(bytes, RaftSettings.Create(Read("ServerId=n1", $"Transactions:Quota={text}")).Transactions.Quota);
+
+    [Theory]
+    [InlineData(@"D:\data")]
+    [InlineData("D:/data")]
+    public void Directory_with_a_drive_letter_is_accepted_only_on_Windows(string directory)
+    {
+        var error = Record.Exception(() => RaftStorageSettings.Create(Read("ServerId=n1", $"Storage:Directory={directory}")));
+
+        Assert.Equal(OperatingSystem.IsWindows() ? null : typeof(RaftConfigurationException), error?.GetType());
+    }
 
     [Fact]
     public void Server_list_in_a_single_value_replaces_individually_configured_servers() => Assert.Equal(

@@ -156,6 +156,47 @@ public sealed class FastPathTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Results_of_requests_from_a_bypass_count_toward_the_backlog_of_Akka_Remote()
+    {
+        var (here, there) = (Start(""), Start(""));
+        var client = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "client"));
+        await OpenAsync(here, client, ActorRefs.Nobody);
+        var stalled = new FullConnection(AddressOf(there)) { Backlog = new ResultBacklog(ownBytes: 0, new ResultBudget(0)) };
+        FastPathConnections.Of(here).Register(stalled);
+
+        BoundedRemoteRef.Wrap(client, new Read(1), here).Tell(new ReadResult(1, new byte[5000]), ActorRefs.NoSender);
+
+        Assert.IsType<Overloaded>(Next().Message);
+    }
+
+    [Fact]
+    public async Task Large_result_refused_by_a_full_bypass_is_not_buffered_by_Akka_Remote()
+    {
+        var (here, there) = (Start(""), Start(""));
+        var client = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "client"));
+        await OpenAsync(here, client, ActorRefs.Nobody);
+        FastPathConnections.Of(here).RegisterBypass(new FullConnection(AddressOf(there)));
+
+        Reference(here, there, "client").Tell(new ReadResult(1, new byte[5000]), ActorRefs.NoSender);
+
+        Assert.IsType<Overloaded>(Next().Message);
+    }
+
+    [Fact]
+    public void Response_to_a_request_forwarded_through_Akka_Remote_takes_the_bypass_to_its_client()
+    {
+        var (here, there) = (Start(""), Start(""));
+        var client = ((ExtendedActorSystem)here).Provider.ResolveActorRef($"{AddressOf(there)}/user/client");
+        var bypass = new FullConnection(AddressOf(there));
+        FastPathConnections.Of(here).RegisterBypass(bypass);
+
+        var replyTo = BoundedRemoteRef.Wrap(client, new ForwardedRequest(Beat(0).Header, new VerifyLeader()), here);
+        replyTo.Tell(new LeaderVerified(1, 1), ActorRefs.NoSender);
+
+        Assert.Equal(1, bypass.SendAttempts);
+    }
+
+    [Fact]
     public async Task Message_refused_by_a_full_connection_falls_back_to_Akka_Remote()
     {
         var (here, there) = (Start(""), Start(""));
