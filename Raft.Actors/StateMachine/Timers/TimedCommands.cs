@@ -179,7 +179,7 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
         if (state.Router is { } router)
         {
             _claims ??= CreateClaims(router);
-            commands = _claims.Plan(commands, mayClaim: !_isDraining);
+            commands = _claims.Plan(commands, state.Sessions.Time, mayClaim: !_isDraining);
         }
 
         if (commands is [.., var last] && TryEncode(commands))

@@ -43,7 +43,7 @@ internal sealed class TimerClaims(ReplicaContext replica, ITransactionRouter rou
         [.. OpenClaims.Select(static claim => ToCommand(claim.Due, claim.Record with { Unfinished = claim.Due.Interruptions }))];
 
     /// <summary>Returns what to propose for the timers that are due: their firings, or claims that precede them.</summary>
-    public List<Apply> Plan(List<Apply> firings, bool mayClaim)
+    public List<Apply> Plan(List<Apply> firings, long logTime, bool mayClaim)
     {
         // The claims are being withdrawn, so only the timers that need none may fire.
         if (!mayClaim && (_claims.Count < ClaimsPerTerm || firings.Exists(one => Find(one)?.Timer.Record.Unfinished > 0)))
@@ -59,7 +59,7 @@ internal sealed class TimerClaims(ReplicaContext replica, ITransactionRouter rou
         }
 
         var due = firings.Select(Find).OfType<DueTimer>().ToList();
-        if (SetAside(due) is [_, ..] changes)
+        if (SetAside(due, logTime) is [_, ..] changes)
         {
             return changes;
         }
@@ -106,9 +106,13 @@ internal sealed class TimerClaims(ReplicaContext replica, ITransactionRouter rou
     }
 
     /// <summary>Returns the commands that park the fatal timers, and postpone those of a type in a crash loop.</summary>
-    private List<Apply> SetAside(List<DueTimer> due)
+    private List<Apply> SetAside(List<DueTimer> due, long logTime)
     {
-        var heldTypes = _parkedAtByType.Keys.Where(IsBackingOff).ToList();
+        var heldTypes = router.Targets.SelectMany(static target => target.Machine.Rows.Timers.Fatal)
+            .CountBy(static timer => timer.Type)
+            .Where(fatal => fatal.Value >= AttemptRecord.MaxFatalPerHandler && IsBackingOff(fatal.Key, fatal.Value, logTime))
+            .Select(static fatal => fatal.Key)
+            .ToList();
         var commands = new List<Apply>();
         foreach (var one in due)
         {
@@ -129,12 +133,20 @@ internal sealed class TimerClaims(ReplicaContext replica, ITransactionRouter rou
     /// Finding each fatal timer costs a crash, and a handler may be fatal for thousands. So from the third on, the others of its
     /// type wait for a minute, and twice as long after each further one.
     /// </summary>
-    private bool IsBackingOff(string type)
+    private bool IsBackingOff(string type, int fatal, long logTime)
     {
-        var fatal = router.Targets.Sum(target => target.Machine.Rows.Timers.Fatal.Count(timer => timer.Type == type));
-        var doublings = fatal - AttemptRecord.MaxFatalPerHandler;
-        var elapsed = replica.Clock.HighResMonotonicClock - _parkedAtByType[type];
-        return doublings >= 0 && elapsed.TotalMinutes < Math.Min(Math.Pow(2, doublings), MaxBackoffMinutes);
+        var backoff = TimeSpan.FromMinutes(Math.Min(Math.Pow(2, fatal - AttemptRecord.MaxFatalPerHandler), MaxBackoffMinutes));
+        if (_parkedAtByType.TryGetValue(type, out var parkedAt))
+        {
+            return replica.Clock.HighResMonotonicClock - parkedAt < backoff;
+        }
+
+        // The leadership often returns to the server that has crashed. It knows only when the parked timers were due.
+        var ages = from target in router.Targets
+                   from timer in target.Machine.Rows.Timers.Fatal
+                   where !timer.IsWallClock && timer.Type == type
+                   select logTime + target.TimeOffset - timer.Due;
+        return ages.Any(age => Math.Abs(age) < backoff.TotalMilliseconds);
     }
 
     private Apply Park(DueTimer due)
