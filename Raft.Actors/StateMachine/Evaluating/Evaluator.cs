@@ -149,6 +149,7 @@ internal sealed class Evaluator(
 
     private void RunBatch()
     {
+        state.Effects.UpdateFullTypes();
         var watch = new HandlerWatch();
         var limit = replica.Settings.Transactions.Timeout;
         replica.Busy.IsEvaluating = true;

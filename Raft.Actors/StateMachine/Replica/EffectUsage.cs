@@ -27,6 +27,9 @@ internal sealed class EffectUsage(ReplicaContext replica)
         _memoryBytes = bytes;
     }
 
+    /// <summary>Compares the messages with the free memory, which other groups change while this one applies nothing.</summary>
+    public void UpdateFullTypes() => FullTypes = FindFullTypes();
+
     public EffectStatus Measure(IEnumerable<TransactionTarget> targets)
     {
         var status = new EffectStatus();
@@ -50,7 +53,7 @@ internal sealed class EffectUsage(ReplicaContext replica)
         }
 
         SetMemoryUsed(_byType.Count == 0 ? 0 : _byType.Values.Sum(static usage => usage.MemoryBytes));
-        FullTypes = FindFullTypes();
+        UpdateFullTypes();
         status = status with { Timers = timers };
         return oldest is var (message, messageSlot) ? AddMessages(status, message, messageSlot) : status;
     }
