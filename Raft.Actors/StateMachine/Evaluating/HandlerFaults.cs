@@ -22,15 +22,17 @@ internal sealed class HandlerFaults(ReplicaContext replica)
     public string? FindObstacle(CommandRun run, int slot)
     {
         var ofType = 0;
+        var hasHung = false;
         foreach (var one in _hanging)
         {
-            // The retries of one timer would otherwise use up the threads of its whole type.
-            if (run.TimerName is not null && (one.Slot, one.Timer, one.Command) == (slot, run.TimerName, run.Name))
-            {
-                return "an earlier run of this timer still hangs";
-            }
-
+            hasHung |= run.TimerName is not null && (one.Slot, one.Timer, one.Command) == (slot, run.TimerName, run.Name);
             ofType += one.Command == run.Name ? 1 : 0;
+        }
+
+        // One run that never returns must not end a timer, but its retries must not use up the threads of its whole type.
+        if (hasHung && ofType > 1)
+        {
+            return "an earlier run of this timer still hangs";
         }
 
         return ofType >= MaxHangingPerType ? $"{MaxHangingPerType} earlier ones of this command still hang" : null;
