@@ -13,7 +13,7 @@ internal sealed class BoundedRemoteRef(IActorRef remote, FastPathConnections con
 
     /// <summary>Returns the reference through which to respond to a message.</summary>
     public static IActorRef Wrap(IActorRef sender, object message, ActorSystem system) =>
-        sender is RemoteActorRef && message is Apply or Read
+        sender is RemoteActorRef or FastPathActorRef && message is Apply or Read
             ? new BoundedRemoteRef(sender, FastPathConnections.Of(system))
             : sender;
 
