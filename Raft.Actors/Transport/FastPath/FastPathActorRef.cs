@@ -85,9 +85,11 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
         var isEligible = message is IPeerMessage
             || (message is IRaftRequest && sender is ResponseRef)
             || connections.HasBypass(remote.Path.Address);
-        if (!isEligible || !TrySend(_recipient, message, sender, out _))
+        var length = 0;
+        if (!isEligible || !TrySend(_recipient, message, sender, out length))
         {
-            remote.Tell(message, sender);
+            // Akka.Remote would buffer the results that a full bypass refuses without a limit.
+            remote.Tell(length > RemoteResponseRef.SmallResponseBytes ? RemoteResponseRef.DropResult(message) : message, sender);
         }
     }
 
