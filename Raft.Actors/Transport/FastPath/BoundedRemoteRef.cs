@@ -12,10 +12,15 @@ internal sealed class BoundedRemoteRef(IActorRef remote, FastPathConnections con
     public override ActorPath Path => remote.Path;
 
     /// <summary>Returns the reference through which to respond to a message.</summary>
-    public static IActorRef Wrap(IActorRef sender, object message, ActorSystem system) =>
-        sender is RemoteActorRef or FastPathActorRef && message is Apply or Read
-            ? new BoundedRemoteRef(sender, FastPathConnections.Of(system))
-            : sender;
+    public static IActorRef Wrap(IActorRef sender, object message, ActorSystem system) => (sender, message) switch
+    {
+        (RemoteActorRef or FastPathActorRef, Apply or Read) => new BoundedRemoteRef(sender, FastPathConnections.Of(system)),
+
+        // The link to the client may be quarantined, although the link to the follower is not.
+        (RemoteActorRef, ForwardedRequest) when FastPathConnections.Of(system).HasBypass(sender.Path.Address) =>
+            FastPathActorRef.Wrap(system, sender),
+        _ => sender,
+    };
 
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender)
