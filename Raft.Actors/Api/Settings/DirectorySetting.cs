@@ -26,8 +26,8 @@ internal static class DirectorySetting
             return path[..1];
         }
 
-        // A single letter before the colon is a drive.
+        // On Windows, a single letter before the colon is a drive.
         var end = path.AsSpan().IndexOfAny(':', '/', '\\');
-        return end > 1 && path[end] == ':' ? path[..(end + 1)] : null;
+        return end > (OperatingSystem.IsWindows() ? 1 : 0) && path[end] == ':' ? path[..(end + 1)] : null;
     }
 }
