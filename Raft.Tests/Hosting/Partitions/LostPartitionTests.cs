@@ -1,4 +1,5 @@
 using Raft.Partitions;
+using Raft.Partitions.Messages;
 using Raft.Partitions.Planning;
 using Raft.Simulation.Product;
 using Raft.Tests.Actors.Client;
@@ -177,6 +178,29 @@ public sealed class LostPartitionTests
             lost.ForEach(static replica => RecoveryActions.Remount(replica.Old));
             service.IsRecovering = false;
         });
+
+    [Theory]
+    [InlineData(1, null)]
+    [InlineData(3, 1)]
+    public void Migration_waits_until_a_recovered_partition_has_all_its_replicas(int replicas, int? approved)
+    {
+        ImmutableArray<string> ids = ["n1", "n2", "n3"];
+        var map = new PartitionMap
+        {
+            Servers = [.. ids.Select(static id => new PartitionServer(id, id))],
+            Partitions = [new Partition(1) { Replicas = ids[..replicas], IsBootstrapped = true }],
+            Owners = [1],
+            ApprovedVersion = 0,
+        };
+        Server[] servers = [.. ids[..replicas].Select(static id => new Server(new(id), $"akka.tcp://raft@{id}:1"))];
+        var survey = new Survey(TimeSpan.Zero);
+        survey.Record(1, Statuses.Of("n1", RaftRole.Leader, 2, servers) with { SchemaDigest = 7, ConfirmedVersion = 1 });
+        survey.EndRound(map, TimeSpan.Zero);
+        var plan = new ReleasePlan();
+        plan.Next(map, survey, replicas: 3);
+
+        Assert.Equal(approved, (plan.Next(map, survey, replicas: 3) as ApproveVersion)?.Version);
+    }
 
     [Theory]
     [InlineData(10, "n2")]

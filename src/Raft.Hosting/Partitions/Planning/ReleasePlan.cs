@@ -24,7 +24,7 @@ internal sealed class ReleasePlan
     public void Record(int partition, PartitionSchemas schemas) => _schemas[partition] = schemas;
 
     /// <summary>Returns the change of the map that is due after a polling round, or null.</summary>
-    public MapCommand? Next(PartitionMap map, Survey survey)
+    public MapCommand? Next(PartitionMap map, Survey survey, int replicas)
     {
         // A slot that moves during a round may be in neither partition's report.
         var isStable = _previous is not null && !IsMoving(_previous) && !IsMoving(map)
@@ -39,7 +39,9 @@ internal sealed class ReleasePlan
 
         // A migration that has begun in one partition, as in a new group or before the map was lost, must reach the others.
         var begun = leaders.Max(static leader => leader?.Status.Configuration.StateMachineVersion ?? 0);
-        var confirmed = isStable ? leaders.Min(static leader => leader?.Status.ConfirmedVersion ?? 0) : 0;
+        var confirmed = isStable && HasAllReplicas(map, leaders, replicas)
+            ? leaders.Min(static leader => leader?.Status.ConfirmedVersion ?? 0)
+            : 0;
         var version = Math.Max(begun, confirmed);
         if (map.ApprovedVersion is null || version > map.ApprovedVersion)
         {
@@ -51,6 +53,13 @@ internal sealed class ReleasePlan
 
     private static List<Leadership?> LeadersOf(PartitionMap map, Survey survey) =>
         [.. map.Owners.Distinct().Select(survey.LeaderOf)];
+
+    /// <summary>After a recovery, the only replica may be the only one with the new release.</summary>
+    private static bool HasAllReplicas(PartitionMap map, List<Leadership?> leaders, int replicas)
+    {
+        var usable = map.Servers.Count(static server => server is { IsMember: true, Use: not ServerUse.None });
+        return leaders.TrueForAll(leader => leader?.Status.Configuration.Servers.Length >= Math.Min(replicas, usable));
+    }
 
     private static bool IsMoving(PartitionMap map) =>
         map.Move is not null || map.Reshaping is not null || map.Partitions.Any(static one => one.UnfinishedMove is not null);

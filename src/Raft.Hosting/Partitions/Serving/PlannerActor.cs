@@ -218,7 +218,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
 
     private void ReviewReleases(Survey survey)
     {
-        if (_releases.Next(Map, survey) is { } change && TryBegin("recording a release", Partition.MapId) is { } recording)
+        var change = _releases.Next(Map, survey, environment.Settings.Replicas);
+        if (change is not null && TryBegin("recording a release", Partition.MapId) is { } recording)
         {
             Change(change, new LastStep(recording));
         }
