@@ -174,8 +174,8 @@ public sealed class RaftExtension : IExtension
     /// Returns the metrics of this actor system's server of a group, and of its replicas of that group's partitions.
     /// </summary>
     internal IEnumerable<ServerMetrics> MetricsOf(string group) => Servers
-        .Where(server => server.Settings.Group == group)
-        .Concat(DynamicServers.Values.Where(server => server.PartitionOf == group))
+        .Concat(DynamicServers.Values)
+        .Where(server => server.Settings.Group == group || server.PartitionOf == group)
         .Select(static server => server.Metrics)
         .OfType<ServerMetrics>();
 

@@ -225,6 +225,10 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         var recovering = await Repairs.RetryAsync(() => Client.RecoverAsync(1));
         await Repairs.AwaitReplicasAsync(Client, 1, 3);
 
+        // The health checks read these metrics, so they must be those of the replica that the recovery has restarted.
+        var survivor = RaftExtension.Get(_hosts[1].Services.GetRequiredService<ActorSystem>());
+        await Poll.UntilAsync(() => Assert.Single(survivor.MetricsOf("counts.p1")).LastApplied > 0);
+
         // Partition 1 has lost the second round. It must have given up the slots of the split, or the rebuild would see them.
         Assert.Equal(["n2"], recovering.Find(1)!.Wanted.ToArray());
         await DisposeAsync();

@@ -1,3 +1,4 @@
+using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers;
@@ -29,8 +30,8 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
     private readonly HashSet<(int Partition, long Changed)> _recovered = [];
 
     // A supervisor actor outlives its deleted replica until the partition is retired. It redirects clients without a timeout,
-    // and is reused if the replica is placed on this server again.
-    private readonly Dictionary<int, IActorRef> _supervisors = [];
+    // and is reused if the replica is placed on this server again. It keeps its first metrics.
+    private readonly Dictionary<int, (IActorRef Actor, ServerMetrics Metrics)> _supervisors = [];
     private volatile PartitionMap _map = new();
     private bool _isShuttingDown;
 
@@ -120,19 +121,20 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
             };
             if (_supervisors.TryGetValue(partition, out var supervisor))
             {
-                supervisor.Tell(new RestartNode(environment));
+                supervisor.Actor.Tell(new RestartNode(environment));
             }
             else
             {
-                _supervisors[partition] =
-                    _system.ActorOf(RaftSupervisor.Props(environment), ServerPath.NameOf(storage.Group));
+                var actor = _system.ActorOf(RaftSupervisor.Props(environment), ServerPath.NameOf(storage.Group));
+                supervisor = (actor, environment.Metrics);
+                _supervisors[partition] = supervisor;
             }
 
             RaftExtension.Get(_system).DynamicServers[storage.Group] = new StartedServer(
-                _system, environment.Settings, _supervisors[partition], () => Volatile.Read(ref stateMachineType))
+                _system, environment.Settings, supervisor.Actor, () => Volatile.Read(ref stateMachineType))
             {
                 PartitionOf = _settings.Group,
-                Metrics = environment.Metrics,
+                Metrics = supervisor.Metrics,
             };
         }
     }
@@ -144,7 +146,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
             if (_running.TryGetValue(partition, out var storage))
             {
                 RaftExtension.Get(_system).DynamicServers.TryRemove(storage.Group, out _);
-                RaftExtension.ShutDownAsync(_supervisors[partition], _settings).GetAwaiter().GetResult();
+                RaftExtension.ShutDownAsync(_supervisors[partition].Actor, _settings).GetAwaiter().GetResult();
                 SharedStorage.Of(_system).RemoveAsync(storage).GetAwaiter().GetResult();
                 storage.Dispose();
                 _running.Remove(partition);
@@ -178,7 +180,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
             Stop(partition);
             foreach (var retired in _supervisors.Keys.Where(id => map.Find(id) is null && !_running.ContainsKey(id)).ToList())
             {
-                _system.Stop(_supervisors[retired]);
+                _system.Stop(_supervisors[retired].Actor);
                 _supervisors.Remove(retired);
             }
         }
@@ -195,7 +197,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
         lock (_gate)
         {
             _isShuttingDown = true;
-            shutdowns = [.. _supervisors.Values.Select(supervisor => RaftExtension.ShutDownAsync(supervisor, _settings))];
+            shutdowns = [.. _supervisors.Values.Select(supervisor => RaftExtension.ShutDownAsync(supervisor.Actor, _settings))];
         }
 
         await Task.WhenAll(shutdowns).ConfigureAwait(false);
