@@ -52,6 +52,7 @@ internal sealed class NodeStatusReporter(
             ReleaseConflict = machine.Release.Result?.Conflict,
             IsReleaseRefused = machine.Release.IsRefused,
             IsReleaseUnchecked = machine.Release.CheckingReason is not null,
+            IsReleaseUnproven = machine.Release.IsUnproven,
             LacksState = !machine.CanCatchUpFromLog,
             DataProgress = machine.Release.Result?.Progress ?? [],
             SchemaDigest = machine.Release.Result?.SchemaDigest ?? 0,

@@ -79,7 +79,8 @@ internal sealed partial class RaftNode
         _machine is { Integrity.Isolation: not null, Loading: null } && _snapshots.Pending is not { IsStored: true };
 
     /// <summary>Whether this server leads only if no other can, and the others may still elect one of them.</summary>
-    private bool IsWaitingForOthers => _state.Settings.LeaderPriority == 0 && _state.Configuration.Voters.Length > 1
+    private bool IsWaitingForOthers => (_state.Settings.LeaderPriority == 0 || _machine.Release.IsRefused)
+        && _state.Configuration.Voters.Length > 1
         && _state.Leader.TimeWithoutLeader(_state.Now) < LastResortTimeouts * _state.Settings.ElectionTimeout;
 
     /// <summary>Starts an election immediately if this server is the only voter, or has just bootstrapped the group.</summary>

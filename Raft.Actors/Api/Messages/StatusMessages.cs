@@ -115,6 +115,9 @@ public sealed record RaftStatus(
     /// <summary>Whether the server's readiness waits for its data check.</summary>
     internal bool IsReleaseUnchecked { get; init; }
 
+    /// <summary>Whether the present data would not admit the release, even if earlier data has.</summary>
+    internal bool IsReleaseUnproven { get; init; }
+
     /// <summary>Whether the server has no state, and cannot compute one from its own snapshots and log.</summary>
     internal bool LacksState { get; init; }
 

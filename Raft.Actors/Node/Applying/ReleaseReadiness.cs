@@ -9,6 +9,8 @@ namespace Raft.Actors.Node.Applying;
 /// </summary>
 internal sealed class ReleaseReadiness
 {
+    private long _fewestFindings;
+
     /// <summary>The latest result of the check; null if the state machine is not typed.</summary>
     public DataChecked? Result { get; private set; }
 
@@ -16,6 +18,9 @@ internal sealed class ReleaseReadiness
 
     /// <summary>Whether the server is not ready because of a finding.</summary>
     public bool IsRefused => !IsAdmitted && Fitness?.Findings > 0;
+
+    /// <inheritdoc cref="RaftStatus.IsReleaseUnproven"/>
+    public bool IsUnproven => Fitness is { } own && (own.IsChecking || (own.Findings > _fewestFindings && !Result!.HasServed));
 
     /// <summary>Whether neither a heartbeat nor its response has anything to decide, so that the group may quiesce.</summary>
     public bool IsSettled => IsAdmitted && Fitness?.IsChecking != true;
@@ -46,12 +51,18 @@ internal sealed class ReleaseReadiness
     public void OnChecked(DataChecked result)
     {
         Result = result;
-        CompareWith(result.HasServed ? result.Fitness.Findings : 0);
+        AdmitUpTo(result.HasServed ? result.Fitness.Findings : 0);
     }
 
     /// <summary>Admits the release unless another member's fits the data better.</summary>
     /// <param name="fewestFindings">The findings of the best member, as the leader announces them.</param>
     public void CompareWith(long fewestFindings)
+    {
+        _fewestFindings = fewestFindings;
+        AdmitUpTo(fewestFindings);
+    }
+
+    private void AdmitUpTo(long fewestFindings)
     {
         if (Fitness is { IsChecking: false, Findings: not ReleaseFitness.SchemaConflict } own && own.Findings <= fewestFindings)
         {

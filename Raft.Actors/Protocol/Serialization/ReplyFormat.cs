@@ -148,6 +148,7 @@ internal static class ReplyFormat
         writer.OptionalText(message.ReleaseConflict);
         writer.Bool(message.IsReleaseRefused);
         writer.Bool(message.IsReleaseUnchecked);
+        writer.Bool(message.IsReleaseUnproven);
         writer.Bool(message.LacksState);
         WriteDataProgress(ref writer, message.DataProgress);
         writer.Hash(message.SchemaDigest);
@@ -209,6 +210,7 @@ internal static class ReplyFormat
         ReleaseConflict = reader.OptionalText(),
         IsReleaseRefused = reader.Bool(),
         IsReleaseUnchecked = reader.Bool(),
+        IsReleaseUnproven = reader.Bool(),
         LacksState = reader.Bool(),
         DataProgress = ReadDataProgress(ref reader),
         SchemaDigest = reader.Hash(),

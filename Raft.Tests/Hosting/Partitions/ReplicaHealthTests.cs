@@ -3,6 +3,7 @@ using Raft.Partitions;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Serving;
 using Raft.Settings;
+using Raft.Tests.Actors.Client;
 
 namespace Raft.Tests.Hosting.Partitions;
 
@@ -42,6 +43,42 @@ public sealed class ReplicaHealthTests
         var reason = await CreateHealth(system, "n1 n2 n3", status).FindLivenessProblemAsync(Timeout, CancellationToken.None);
 
         Assert.Equal(expected, reason);
+    }
+
+    [Fact]
+    public async Task Refused_release_stays_unready_while_its_bad_row_moves_to_a_partition_that_has_passed()
+    {
+        using var system = ActorSystem.Create("health", "akka { loglevel = OFF, stdout-loglevel = OFF }");
+        var partition = new Partition(1) { Replicas = ["n1"], IsBootstrapped = true };
+        var map = new PartitionMap { Partitions = [partition, partition with { Id = 2 }], Owners = [1, 2] };
+        var fit = Statuses.Of("n1", RaftRole.Follower, 1);
+        var unproven = fit with { IsReleaseUnproven = true, ReleaseConflict = "a row is bad" };
+        RaftStatus[] statuses = [fit, unproven with { IsReleaseRefused = true }, fit];
+        foreach (var id in Enumerable.Range(0, statuses.Length))
+        {
+            system.ActorOf(
+                actor => actor.ReceiveAny((request, context) => context.Sender.Tell(Respond(id, request))),
+                $"raft-{Partition.GroupOf("notes", id)}");
+        }
+
+        var health = new ReplicaHealth(system, new RaftSettings { Group = "notes", ServerId = Self });
+        Assert.Equal("in partition 1, a row is bad", await FindProblemAsync());
+
+        map = map with { Move = new SlotMove(1, 1, 2, [0], IsCommitted: null) };
+        statuses[1] = fit;
+        Assert.Contains("moving", await FindProblemAsync());
+
+        map = map with { Move = null };
+        statuses[2] = unproven;
+        Assert.Equal("in partition 2, a row is bad", await FindProblemAsync());
+
+        statuses[2] = fit;
+        Assert.Null(await FindProblemAsync());
+
+        Task<string?> FindProblemAsync() => health.FindReadinessProblemAsync(Timeout, CancellationToken.None);
+
+        object Respond(int id, object request) =>
+            request is GetStatus ? statuses[id] : new ReadResult(1, PartitionJson.Write(new MapResult(map)));
     }
 
     private static ReplicaHealth CreateHealth(ActorSystem system, string replicas, object replicaResponse)

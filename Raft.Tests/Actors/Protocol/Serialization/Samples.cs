@@ -447,6 +447,7 @@ internal static class Samples
             HasQueryBacklog = true,
             IsReleaseRefused = true,
             IsReleaseUnchecked = true,
+            IsReleaseUnproven = true,
             LacksState = true,
             DataProgress = [new(DataActivity.Migration, "Orders", 5, 9)],
             SchemaDigest = 77,

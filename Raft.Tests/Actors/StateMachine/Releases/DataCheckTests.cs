@@ -144,6 +144,40 @@ public sealed class DataCheckTests
         Assert.InRange(memory.Used, 0, limit);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Refused_release_leaves_the_election_to_a_fit_one(int follower)
+    {
+        var group = Start(servers: 3);
+        group.Do(static (Registry old) => old.Register(50, Registry.Unconvertible));
+        var refused = FollowersOf(group)[follower];
+        Deploy(group, static () => new SplitRegistry(), refused);
+
+        for (var round = 0; round < 5; round++)
+        {
+            var leader = group.Leader;
+            group.Group.Kill(leader);
+            Assert.NotSame(refused, group.Leader);
+            group.Group.Start(leader);
+            group.Advance(seconds: 10);
+        }
+    }
+
+    [Fact]
+    public void Admitted_release_is_unproven_while_only_it_has_a_finding()
+    {
+        var group = Start(servers: 3);
+        var first = FollowersOf(group)[0];
+        Deploy(group, static () => new SplitRegistry(), first);
+        Assert.False(StatusOf(group, first).IsReleaseUnproven);
+
+        group.Do(static (Registry old) => old.Register(50, Registry.Unconvertible));
+        group.Advance(seconds: 1);
+
+        Assert.True(StatusOf(group, first) is { IsReleaseUnproven: true, IsReleaseRefused: false });
+    }
+
     [Fact]
     public void Row_that_grows_nearly_to_the_limit_is_migrated()
     {

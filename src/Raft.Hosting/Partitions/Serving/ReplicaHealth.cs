@@ -12,6 +12,9 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     // overlap, which at worst queries a replica twice.
     private volatile int[]? _behind;
 
+    // A row that the release cannot use may move into a partition that has passed its check, so then all must pass at once.
+    private volatile bool _wasRefused;
+
     /// <summary>Describes the first local replica that only a process restart can help; null if there is none.</summary>
     public async Task<string?> FindLivenessProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -35,8 +38,7 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             return null;
         }
 
-        var response = await ReadAsync(Partition.MapId, PartitionJson.Write(new ReadMap(Known: -1))).ConfigureAwait(false);
-        if (PartitionJson.TryRead<MapResult>(response?.Result)?.Map is not { } map)
+        if (await ReadMapAsync().ConfigureAwait(false) is not { } map)
         {
             return "the server cannot read the map yet";
         }
@@ -51,12 +53,17 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             return "the partitions have not been bootstrapped yet";
         }
 
-        var localPartitions = OwnPartitions(map).Where(id => before is null || before.Contains(id)).ToList();
+        var localPartitions = OwnPartitions(map).Where(id => before is null || _wasRefused || before.Contains(id)).ToList();
         var query = PartitionJson.Write<PartitionQuery>(new ReadMembers());
         var responses = await Task.WhenAll(localPartitions.Select(id => ReadAsync(id, query))).ConfigureAwait(false);
         var checks = await Task.WhenAll(localPartitions.Select((id, index) =>
             responses[index] is null ? Task.FromResult<string?>(null) : FindReleaseProblemAsync(id))).ConfigureAwait(false);
         int[] behind = [.. localPartitions.Where((_, index) => responses[index] is null || checks[index] is not null)];
+        if (behind is [] && _wasRefused && await MayHaveMovedAsync().ConfigureAwait(false))
+        {
+            return "its release has failed the data check, and the slots that are moving cannot be checked again yet";
+        }
+
         if (_behind is not [])
         {
             _behind = behind;
@@ -69,15 +76,17 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
 
         return behind is [] ? null : $"the replicas of these partitions have not caught up yet: {string.Join(", ", behind)}";
 
-        async Task<string?> FindReleaseProblemAsync(int partition) =>
-            await AskAsync(partition, new GetStatus(), timeout / 2, cancellationToken).ConfigureAwait(false) switch
-            {
-                RaftStatus { IsReleaseRefused: true } refused => $"in partition {partition}, {refused.ReleaseConflict}",
-                RaftStatus { IsReleaseUnchecked: true } status =>
-                    $"the replica of partition {partition} is not ready: {status.Lagging ?? "it has no known leader"}",
-                RaftStatus => null,
-                _ => $"the replica of partition {partition} does not respond",
-            };
+        async Task<bool> MayHaveMovedAsync() =>
+            map.Move is not null || (await ReadMapAsync().ConfigureAwait(false))?.Generation != map.Generation;
+
+        async Task<PartitionMap?> ReadMapAsync()
+        {
+            var response = await ReadAsync(Partition.MapId, PartitionJson.Write(new ReadMap(Known: -1))).ConfigureAwait(false);
+            return PartitionJson.TryRead<MapResult>(response?.Result)?.Map;
+        }
+
+        async Task<string?> FindReleaseProblemAsync(int partition) => JudgeRelease(
+            partition, await AskAsync(partition, new GetStatus(), timeout / 2, cancellationToken).ConfigureAwait(false));
 
         // A follower read completes only after the replica has applied everything that its leader had committed.
         async Task<ReadResult?> ReadAsync(int partition, byte[] serializedQuery) =>
@@ -166,6 +175,24 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             .. map.Partitions.Where(partition => map.Owners.Contains(partition.Id))
                 .Select(partition => (Partition.GroupOf(settings.Group, partition.Id), map.AddressesOf(partition.Replicas))),
         ];
+    }
+
+    private string? JudgeRelease(int partition, object? response)
+    {
+        switch (response)
+        {
+            case RaftStatus { IsReleaseRefused: true } refused:
+                _wasRefused = true;
+                return $"in partition {partition}, {refused.ReleaseConflict}";
+            case RaftStatus { IsReleaseUnchecked: true } status:
+                return $"the replica of partition {partition} is not ready: {status.Lagging ?? "it has no known leader"}";
+            case RaftStatus { IsReleaseUnproven: true } status:
+                return $"in partition {partition}, {status.ReleaseConflict ?? "the release is checking new data"}";
+            case RaftStatus:
+                return null;
+            default:
+                return $"the replica of partition {partition} does not respond";
+        }
     }
 
     /// <summary>Asks each local replica for its status. The result is empty if the partition map is unavailable.</summary>
