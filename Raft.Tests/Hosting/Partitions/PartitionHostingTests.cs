@@ -226,7 +226,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         await Repairs.AwaitReplicasAsync(Client, 1, 3);
 
         // The health checks read these metrics, so they must be those of the replica that the recovery has restarted.
-        var survivor = RaftExtension.Get(_hosts[1].Services.GetRequiredService<ActorSystem>());
+        var survivor = RaftExtension.Get(_hosts[2].Services.GetRequiredService<RaftRuntime>().ActorSystem);
         await Poll.UntilAsync(() => Assert.Single(survivor.MetricsOf("counts.p1")).LastApplied > 0);
 
         // Partition 1 has lost the second round. It must have given up the slots of the split, or the rebuild would see them.
