@@ -497,7 +497,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             with { Needs = "locks,recover" },
         ForProduct("recovery: a new group's revisions start at 1", "StateMachine/Applying/EntryApplier.cs",
             "entry.Timestamp > 0", "entry.Timestamp < 0")
-            with { Needs = "typed,new group" },
+            with { Needs = "typed,plain,new group" },
         ForPartitions("recovery: a new slot's revisions start at 1", "StateMachine/PartitionMachine.cs",
             "0, command.Timestamp,", "0, 0,") with { Needs = "dictionary,new group" },
         ForHosting(

@@ -42,9 +42,11 @@ internal sealed record ClusterPlan(
         Servers > 3 ? "large" : null,
         HasLeaderLeases ? "leases" : null,
         Features.Count == 1 ? "single" : null,
+        Features.Any(static feature => feature.Partitions > 0) ? "partitioned" : "plain",
     }.OfType<string>();
 
-    public static ImmutableArray<string> OptionNames { get; } = ["list", "discovery", "large", "leases", "single"];
+    public static ImmutableArray<string> OptionNames { get; } =
+        ["list", "discovery", "large", "leases", "single", "plain", "partitioned"];
 
     public static ImmutableArray<string> FeatureNames { get; } =
         ["ledger", "durable", "sharded", "dictionary", "locks", "entities", "typed"];

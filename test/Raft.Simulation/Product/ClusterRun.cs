@@ -145,6 +145,8 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         {
             await released.Unfit.CheckAsync(_random);
             await CheckReplicasAsync(released, bound);
+            await TypedSteps.PauseDeliveringLeaderAsync(released);
+            await TypedSteps.SetClocksBackAsync(released);
         }
         else if (_random.Chance(0.3))
         {

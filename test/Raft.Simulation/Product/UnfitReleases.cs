@@ -67,6 +67,11 @@ internal sealed class UnfitReleases(TypedService service)
         Cluster.Coverage.Count($"readiness with {_defect}");
         await (_defect == Defect.Retyped ? CheckRetypedAsync() : CheckFailingIndexAsync());
         await RollBackAsync();
+        if (service.Release < TypedService.MigratingRelease - 1)
+        {
+            await CheckMigrationAsync(random);
+        }
+
         service.Permits.AreRepairsPaused = false;
     }
 
@@ -121,6 +126,29 @@ internal sealed class UnfitReleases(TypedService service)
         await RequireAsync("a bad row has made all servers unready", voters[1], IsReady);
         await WriteAsync(Permit.Good);
         await RequireAsync("a repair has not cleared a finding", voters[1], static status => status.ReleaseConflict is null);
+    }
+
+    /// <summary>Deploys the migration just after an old leader has written a row that it cannot convert.</summary>
+    private async Task CheckMigrationAsync(SeededRandom random)
+    {
+        await WriteAsync(Permit.Unconvertible);
+        service.Release = TypedService.MigratingRelease;
+        foreach (var server in Cluster.Servers)
+        {
+            Cluster.Kill(server);
+            service.Releases[server] = service.Release;
+            Cluster.Start(server);
+        }
+
+        // The servers have announced their version, but elect a leader before they have checked that row.
+        await Cluster.DelayAsync(TimeSpan.FromMilliseconds(random.Pick(50, 200)));
+        foreach (var replica in service.DataGroups.SelectMany(static group => group.Replicas))
+        {
+            replica.Server.Incarnation?.BlockedUntil = (Cluster.Now + (DecisionTime / 4)).Ticks;
+        }
+
+        await Cluster.DelayAsync(DecisionTime / 2);
+        await WriteAsync(Permit.Good);
     }
 
     private Task WriteAsync(int grade) => RequireAsync("a permit cannot be written", async () =>
