@@ -491,7 +491,9 @@ internal sealed class StateMachineProxy(
             return;
         }
 
-        if (state.Role == RaftRole.Leader ? state.Log.TermAt(LastApplied) == state.Term : Lag.IsMeasured)
+        // A new leader does not know yet what is committed, so a follower that has caught up with it may still lack all data.
+        var hasEarlierTerms = state.Log.TermAt(LastApplied) == state.Term;
+        if (hasEarlierTerms && (state.Role == RaftRole.Leader || Lag.IsMeasured))
         {
             _hasBegunDataCheck = true;
             Tell(new BeginDataCheck());
