@@ -145,8 +145,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         {
             await released.Unfit.CheckAsync(_random);
             await CheckReplicasAsync(released, bound);
-            await TypedSteps.PauseDeliveringLeaderAsync(released);
-            await TypedSteps.SetClocksBackAsync(released);
+            await released.Effects.Races.RunAsync();
         }
         else if (_random.Chance(0.3))
         {

@@ -19,6 +19,8 @@ internal sealed class EffectRules(TypedService service)
 
     public PlannedTransfers Transfers { get; } = new(service);
 
+    public EffectRaces Races { get; } = new(service);
+
     private SimulatedCluster Cluster => service.Cluster;
 
     public void OnWritten(long write) => _origins[write] = service.Deployment;

@@ -171,6 +171,7 @@ internal sealed class TransactionRules(TypedService service)
         {
             effects.Evaluating = replica;
             effects.Transfers.OnEvaluating(replica, input);
+            effects.Races.OnEvaluating(replica, input);
             return serial.OnEvaluating(machine, input);
         }
 

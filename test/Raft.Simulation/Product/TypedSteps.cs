@@ -188,38 +188,6 @@ internal static class TypedSteps
         }
     }
 
-    /// <summary>Lets a deposed leader's attempt end before its state machine learns of the new term.</summary>
-    public static async Task PauseDeliveringLeaderAsync(TypedService service)
-    {
-        var pause = TimeSpan.FromSeconds(3);
-        service.Couriers.Duration = TimeSpan.FromMilliseconds(500);
-        await AppendSeveralAsync(service, count: 3);
-        if (service.GroupOf(service.Keys[0]).Leader?.Server.Incarnation is { } leader)
-        {
-            leader.PausedUntil = (service.Cluster.Now + pause).Ticks;
-            leader.BlockedUntil = leader.PausedUntil + (TimeSpan.TicksPerSecond / 2);
-        }
-
-        service.Couriers.Duration = null;
-        await service.Cluster.DelayAsync(1.5 * pause);
-    }
-
-    /// <summary>Sets all clocks back while delays are pending. Random steps rarely move a majority.</summary>
-    public static async Task SetClocksBackAsync(TypedService service)
-    {
-        var cluster = service.Cluster;
-        await AppendSeveralAsync(service, count: 12);
-        foreach (var server in cluster.Servers)
-        {
-            cluster.Clocks.Step(server, TimeSpan.FromSeconds(-2));
-        }
-
-        await cluster.DelayAsync(TimeSpan.FromSeconds(6));
-    }
-
-    private static Task<bool[]> AppendSeveralAsync(TypedService service, int count) => Task.WhenAll(
-        Enumerable.Range(0, count).Select(_ => service.Cluster.TryAsync(service.AppendAsync(caller: 0, service.Keys[0]))));
-
     private static async Task TransferToOtherReleaseAsync(TypedService service, Replica leader)
     {
         var release = service.Releases[leader.Id];
