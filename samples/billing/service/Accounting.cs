@@ -19,12 +19,7 @@ public sealed class Accounting : TypedStateMachine<Books>
         _byRequest = Index(books => books.Invoices, "by-request", invoice => (invoice.Customer, invoice.RequestId));
         var byCustomer = Index(books => books.Invoices, "by-customer", invoice => invoice.Customer);
 #if SINCE_4
-        Migrate(
-            books => books.Invoices,
-            version: 1,
-            up: (InvoiceV0 old) => old.Upgrade(),
-            down: InvoiceV0.Of,
-            unchangedIndexes: ["by-request", "by-customer"]);
+        Migrate(books => books.Invoices, version: 1, up: (InvoiceV0 old) => old.Upgrade(), down: InvoiceV0.Of);
 #endif
 
         Command<Register, CustomerId>(register =>
