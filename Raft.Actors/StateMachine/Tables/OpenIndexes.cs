@@ -131,11 +131,10 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
     {
         if (transaction.LocalIndexes?.IsChecked(Definition) == false)
         {
-            // A client gives up on an unsupported command as soon as it would delay a later one.
+            // A ready server gets here after a restore or an election. Its check ends by itself, so the client must retry.
             var reason = $"the index {index.Name} of {Definition.Name} cannot be used until this server has checked the rows "
                 + "of another release; 'raftctl status' shows the progress";
-            RaftFailure refusal = transaction.IsReadOnly ? new Unavailable(reason) : new CommandNotSupported(reason);
-            throw transaction.Abort(new CommandRefusedException(refusal));
+            throw transaction.Abort(new CommandRefusedException(new Unavailable(reason)));
         }
     }
 

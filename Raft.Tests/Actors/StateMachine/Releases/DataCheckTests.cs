@@ -271,7 +271,7 @@ public sealed class DataCheckTests
 
         Assert.True(group.Get(static (IndexedRegistry next) => next.ByName.Contains("Ann 2999")));
 
-        Assert.Contains("until this server has checked the rows", Assert.IsAssignableFrom<RaftFailure>(command).Message);
+        Assert.Contains("until this server has checked the rows", Assert.IsType<Unavailable>(command).Message);
         Assert.Matches(@"checking the data \(\d+ of 3000 rows\)", HealthRules.FindReadinessProblem(checking));
         Assert.Contains("In progress: checking the data", new ClusterHealth([GroupHealth.Of("test", [checking])]).Verdict);
         group.Advance(seconds: 5);
