@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Tables;
+using Raft.Actors.Typed.Tables;
 
 namespace Raft.Actors.Client;
 

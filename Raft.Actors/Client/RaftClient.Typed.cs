@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.Client;
-using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Transactions;
 
 namespace Raft;
 

@@ -1,6 +1,6 @@
-using Raft.Actors.Api.Schemas;
-using Raft.Actors.StateMachine.Schemas;
-using Raft.Actors.StateMachine.Tables;
+using Raft.Actors.Serialization.Schemas;
+using Raft.Actors.Typed.Schemas;
+using Raft.Actors.Typed.Tables;
 
 namespace Raft.Actors.Client;
 

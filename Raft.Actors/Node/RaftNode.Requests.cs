@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node;
 

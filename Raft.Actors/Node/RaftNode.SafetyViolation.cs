@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node;

@@ -9,11 +9,11 @@ using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine;
-using Raft.Actors.StateMachine.Files;
-using Raft.Actors.StateMachine.Messages;
 using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Segments;
+using Raft.Actors.Typed.Rows;
 using Raft.Settings;
 
 namespace Raft.Actors.Node;

@@ -7,7 +7,7 @@ using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Observation;
 using Raft.Actors.Node.Supervision;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Watching;
 using Raft.Actors.Transport.FastPath;
 using Raft.Settings;

@@ -1,4 +1,5 @@
 using Raft.Actors.Storage.Log;
+using Raft.Actors.Typed.Formats;
 
 namespace Raft.Actors.Protocol;
 

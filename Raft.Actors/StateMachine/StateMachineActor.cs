@@ -1,21 +1,18 @@
 using Akka.Persistence;
 using Raft.Actors.StateMachine.Applying;
-using Raft.Actors.StateMachine.Backups;
-using Raft.Actors.StateMachine.Delivery;
-using Raft.Actors.StateMachine.Durable;
-using Raft.Actors.StateMachine.Evaluating;
-using Raft.Actors.StateMachine.Integrity;
+using Raft.Actors.StateMachine.Exporting;
 using Raft.Actors.StateMachine.Loading;
-using Raft.Actors.StateMachine.Messages;
-using Raft.Actors.StateMachine.Quarantine;
-using Raft.Actors.StateMachine.Queries;
+using Raft.Actors.StateMachine.Proposing;
+using Raft.Actors.StateMachine.Querying;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.StateMachine.Restore;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.StateMachine.Sessions;
-using Raft.Actors.StateMachine.Timers;
-using Raft.Actors.StateMachine.Workers;
+using Raft.Actors.StateMachine.Verifying;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Serving;
 
 namespace Raft.Actors.StateMachine;
 

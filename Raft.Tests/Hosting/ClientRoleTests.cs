@@ -2,6 +2,7 @@ using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.Identity;
+using Raft.Actors.Typed.Formats;
 using Raft.Host.Settings;
 using Raft.Hosting;
 using Raft.Partitions.Messages;

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Raft.Actors.Api.Json;
+using Raft.Actors.Serialization.Json;
 
 namespace Raft.Tests.Infrastructure;
 

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors.StateMachine.Inspection;
-using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.Typed.Inspection;
+using Raft.Actors.Typed.Rows;
 using Raft.Backups;
 
 namespace Raft.Commands;

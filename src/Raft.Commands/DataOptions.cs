@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
-using Raft.Actors.Protocol;
+using Raft.Actors.Typed.Formats;
 using Raft.Partitions;
 
 namespace Raft.Commands;

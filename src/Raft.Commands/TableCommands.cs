@@ -2,8 +2,9 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Inspection;
-using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Inspection;
+using Raft.Actors.Typed.Rows;
 
 namespace Raft.Commands;
 

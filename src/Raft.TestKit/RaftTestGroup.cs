@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Client;
-using Raft.Actors.StateMachine.Hashing;
+using Raft.Actors.StateMachine.Verifying;
 using Raft.Settings;
 using Raft.TestKit.Checking;
 using Raft.TestKit.Groups;

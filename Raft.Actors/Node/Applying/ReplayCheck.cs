@@ -1,7 +1,7 @@
 using System.Text;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node.Applying;
 

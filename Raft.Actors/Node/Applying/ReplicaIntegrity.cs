@@ -1,6 +1,6 @@
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node.Applying;
 

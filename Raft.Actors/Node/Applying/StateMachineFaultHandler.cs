@@ -2,7 +2,7 @@ using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node.Applying;

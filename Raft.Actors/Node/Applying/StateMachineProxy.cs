@@ -3,9 +3,10 @@ using Raft.Actors.Common;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Messages;
-using Raft.Actors.StateMachine.Workers;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.Typed.Schemas;
 
 namespace Raft.Actors.Node.Applying;
 

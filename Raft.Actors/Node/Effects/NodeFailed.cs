@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node.Effects;
 

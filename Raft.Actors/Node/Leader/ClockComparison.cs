@@ -3,7 +3,7 @@ using Raft.Actors.Common.Logging;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
-using Raft.Actors.StateMachine.Workers;
+using Raft.Actors.StateMachine.Replica.Workers;
 
 namespace Raft.Actors.Node.Leader;
 

@@ -4,8 +4,8 @@ using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication;
-using Raft.Actors.StateMachine.Integrity;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.StateMachine.Verifying;
 
 namespace Raft.Actors.Node.Leader;
 

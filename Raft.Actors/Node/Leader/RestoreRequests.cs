@@ -3,7 +3,7 @@ using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 

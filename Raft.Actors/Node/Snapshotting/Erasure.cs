@@ -1,8 +1,8 @@
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.StateMachine.Files;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Segments;
 
 namespace Raft.Actors.Node.Snapshotting;

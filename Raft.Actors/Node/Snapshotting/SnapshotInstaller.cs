@@ -4,8 +4,8 @@ using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
-using Raft.Actors.StateMachine.Files;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;

@@ -3,7 +3,7 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.StateMachine.Workers;
+using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Scrubbing;
 

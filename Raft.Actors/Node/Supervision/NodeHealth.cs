@@ -1,6 +1,6 @@
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Settings;
 
 namespace Raft.Actors.Node.Supervision;

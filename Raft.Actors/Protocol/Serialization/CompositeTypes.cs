@@ -1,5 +1,5 @@
 using System.Collections.Frozen;
-using Raft.Actors.Api.Json;
+using Raft.Actors.Serialization.Json;
 
 namespace Raft.Actors.Protocol.Serialization;
 

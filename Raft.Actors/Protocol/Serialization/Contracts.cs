@@ -1,6 +1,6 @@
 using System.Reflection;
 using System.Text;
-using Raft.Actors.Api.Json;
+using Raft.Actors.Serialization.Json;
 
 namespace Raft.Actors.Protocol.Serialization;
 

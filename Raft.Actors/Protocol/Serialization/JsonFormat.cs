@@ -3,8 +3,8 @@ using System.Collections.Frozen;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Raft.Actors.Api.Json;
-using Raft.Actors.Api.Schemas;
+using Raft.Actors.Serialization.Json;
+using Raft.Actors.Serialization.Schemas;
 
 namespace Raft.Actors.Protocol.Serialization;
 

@@ -1,7 +1,7 @@
 using Akka.Configuration;
-using Raft.Actors.Api.Json;
-using Raft.Actors.Api.Schemas;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Serialization.Json;
+using Raft.Actors.Serialization.Schemas;
 using Raft.Settings;
 
 namespace Raft.Actors.Protocol.Serialization;

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.IO.Hashing;
-using Raft.Actors.Api.Json;
-using Raft.Actors.Api.Schemas;
+using Raft.Actors.Serialization.Json;
+using Raft.Actors.Serialization.Schemas;
 
 namespace Raft.Actors.Protocol.Serialization;
 

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Raft.Actors.Api.Schemas;
+using Raft.Actors.Serialization.Schemas;
 
 namespace Raft.Actors.Protocol.Serialization;
 

@@ -1,7 +1,7 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Inspection;
-using Raft.Actors.StateMachine.Rows;
 using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.Typed.Inspection;
+using Raft.Actors.Typed.Rows;
 
 namespace Raft.Actors.Servers.Maintenance;
 

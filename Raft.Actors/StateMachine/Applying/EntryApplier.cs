@@ -1,15 +1,15 @@
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Backups;
-using Raft.Actors.StateMachine.Evaluating;
-using Raft.Actors.StateMachine.Integrity;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Exporting;
+using Raft.Actors.StateMachine.Proposing;
 using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Sessions;
-using Raft.Actors.StateMachine.Timers;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.StateMachine.Verifying;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Restore;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.StateMachine.Applying;
 

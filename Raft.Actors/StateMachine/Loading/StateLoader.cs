@@ -1,11 +1,10 @@
 using Akka.Persistence;
 using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.StateMachine.Durable;
-using Raft.Actors.StateMachine.Integrity;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Proposing;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.StateMachine.Timers;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.StateMachine.Verifying;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine.Loading;

@@ -1,9 +1,11 @@
 using Akka.Event;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Sessions;
-using Raft.Actors.StateMachine.Tables;
-using Raft.Actors.StateMachine.Typed;
 using Raft.Actors.Storage.Restore;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Serving;
+using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.StateMachine.Replica;
 

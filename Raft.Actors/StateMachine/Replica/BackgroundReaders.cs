@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.StateMachine.Workers;
+using Raft.Actors.StateMachine.Replica.Workers;
 
 namespace Raft.Actors.StateMachine.Replica;
 

@@ -1,11 +1,12 @@
 using Akka.Event;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Files;
-using Raft.Actors.StateMachine.Messages;
-using Raft.Actors.StateMachine.Outbox;
-using Raft.Actors.StateMachine.Workers;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Restore;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Schemas;
 using Raft.Settings;
 
 namespace Raft.Actors.StateMachine.Replica;

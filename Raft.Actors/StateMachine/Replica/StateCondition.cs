@@ -1,5 +1,5 @@
 using Raft.Actors.Common;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.StateMachine.Replica;
 

@@ -1,5 +1,4 @@
 using Akka.Event;
-using Raft.Actors.StateMachine.Files;
 
 namespace Raft.Actors.StateMachine.Replica;
 

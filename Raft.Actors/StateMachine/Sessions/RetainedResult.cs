@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed.Formats;
 
 namespace Raft.Actors.StateMachine.Sessions;
 

@@ -1,5 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.Identity;
+using Raft.Actors.Typed.Formats;
 
 namespace Raft.Actors.Transport.Filtering;
 

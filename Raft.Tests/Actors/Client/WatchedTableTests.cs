@@ -1,6 +1,6 @@
 using Raft.TestKit;
 using Raft.TestKit.Groups;
-using Raft.Tests.Actors.StateMachine.Typed;
+using Raft.Tests.Actors.Typed.Transactions;
 
 namespace Raft.Tests.Actors.Client;
 

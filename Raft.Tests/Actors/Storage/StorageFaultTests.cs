@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine.Files;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Segments;
 using Raft.Simulation.Storage;
 using Raft.TestKit.World;

@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine.Quarantine;
+using Raft.Actors.StateMachine.Verifying;
 
 namespace Raft.Tests.Hosting.Backups;
 

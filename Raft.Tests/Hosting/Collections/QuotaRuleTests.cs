@@ -1,7 +1,7 @@
 using System.Text;
 using Raft.Collections;
 using Raft.Collections.StateMachine;
-using Raft.Tests.Actors.StateMachine.Integrity;
+using Raft.Tests.Actors.StateMachine.Verifying;
 using Usage = Raft.Collections.StateMachine.KeyValueQueryResult.Usage;
 
 namespace Raft.Tests.Hosting.Collections;

@@ -3,7 +3,7 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Partitions;
 using Raft.Partitions.Messages;
 using Raft.Partitions.StateMachine;
-using Raft.Tests.Actors.StateMachine.Integrity;
+using Raft.Tests.Actors.StateMachine.Verifying;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting.Partitions;

@@ -1,5 +1,5 @@
-using Raft.Actors.StateMachine.Files;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Backups;
 using Raft.Persistence.Messages;
 using Raft.Simulation.Entities;

@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.Globalization;
-using Raft.Actors.Protocol;
-using Raft.Actors.StateMachine.Inspection;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Inspection;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Partitions;

@@ -1,5 +1,5 @@
-using Raft.Actors.Protocol;
-using Raft.Actors.StateMachine.Inspection;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Inspection;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;

@@ -1,6 +1,6 @@
-using Raft.Actors.Protocol;
-using Raft.Actors.StateMachine.Inspection;
-using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Inspection;
+using Raft.Actors.Typed.Rows;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
 

@@ -1,7 +1,6 @@
-using Raft.Actors.Protocol;
-using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Inspection;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Inspection;
+using Raft.Actors.Typed.Transactions;
 using Raft.Messages;
 using Raft.Partitions;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Raft.Actors.StateMachine.Backups;
+using Raft.Actors.StateMachine.Exporting;
 using Raft.Actors.Storage.Restore;
 
 namespace Raft.Backups;

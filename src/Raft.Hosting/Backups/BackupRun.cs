@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine.Backups;
+using Raft.Actors.StateMachine.Exporting;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Partitions;
 

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Backups;
+using Raft.Actors.StateMachine.Exporting;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Backups;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Event;
 using Akka.Serialization;
-using Raft.Actors.Api.Json;
+using Raft.Actors.Serialization.Json;
 
 namespace Raft.Persistence.Client;
 

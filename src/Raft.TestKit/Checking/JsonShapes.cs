@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Globalization;
 using System.Text.Json;
-using Raft.Actors.Api.Json;
+using Raft.Actors.Serialization.Json;
 
 namespace Raft.TestKit.Checking;
 

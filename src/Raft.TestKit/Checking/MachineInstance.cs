@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine.Hashing;
+using Raft.Actors.StateMachine.Verifying;
 
 namespace Raft.TestKit.Checking;
 

@@ -1,6 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Outbox;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Transactions;
 using Raft.TestKit.Servers;
 
 namespace Raft.TestKit.Groups;

@@ -1,7 +1,7 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Files;
-using Raft.Actors.StateMachine.Outbox;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.Typed.Outbox;
 using Raft.Settings;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;

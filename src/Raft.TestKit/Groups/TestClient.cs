@@ -1,5 +1,5 @@
 using Raft.Actors.Client;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed.Formats;
 
 namespace Raft.TestKit.Groups;
 

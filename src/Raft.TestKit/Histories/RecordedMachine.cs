@@ -1,6 +1,6 @@
-using Raft.Actors.StateMachine.Outbox;
-using Raft.Actors.StateMachine.Tables;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Transactions;
 
 namespace Raft.TestKit.Histories;
 

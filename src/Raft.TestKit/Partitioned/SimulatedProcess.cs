@@ -1,7 +1,7 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication.Quiescence;
-using Raft.Actors.StateMachine.Workers;
+using Raft.Actors.Typed.Schemas;
 using Raft.Partitions;
 using Raft.Partitions.Model;
 using Raft.Partitions.Serving;

@@ -1,7 +1,7 @@
-using Raft.Actors.StateMachine.Delivery;
-using Raft.Actors.StateMachine.Outbox;
-using Raft.Actors.StateMachine.Releases;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Releases;
+using Raft.Actors.Typed.Serving;
+using Raft.Actors.Typed.Transactions;
 using Raft.Backups;
 using Raft.Settings;
 

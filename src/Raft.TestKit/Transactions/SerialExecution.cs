@@ -1,5 +1,6 @@
-using Raft.Actors.StateMachine.Rows;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Transactions;
 using Raft.TestKit.Checking;
 
 namespace Raft.TestKit.Transactions;

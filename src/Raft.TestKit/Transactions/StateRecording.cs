@@ -3,10 +3,12 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Rows;
-using Raft.Actors.StateMachine.Schemas;
-using Raft.Actors.StateMachine.Tables;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Schemas;
+using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Timers;
+using Raft.Actors.Typed.Transactions;
 using Raft.TestKit.World;
 
 namespace Raft.TestKit.Transactions;

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Text;
-using Raft.Actors.StateMachine.Releases;
-using Raft.Actors.StateMachine.Rows;
-using Raft.Actors.StateMachine.Tables;
+using Raft.Actors.Typed.Releases;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Tables;
 using Raft.TestKit.Checking;
 
 namespace Raft.TestKit.Transactions;

@@ -1,9 +1,9 @@
-using Raft.Actors.Protocol;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Inspection;
-using Raft.Actors.StateMachine.Rows;
-using Raft.Actors.StateMachine.Tables;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Inspection;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Transactions;
 using Raft.Fuzz.Inputs;
 using Raft.Fuzz.Running;
 using Raft.Messages;

@@ -3,10 +3,10 @@ namespace Raft.Simulation.Commands;
 /// <summary>The bugs in timers and the outbox (docs/internals/architecture.md, Timers and outbox).</summary>
 internal sealed partial record Mutation
 {
-    private const string Relay = "StateMachine/Delivery/OutboxRelay.cs";
-    private const string Attempts = "StateMachine/Delivery/AttemptRunner.cs";
-    private const string CommandRun = "StateMachine/Typed/CommandRun.cs";
-    private const string TimerRules = "StateMachine/Typed/TimerRules.cs";
+    private const string Relay = "Typed/Outbox/OutboxRelay.cs";
+    private const string Attempts = "Typed/Outbox/AttemptRunner.cs";
+    private const string CommandRun = "Typed/Transactions/CommandRun.cs";
+    private const string TimerRules = "Typed/Timers/TimerRules.cs";
 
     private static IEnumerable<Mutation> Outbox =>
     [
@@ -18,35 +18,35 @@ internal sealed partial record Mutation
         ForTyped("outbox: a key does not wait for a timed-out attempt", Relay,
             "_runner.OnTimedOut(attempt);", "_runner.OnTimedOut(attempt); _attempts.Remove(attempt.Key);"),
         ForTyped("outbox: a handler's command is refused when it is full", Evaluator, "proposal.IsFromOutbox", "false"),
-        ForTyped("outbox: omitted from snapshots", "StateMachine/Typed/AppliedRows.cs", "Outbox = loaded.Outbox;", string.Empty),
+        ForTyped("outbox: omitted from snapshots", "Typed/Transactions/AppliedRows.cs", "Outbox = loaded.Outbox;", string.Empty),
         ForTyped("outbox: a message overtakes one that is retried", Relay,
             "FirstOrDefault(message => ", "FirstOrDefault(message => message.Record.LastError is null && "),
-        ForTyped("outbox: a former leader delivers", "StateMachine/Workers/DeliveryLease.cs",
+        ForTyped("outbox: a former leader delivers", "StateMachine/Replica/Workers/DeliveryLease.cs",
             "_grant is { } grant && grant.Term == term && clock.HighResMonotonicClock < grant.Until", "true"),
         ForTyped("outbox: a parked message is delivered", Relay, "if (record.IsParked)", "if (record.IsFatal)"),
         ForTyped("outbox: a fatal message is never claimed", Relay,
             "_outboxes.IsInherited(attempt.Id)", "false", needs: "fatal handler"),
-        ForTyped("outbox: a pause is ignored", "StateMachine/Delivery/ServedOutboxes.cs",
+        ForTyped("outbox: a pause is ignored", "Typed/Outbox/ServedOutboxes.cs",
             "is { IsPaused: false } served", "is { } served", needs: "pause effects"),
-        ForTyped("outbox: a copy is not paused", "StateMachine/Typed/EffectControl.cs",
+        ForTyped("outbox: a copy is not paused", "Typed/Rows/EffectControl.cs",
             "isForeign ? EffectKinds.All : ", string.Empty, needs: "backup,new cluster"),
         ForTyped("outbox: a transfer does not wait", "StateMachine/StateMachineActor.cs", "_relay.IsIdle", "true"),
     ];
 
     private static IEnumerable<Mutation> TypedTimers =>
     [
-        ForTyped("typed timers: omitted from snapshots", "StateMachine/Typed/AppliedRows.cs",
+        ForTyped("typed timers: omitted from snapshots", "Typed/Transactions/AppliedRows.cs",
             "Timers = loaded.Timers;", string.Empty),
         ForTyped("typed timers: fire again", CommandRun, "_transaction.Delete(EffectRows.TimerKey(timer.Name));", string.Empty),
         ForTyped("typed timers: never parked", TimerRules, "attempts >= input.MaxTimerAttempts", "false"),
-        ForTyped("typed timers: fire by the leader's clock", "StateMachine/Workers/GroupClock.cs",
+        ForTyped("typed timers: fire by the leader's clock", "StateMachine/Replica/Workers/GroupClock.cs",
             "new WallTime(now, Math.Min(reached, now),", "new WallTime(own, own,", needs: "clock step"),
         ForTyped("typed timers: a delay ends before its scheduled time", TimerRules,
             "remaining is > 0 and <= MaxClockSetback", "false"),
         ForTyped("typed timers: a recurring one is parked", TimerRules, "isExhausted && timer.Recurrence is null", "isExhausted"),
         ForTyped("typed timers: a transfer leaves its claims behind", "StateMachine/StateMachineActor.cs",
             "_timedCommands.BeginDrain();", string.Empty),
-        ForTyped("typed timers: a missed run is omitted", "StateMachine/Typed/Recurrence.cs",
+        ForTyped("typed timers: a missed run is omitted", "Typed/Timers/Recurrence.cs",
             "=> FindNext(scheduledAt),", "=> FindNext(Math.Max(scheduledAt, now)),", needs: "pause effects"),
     ];
 

@@ -3,7 +3,7 @@ namespace Raft.Simulation.Commands;
 /// <summary>The bugs in the queue of queries.</summary>
 internal sealed partial record Mutation
 {
-    private const string QueryRunner = "StateMachine/Queries/QueryRunner.cs";
+    private const string QueryRunner = "StateMachine/Querying/QueryRunner.cs";
 
     private static IEnumerable<Mutation> Queries =>
     [

@@ -3,8 +3,8 @@ namespace Raft.Simulation.Commands;
 /// <summary>The bugs in the data check, the local indexes, and the decisions that follow from them.</summary>
 internal sealed partial record Mutation
 {
-    private const string DataCheck = "StateMachine/Releases/DataCheck.cs";
-    private const string Corrections = "StateMachine/Releases/IndexCorrections.cs";
+    private const string DataCheck = "Typed/Releases/DataCheck.cs";
+    private const string Corrections = "Typed/Releases/IndexCorrections.cs";
     private const string Readiness = "Node/Applying/ReleaseReadiness.cs";
 
     private static IEnumerable<Mutation> Releases =>
@@ -37,11 +37,11 @@ internal sealed partial record Mutation
             "Findings == 0 && CheckedTerm == term", "Findings == 0"),
         ForTyped("release: each partition migrates on its own", "Node/Leader/CommandVersionGate.cs",
             "machine.Approval?.Version ?? int.MaxValue", "int.MaxValue", "partitioned"),
-        ForTyped("release: a property may change its type", "Api/Schemas/SchemaComparison.cs",
+        ForTyped("release: a property may change its type", "Serialization/Schemas/SchemaComparison.cs",
             "comparison.Enqueue(string.Empty, declared, stored);", string.Empty),
-        ForTyped("release: other partitions' schemas are ignored", "StateMachine/Evaluating/DataChecker.cs",
+        ForTyped("release: other partitions' schemas are ignored", "Typed/Serving/DataChecker.cs",
             " ?? current.MapConflict;", ";", "partitioned"),
-        ForTyped("release: a refused one stores its schema in an empty slot", "StateMachine/Typed/CommandRun.cs",
+        ForTyped("release: a refused one stores its schema in an empty slot", "Typed/Transactions/CommandRun.cs",
             "RefuseSchemaOfConflictingRelease(evaluation.Writes);", string.Empty, "partitioned"),
     ];
 }

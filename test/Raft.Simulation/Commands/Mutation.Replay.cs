@@ -4,11 +4,11 @@ namespace Raft.Simulation.Commands;
 internal sealed partial record Mutation
 {
     private const string ReplayCheck = "Node/Applying/ReplayCheck.cs";
-    private const string StateQuarantine = "StateMachine/Quarantine/StateQuarantine.cs";
+    private const string StateQuarantine = "StateMachine/Verifying/StateQuarantine.cs";
 
     private static IEnumerable<Mutation> Replays =>
     [
-        ForProduct("replay: a different hash is accepted", "StateMachine/Integrity/ReplayHashes.cs",
+        ForProduct("replay: a different hash is accepted", "StateMachine/Verifying/ReplayHashes.cs",
             "if (actual == expected.Hash)", "if (actual.Format == expected.Hash.Format)")
             with { Needs = "sharded,unversioned release" },
         ForProduct("replay: the hashes in the log are ignored", ReplayCheck, "IsAhead(agreed) ? agreed : null", "null")
@@ -21,7 +21,7 @@ internal sealed partial record Mutation
 
     private static IEnumerable<Mutation> Quarantines =>
     [
-        ForProduct("quarantine: a restart overwrites the archive", "StateMachine/Files/ReplicaFiles.cs", "yield break;", "")
+        ForProduct("quarantine: a restart overwrites the archive", "StateMachine/Replica/ReplicaFiles.cs", "yield break;", "")
             with { Needs = "ledger,divergence,abandon" },
         ForProduct("quarantine: the archive lacks a block", StateQuarantine, "view.Blocks()", "view.Blocks().Skip(1)")
             with { Needs = "ledger,divergence" },
@@ -41,7 +41,7 @@ internal sealed partial record Mutation
         ForProduct("abandoned: the next restore continues an upload", "Storage/Restore/StateReplacement.cs",
             "Reset();\n        _id = id;", "_id = id;")
             with { Needs = "abandon" },
-        ForProduct("abandoned: a backup keeps its view open", "StateMachine/Backups/StateExporter.cs",
+        ForProduct("abandoned: a backup keeps its view open", "StateMachine/Exporting/StateExporter.cs",
             "SetReceiveTimeout(IdleTimeout);", "SetReceiveTimeout(null);")
             with { Needs = "ledger,abandon" },
         ForProduct("abandoned: a promotion blocks the server's removal", "Node/Leader/ConfigurationChanges.cs",

@@ -1,9 +1,11 @@
+using Raft.Actors.Typed.Formats;
+
 namespace Raft.Simulation.Commands;
 
 /// <summary>The bugs in transactions and their rows (docs/internals/architecture.md, Transactions).</summary>
 internal sealed partial record Mutation
 {
-    private const string Evaluator = "StateMachine/Evaluating/Evaluator.cs";
+    private const string Evaluator = "StateMachine/Proposing/Evaluator.cs";
     private const string Applier = "StateMachine/Applying/EntryApplier.cs";
 
     private static IEnumerable<Mutation> TransactionProtocol =>
@@ -15,7 +17,7 @@ internal sealed partial record Mutation
             "isDuplicate || ", string.Empty, needs: "burst"),
         ForTransactions("a handler misses the pending writes", Evaluator,
             "_pending.GetRows(target)", "target.Machine.Rows.Store"),
-        ForTransactions("a failure is not logged", "StateMachine/Typed/CommandRun.cs",
+        ForTransactions("a failure is not logged", "Typed/Transactions/CommandRun.cs",
             "Exception = cause, Failure = failure", "Exception = cause, Refusal = failure"),
         ForTransactions("IDs are reused after a drain", Evaluator,
             "_drainIndex = null;", "_drainIndex = null; _lastCounter = 0;", needs: "burst"),
@@ -38,27 +40,27 @@ internal sealed partial record Mutation
 
     private static IEnumerable<Mutation> TransactionRows =>
     [
-        ForTransactions("an unknown property is dropped", "StateMachine/Tables/RowType.cs",
+        ForTransactions("an unknown property is dropped", "Typed/Tables/RowType.cs",
             "CodecAt(stage).Rewrite(value, old.Json.Span, origins)", "CodecAt(stage).Write(value)", needs: "release"),
-        ForTransactions("a removed row keeps its index entries", "StateMachine/Tables/OpenTable.cs",
+        ForTransactions("a removed row keeps its index entries", "Typed/Tables/OpenTable.cs",
             "Indexes.Update(key.Span, stored, after: null);", string.Empty),
         ForTransactions("a new index counts as complete", Corrections,
             "_added.Put(IndexDefinition.CreateEntry(key.Span, rowKey));", string.Empty, needs: "release"),
-        ForTransactions("a unique index is not checked", "StateMachine/Tables/Transaction.cs",
+        ForTransactions("a unique index is not checked", "Typed/Tables/Transaction.cs",
             "_tables[i].Indexes.RequireUnique();", string.Empty),
-        ForTransactions("no backfill after a restore or a release", "StateMachine/Typed/TypedStateMachine.Replica.cs",
+        ForTransactions("no backfill after a restore or a release", "Typed/Transactions/TypedStateMachine.Replica.cs",
             "GetBackfill(level).IsDue", "false", needs: "release"),
         ForTransactions("a migration is not held back", "Node/Leader/CommandVersionGate.cs",
             "state.Settings.StateMachineMaxVersion ?? supported", "supported"),
-        ForTransactions("a row's checksum is not verified", "StateMachine/Rows/RowTree.cs",
+        ForTransactions("a row's checksum is not verified", "Typed/Rows/RowTree.cs",
             "return row?.Verify();", "return row;", needs: "damaged row"),
-        ForTransactions("a view shows a row's later value", "StateMachine/Rows/MemoryRowStore.cs",
+        ForTransactions("a view shows a row's later value", "Typed/Rows/MemoryRowStore.cs",
             "NotifyViews(row.KeySpan, replaced, isDeletion: false);", string.Empty),
-        ForTransactions("a freed cell is not filled", "StateMachine/Rows/MemoryRowStore.cs",
+        ForTransactions("a freed cell is not filled", "Typed/Rows/MemoryRowStore.cs",
             "_rows.Put(moved.CopyOver(freed));", string.Empty),
-        ForTransactions("a failed timer is not postponed", "StateMachine/Typed/CommandRun.cs",
+        ForTransactions("a failed timer is not postponed", "Typed/Transactions/CommandRun.cs",
             "[EffectRows.ToRow(postponed)]", "[]"),
-        ForTransactions("a rewind starts no epoch", "StateMachine/Typed/AppliedRows.cs",
+        ForTransactions("a rewind starts no epoch", "Typed/Transactions/AppliedRows.cs",
             "epoch.Cause == EpochCause.Bootstrap", "epoch.Revision >= 0", needs: "backup,restore"),
     ];
 

@@ -164,7 +164,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForStorage("a file is renamed without a sync", "Storage/Files/AtomicFile.cs", "file.Sync();", ""),
         ForStorage("the newest segment is quarantined first", "Storage/Segments/JournalQuarantine.cs",
             ".Order(StringComparer.Ordinal)", ".OrderDescending(StringComparer.Ordinal)"),
-        ForStorage("a state is quarantined before its flag is stored", "StateMachine/Files/ReplicaFiles.cs",
+        ForStorage("a state is quarantined before its flag is stored", "StateMachine/Replica/ReplicaFiles.cs",
             "WriteMarks(marks with { IsQuarantined = true });\n        fileSystem.Move(state, target);",
             "fileSystem.Move(state, target);\n        WriteMarks(marks with { IsQuarantined = true });"),
         ForStorage("regression: a write whose sync failed is only synced again", "Storage/Segments/Segment.cs",
@@ -321,17 +321,17 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForDurableState("on disk: replay from the snapshot's index", "StateMachine/Loading/StateLoader.cs",
             "OnLoaded(snapshot);", "state.AdvanceTo(content.Index, content.Term); OnLoaded(snapshot);"),
         ForDurableState("on disk: a state received from the leader counts before it is synced",
-            "StateMachine/Durable/StateFetcher.cs",
+            "StateMachine/Loading/StateFetcher.cs",
             "durable.Sync(fetch.Request.Checkpoint)", "replica.Node.Tell(new CheckpointReached(fetch.Request.Checkpoint))"),
         ForDurableState("on disk: sessions are not committed with the state", "StateMachine/Replica/AppliedState.cs",
             "Bookmark.Write(Sessions)", "Bookmark.Write(new SessionTable(replica.Codec))"),
-        ForDurableState("on disk: a query reads an earlier commit", "StateMachine/Queries/QueryRunner.cs",
+        ForDurableState("on disk: a query reads an earlier commit", "StateMachine/Querying/QueryRunner.cs",
             "state.Commit();", ""),
         ForDurableState(
             "on disk: a state with a skipped entry is kept", "StateMachine/Replica/Bookmark.cs", "skip.At > LastSkip &&",
             "false &&"),
         ForDurableState("on disk: an incremental transfer is applied to a state with a skipped entry",
-            "StateMachine/Durable/StateSenders.cs",
+            "StateMachine/Loading/StateSenders.cs",
             " && wanted.Lineage == state.Lineage", ""),
         ForEntities("entities: an append ignores the writer's identity", "Rules/EventRules.cs",
             " && row.Writer == write.Writer", string.Empty),
@@ -437,17 +437,17 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("liveness: an idle client does not refresh", "Client/RaftClientActor.cs",
             "            case Tick.Refresh:\n                Refresh();\n", "            case Tick.Refresh:\n")
             with { Needs = "ledger" },
-        ForProduct("liveness: a new leader restarts a timer", "StateMachine/Timers/TimedCommands.cs",
+        ForProduct("liveness: a new leader restarts a timer", "StateMachine/Proposing/TimedCommands.cs",
             ": replica.Settings.LogTimeInterval);", ": TimeSpan.FromMilliseconds(due - state.Sessions.Time));")
             with { Needs = "ledger" },
-        ForProduct("integrity: a minority outvotes a replica", "StateMachine/Integrity/CheckRules.cs",
+        ForProduct("integrity: a minority outvotes a replica", "StateMachine/Verifying/CheckRules.cs",
             "Witnesses(state) >= Quorum.SizeOf(voters) && 2 * state.Count() > compared", "Witnesses(state) >= 1")
             with { Needs = "ledger,divergence" },
         ForProduct(
-            "integrity: a copied state counts as an independent vote", "StateMachine/Integrity/CheckRules.cs",
+            "integrity: a copied state counts as an independent vote", "StateMachine/Verifying/CheckRules.cs",
             " && !member.Check.IsCopy", "")
             with { Needs = "ledger,divergence" },
-        ForProduct("integrity: the majority is outvoted", "StateMachine/Integrity/CheckRules.cs",
+        ForProduct("integrity: the majority is outvoted", "StateMachine/Verifying/CheckRules.cs",
             "return state.Key;", "return StatesOf(members)[0].Key;") with { Needs = "ledger,divergence" },
         ForProduct("integrity: no periodic check", "Node/Leader/ConsistencyChecks.cs",
             "waiting.Count > 0 || _lastCommand > _local.LastCheck!.Index", "waiting.Count > 0")
@@ -456,7 +456,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "|| IntegrityFormat.IsCheckEntry(entry)",
             "|| IntegrityFormat.IsCheckEntry(entry) && !checks.TryCheck(entry, committed)")
             with { Needs = "ledger,divergence" },
-        ForProduct("integrity: an outvoted replica keeps serving", "StateMachine/Integrity/ReplicaChecks.cs",
+        ForProduct("integrity: an outvoted replica keeps serving", "StateMachine/Verifying/ReplicaChecks.cs",
             "replica.Control.Isolate(outvoted);\n                    quarantine.SaveSnapshot(committed.Group, entry);", "")
             with { Needs = "ledger,divergence" },
         ForProduct("integrity: a restart forgets that a state is a copy", "StateMachine/StateMachineActor.cs",
@@ -479,7 +479,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForHosting("recovery: a backup ignores the replicas' verdict", "Backups/StateExport.cs",
             "confirmation.Judge(confirmation.HashOf(exporter))", "CopyVerdict.Confirmed")
             with { Needs = "ledger,backup,divergence" },
-        ForProduct("recovery: the no-majority alarm clears itself", "StateMachine/Integrity/CheckRules.cs",
+        ForProduct("recovery: the no-majority alarm clears itself", "StateMachine/Verifying/CheckRules.cs",
             "confirmed is null ? dispute : null", "default(ConsistencyCheck)") with { Needs = "ledger,divergence,crash" },
         ForProduct("recovery: verify compares only stored hashes", "Node/Leader/ConsistencyChecks.cs",
             "Scrubs: true", "Scrubs: false") with { Needs = "entities,damage,verify" },
@@ -487,7 +487,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "return mayResend && _probes", "return false && _probes") with { Needs = "ledger" },
         ForPartitions("recovery: a replica without its journal counts toward a majority", "Planning/LostPartition.cs",
             "status.ServerId, status.Journal", "status.ServerId") with { Needs = "sharded,recover" },
-        ForProduct("recovery: another state machine's archive is restored", "StateMachine/Restore/RestorePreparation.cs",
+        ForProduct("recovery: another state machine's archive is restored", "StateMachine/Loading/RestorePreparation.cs",
             "name != state.StateMachineName", "name.Length < 0")
             with { Needs = "ledger,wrong restore" },
         ForProduct("recovery: an unreadable archive is restored", "Storage/Restore/PreparedState.cs", "restore.Check();", "")

@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine.Files;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Files;
 using Raft.Backups;
 using Raft.Simulation.Storage;

@@ -1,6 +1,8 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Rows;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Timers;
+using Raft.Actors.Typed.Transactions;
 using Raft.Partitions.Messages;
 using Raft.TestKit.World;
 

@@ -1,5 +1,5 @@
-using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Transactions;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;

@@ -1,5 +1,7 @@
-using Raft.Actors.StateMachine.Rows;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Timers;
+using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Simulation.Product;
 

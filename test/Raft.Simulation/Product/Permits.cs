@@ -1,6 +1,7 @@
 using System.Text.Json;
-using Raft.Actors.StateMachine.Rows;
-using Raft.Actors.StateMachine.Tables;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Tables;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;

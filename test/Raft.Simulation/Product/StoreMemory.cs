@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.Typed.Rows;
 
 namespace Raft.Simulation.Product;
 

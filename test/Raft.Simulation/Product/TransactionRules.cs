@@ -1,9 +1,10 @@
 using System.Data;
 using System.Text.Json;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Rows;
-using Raft.Actors.StateMachine.Tables;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Transactions;
 using Raft.Partitions.StateMachine;
 using Raft.TestKit.Transactions;
 

@@ -1,8 +1,8 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.StateMachine.Rows;
-using Raft.Actors.StateMachine.Tables;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Transactions;
 using Raft.Partitions.Messages;
 using Raft.TestKit.Transactions;
 using Raft.TestKit.World;

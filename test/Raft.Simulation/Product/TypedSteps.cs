@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Raft.Actors.StateMachine.Rows;
+using Raft.Actors.Typed.Rows;
 using Raft.Partitions.Messages;
 using Raft.TestKit.Network;
 

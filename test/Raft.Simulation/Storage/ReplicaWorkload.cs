@@ -1,5 +1,5 @@
-using Raft.Actors.StateMachine.Files;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Files;
 using static Raft.Simulation.Storage.StorageViolationException;
 

@@ -1,6 +1,6 @@
 using Raft.Actors.Node.Follower;
 using Raft.Actors.Node.State;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Actors.Node.Follower;

@@ -3,7 +3,7 @@ using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.Membership;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;

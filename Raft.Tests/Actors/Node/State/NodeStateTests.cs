@@ -3,7 +3,7 @@ using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.State;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

@@ -1,6 +1,6 @@
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Supervision;
-using Raft.Actors.StateMachine.Messages;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Settings;
 
 namespace Raft.Tests.Actors.Node.Supervision;

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Raft.Actors.Api.Json;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Serialization.Json;
 
 [assembly: Raft.PayloadConverter(typeof(Raft.Tests.Actors.Protocol.Serialization.SingleReadTests.LevelConverter))]
 

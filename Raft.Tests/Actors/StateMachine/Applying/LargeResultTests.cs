@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Raft.Tests.Actors.StateMachine.Integrity;
+using Raft.Tests.Actors.StateMachine.Verifying;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Applying;

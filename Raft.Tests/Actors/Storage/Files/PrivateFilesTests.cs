@@ -1,5 +1,5 @@
 using System.Runtime.Versioning;
-using Raft.Actors.StateMachine.Files;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence;
 using Raft.Tests.Persistence.Migration;

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
-using Raft.Actors.Api.Json;
+using Raft.Actors.Serialization.Json;
 
 namespace Raft.Collections.Client;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.IO.Compression;
 using System.Runtime.CompilerServices;
-using Raft.Actors.StateMachine.Schemas;
+using Raft.Actors.Typed.Schemas;
 
 namespace Raft.Partitions.Model;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.StateMachine.Schemas;
+using Raft.Actors.Typed.Schemas;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 

@@ -2,12 +2,13 @@ using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers;
-using Raft.Actors.StateMachine.Outbox;
-using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.StateMachine.Workers;
+using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport.Peers;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Schemas;
 using Raft.Partitions.Model;
 using Raft.Settings;
 

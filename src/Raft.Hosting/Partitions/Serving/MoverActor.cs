@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
-using Raft.Actors.StateMachine.Backups;
+using Raft.Actors.StateMachine.Exporting;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 

@@ -1,5 +1,5 @@
 using Raft.Actors.Servers.Maintenance;
-using Raft.Actors.StateMachine.Files;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
 using Raft.Settings;

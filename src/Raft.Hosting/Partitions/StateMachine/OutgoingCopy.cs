@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Raft.Actors.StateMachine.Hashing;
+using Raft.Actors.StateMachine.Verifying;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Partitions.Messages;
 

@@ -1,7 +1,7 @@
-using Raft.Actors.StateMachine.Outbox;
-using Raft.Actors.StateMachine.Schemas;
-using Raft.Actors.StateMachine.Tables;
-using Raft.Actors.StateMachine.Typed;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Schemas;
+using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Transactions;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 

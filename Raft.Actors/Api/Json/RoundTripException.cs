@@ -1,4 +1,0 @@
-namespace Raft.Actors.Api.Json;
-
-/// <summary>The exception thrown for a value that cannot be written, or would not be read back as it was written.</summary>
-internal sealed class RoundTripException(string message, Exception? cause = null) : Exception(message, cause);

@@ -1,0 +1,126 @@
+using System.Text.Json.Nodes;
+
+namespace Raft.Actors.Serialization.Json;
+
+/// <summary>Copies the properties that this release lacks from stored values into those that succeed them.</summary>
+internal static class CarryOver
+{
+    /// <summary>Returns a written row with the unknown properties of its predecessors, or null if there are none.</summary>
+    /// <exception cref="RoundTripException">An unknown property that holds data cannot be kept.</exception>
+    public static byte[]? Merge(RowNode? stored, RowNode written, RowMatcher matcher)
+    {
+        var hasCopied = false;
+        foreach (var (predecessor, successor) in matcher.Match(stored, written).ToList())
+        {
+            foreach (var property in FindUnknown(predecessor))
+            {
+                if (successor is not null)
+                {
+                    Copy(property, successor);
+                    hasCopied = true;
+                }
+                else if (property.HoldsData)
+                {
+                    throw Refuse(property, "its list item was replaced by a new object; change it in place, or use a dictionary");
+                }
+            }
+        }
+
+        return hasCopied ? RowNode.ToBytes(written.Json!.Root) : null;
+    }
+
+    public static bool HasUnknown(RowNode row) => row.SelfAndDescendants().SelectMany(FindUnknown).Any();
+
+    private static IEnumerable<Property> FindUnknown(RowNode node)
+    {
+        var shape = node.Shape;
+        if (shape.Converted is not null && node.Json is JsonObject or JsonArray)
+        {
+            var dropped = FindDropped(node.Json, JsonNode.Parse(node.Normalize())).Except(shape.RemovedProperties);
+            return dropped.Take(1).Select(name => new Property(node, name, HoldsData: true));
+        }
+
+        if (shape.Kind != JsonShapeKind.Record || shape.KeepsUnknownProperties || node.Json is not JsonObject members)
+        {
+            return [];
+        }
+
+        // A default ImmutableArray is named among the nulls, but has no property.
+        return members.Select(static member => member.Key).Union(NullsOf(members))
+            .Except([JsonContract.Discriminator, JsonDefaults.PropertyName, MissingProperties.Nulls])
+            .Where(name => !shape.Properties.ContainsKey(name) && !shape.RemovedProperties.Contains(name))
+            .Select(name => new Property(node, name, HoldsData(members, name)));
+    }
+
+    /// <summary>Returns the properties with data that a converter did not write again after reading them.</summary>
+    private static IEnumerable<string> FindDropped(JsonNode? stored, JsonNode? rewritten) => (stored, rewritten) switch
+    {
+        (JsonArray before, JsonArray after) => before.Zip(after).SelectMany(static pair => FindDropped(pair.First, pair.Second)),
+        (JsonObject before, JsonObject after) => before.Select(static member => member.Key)
+            .Where(name => name is not (JsonDefaults.PropertyName or MissingProperties.Nulls) && HoldsData(before, name))
+            .SelectMany(name => after.ContainsKey(name) ? FindDropped(before[name], after[name]) : [name]),
+        _ => [],
+    };
+
+    private static bool HoldsData(JsonObject owner, string name) =>
+        NullsOf(owner).Contains(name) || DiffersFromDefault(owner, name);
+
+    private static bool DiffersFromDefault(JsonObject owner, string name) =>
+        owner[JsonDefaults.PropertyName] is JsonObject defaults && defaults.TryGetPropertyValue(name, out var stated)
+            ? !JsonNode.DeepEquals(owner[name], stated)
+            : owner[name] is { } value && !JsonDefaults.IsImplicitDefault(RowNode.ToBytes(value));
+
+    private static IEnumerable<string> NullsOf(JsonObject owner) =>
+        (owner[MissingProperties.Nulls] as JsonArray)?.GetValues<string>() ?? [];
+
+    private static void Copy(Property property, RowNode successor)
+    {
+        var owner = property.Owner;
+        if (owner.Shape.Converted is null)
+        {
+            Copy(property.Name, owner.Json!.AsObject(), successor.Json!.AsObject());
+            return;
+        }
+
+        // Only the converter knows how the parts of its output belong together.
+        if (successor.Json!.Parent is null || owner.Normalize() != successor.Normalize())
+        {
+            throw Refuse(property, "it is inside the output of a converter, and that value was changed");
+        }
+
+        successor.Json.ReplaceWith(owner.Json!.DeepClone());
+    }
+
+    private static void Copy(string name, JsonObject source, JsonObject target)
+    {
+        if (source.TryGetPropertyValue(name, out var value))
+        {
+            target[name] = value?.DeepClone();
+        }
+
+        if (source[JsonDefaults.PropertyName] is JsonObject defaults && defaults.TryGetPropertyValue(name, out var stated))
+        {
+            // Readers expect the defaults after the discriminator, and before the properties.
+            if (!target.ContainsKey(JsonDefaults.PropertyName))
+            {
+                target.Insert(target.IndexOf(JsonContract.Discriminator) + 1, JsonDefaults.PropertyName, new JsonObject());
+            }
+
+            target[JsonDefaults.PropertyName]![name] = stated?.DeepClone();
+        }
+
+        if (NullsOf(source).Contains(name))
+        {
+            target.TryAdd(MissingProperties.Nulls, new JsonArray());
+            target[MissingProperties.Nulls]!.AsArray().Add((JsonNode)name);
+        }
+    }
+
+    private static RoundTripException Refuse(Property property, string reason)
+    {
+        var member = new JsonMember(property.Owner.Shape.Type, property.Name);
+        return new($"{member.DescribeUnknown()}. It cannot be carried over, because {reason}");
+    }
+
+    private sealed record Property(RowNode Owner, string Name, bool HoldsData);
+}

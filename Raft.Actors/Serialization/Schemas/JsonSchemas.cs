@@ -1,0 +1,243 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Raft.Actors.Serialization.Json;
+
+namespace Raft.Actors.Serialization.Schemas;
+
+/// <summary>Derives a type's schema from the contract that serializes it, so that it describes what is really stored.</summary>
+internal sealed class JsonSchemas
+{
+    private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+
+    // Hot reload replaces the shapes.
+    private static readonly ConditionalWeakTable<JsonShape, TypeSchema> Schemas = [];
+
+    // These keep every item and their order, so each reads the others' values.
+    private static readonly HashSet<Type> Lists = [typeof(List<>), typeof(ImmutableList<>), typeof(ImmutableArray<>)];
+
+    private readonly JsonContract _contract;
+    private readonly Type _root;
+    private readonly Dictionary<Type, TypeSchema> _described = [];
+    private readonly ConvertedSchemas _converted = new();
+
+    private JsonSchemas(JsonContract contract, Type root)
+    {
+        _contract = contract;
+        _root = root;
+    }
+
+    /// <summary>Returns the schema of a type. The first call runs its constructors, to find the defaults.</summary>
+    /// <exception cref="NotSupportedException">A type has a property that it declares as removed.</exception>
+    public static TypeSchema Of(JsonContract contract, Type type) => Schemas.GetOrAdd(
+        contract.ShapeOf(type),
+        static (_, root) =>
+        {
+            using var culture = InvariantCultureScope.Enter();
+            return new JsonSchemas(root.contract, root.type).Describe(root.type);
+        },
+        (contract, type));
+
+    private static Type? FindConverter(JsonTypeInfo info)
+    {
+        if (PayloadConverters.Find(info.Type) is { } registered)
+        {
+            return registered.GetType();
+        }
+
+        // The library's converters take precedence over a type's attribute.
+        return info.Type.IsEnum || JsonContract.IsFrameworkType(info.Type) ? null : FindConverter(info.Type);
+    }
+
+    private static Type? FindConverter(MemberInfo? member) =>
+        member?.GetCustomAttribute<JsonConverterAttribute>(inherit: false) is { } attribute
+            ? attribute.ConverterType ?? attribute.GetType()
+            : null;
+
+    private static string NameOf(CollectionModel collection)
+    {
+        var type = CollectionModel.Of(collection.ImpliedType)!.Definition ?? collection.Type;
+        return type.IsArray || Lists.Contains(type) ? "List" : ScalarSchemas.BareNameOf(type);
+    }
+
+    private static string NameOf(KeyComparer comparer) => comparer.Instance switch
+    {
+        null => "Default",
+        StringComparer strings when StringComparer.IsWellKnownOrdinalComparer(strings, out var ignoresCase) =>
+            ignoresCase ? nameof(StringComparer.OrdinalIgnoreCase) : nameof(StringComparer.Ordinal),
+        StringComparer strings when StringComparer.IsWellKnownCultureAwareComparer(strings, out var culture, out var options) =>
+            $"Culture/{culture.Name}/{options}",
+        var custom => ScalarSchemas.BareNameOf(custom.GetType()),
+    };
+
+    private static string DescribeFormat(JsonTypeInfo owner, JsonPropertyInfo property, object? initial)
+    {
+        var handling = property.NumberHandling ?? owner.NumberHandling ?? JsonNumberHandling.Strict;
+        var format = handling.HasFlag(JsonNumberHandling.WriteAsString) ? " with numbers as strings" : string.Empty;
+        if (CollectionModel.Of(property.PropertyType) is not { CanBuild: true } declared)
+        {
+            return format;
+        }
+
+        // A property may expose a set through an interface, which is then read into that set.
+        var field = property.AttributeProvider is PropertyInfo exposed ? ValueModel.BackingFieldOf(exposed) : null;
+        var model = CollectionModel.Of(field?.FieldType ?? property.PropertyType) ?? declared;
+        format += NameOf(model) == NameOf(declared) ? string.Empty : $" in a {NameOf(model)}";
+        var inField = model != declared && model.Type.IsInstanceOfType(initial) ? model.ComparerOf(initial) : null;
+        if ((inField ?? DeclaredComparers.Of(property)) is { } comparer && comparer != model.ImpliedComparer)
+        {
+            var name = NameOf(comparer);
+            format += comparer.IsSorted ? $" sorted by the comparer {name}" : $" with the comparer {name}";
+        }
+
+        return format;
+    }
+
+    private static IEnumerable<string> FindNotStored(Type type) => type.GetMembers(Instance)
+        .Where(static member => member is PropertyInfo or FieldInfo && ValueModel.IsNotStored(member))
+        .Select(static member => member is FieldInfo field ? ValueModel.PropertyOf(field) ?? member : member)
+        .Select(member => JsonRules.FindPayloadName(member, type)
+            ?? member.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name
+            ?? member.Name);
+
+    private static void AddAbsentProperties(TypeSchema schema, Type type)
+    {
+        var removed = type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static attribute => attribute.Name);
+        foreach (var name in removed.Distinct().Order(StringComparer.Ordinal))
+        {
+            if (schema.Find(name) is not null)
+            {
+                throw new NotSupportedException(
+                    $"'{type.Name}.{name}' has the name of a [RemovedProperty], so it would read the values that are left; give "
+                    + "it another name with [PayloadName]");
+            }
+
+            schema.Add(new SchemaMember(MemberRole.RemovedProperty, name, TypeSchema.None));
+        }
+
+        foreach (var name in FindNotStored(type).Order(StringComparer.Ordinal).Where(name => schema.Find(name) is null))
+        {
+            schema.Add(new SchemaMember(MemberRole.NotStoredProperty, name, TypeSchema.None));
+        }
+    }
+
+    private TypeSchema Describe(Type declared)
+    {
+        // Reading null into a value type fails, so its nullability matters only to a converter.
+        var type = Nullable.GetUnderlyingType(declared) ?? declared;
+        if (_described.TryGetValue(type, out var known))
+        {
+            return known;
+        }
+
+        var info = _contract.GetTypeInfo(type);
+        if ((PayloadConverters.Find(declared)?.GetType() ?? FindConverter(info)) is { } converter)
+        {
+            return _converted.Describe(declared, converter);
+        }
+
+        if (info.Kind == JsonTypeInfoKind.Object && !JsonContract.IsFSharpType(type))
+        {
+            return DescribeObject(info);
+        }
+
+        var isCollection = info.Kind != JsonTypeInfoKind.None || info.Converter is ICollectionConverter;
+        if (isCollection && CollectionModel.Of(type) is { } collection)
+        {
+            return DescribeCollection(info, collection);
+        }
+
+        var schema = _described[type] = ScalarSchemas.Of(type);
+        return JsonContract.IsFSharpType(type) && type.GenericTypeArguments is [var optional]
+            ? schema.AddPart(string.Empty, Describe(optional))
+            : schema;
+    }
+
+    private TypeSchema DescribeCollection(JsonTypeInfo info, CollectionModel collection)
+    {
+        var schema = _described[info.Type] = new TypeSchema(SchemaKind.Exact, NameOf(collection));
+        if (collection is { IsDictionary: true, ItemType.GenericTypeArguments: [var key, var value] })
+        {
+            // Nullable keys cannot be the names of properties, so their dictionary is stored as pairs.
+            var format = Nullable.GetUnderlyingType(key) is null ? string.Empty : "?";
+            schema.Add(new SchemaMember(MemberRole.Part, "[key]", Describe(key)) { Format = format });
+            schema.Add(DescribeItems(value));
+        }
+        else
+        {
+            schema.Add(DescribeItems(collection.ItemType));
+        }
+
+        return AddDerivedTypes(schema, info);
+    }
+
+    /// <summary>Forbidding null is allowed if no item is null. It must change the schema, so that the data is checked.</summary>
+    private SchemaMember DescribeItems(Type type) =>
+        new(MemberRole.Part, "[]", Describe(type)) { Value = Nullable.GetUnderlyingType(type) is null ? string.Empty : "null" };
+
+    private TypeSchema DescribeObject(JsonTypeInfo info)
+    {
+        if (info.Type.IsAbstract)
+        {
+            _described[info.Type] = new TypeSchema(SchemaKind.Exact, "an abstract type");
+            return AddDerivedTypes(_described[info.Type], info);
+        }
+
+        var properties = PropertyDefaults.StoredPropertiesOf(info).ToList();
+        var schema = _described[info.Type] = info.Type switch
+        {
+            // A tuple's elements have only their positions, so none can be added or removed.
+            _ when info.Type.IsAssignableTo(typeof(ITuple)) && JsonContract.IsFrameworkType(info.Type) =>
+                new TypeSchema(SchemaKind.Exact, $"a tuple of {properties.Count}"),
+            _ when IsTypedId(info.Type, properties) => new TypeSchema(SchemaKind.Object, ScalarSchemas.NameOf(info.Type)),
+            _ => new TypeSchema(SchemaKind.Object, string.Empty),
+        };
+        foreach (var property in properties)
+        {
+            schema.Add(DescribeProperty(info, property));
+        }
+
+        AddAbsentProperties(schema, info.Type);
+        return AddDerivedTypes(schema, info);
+    }
+
+    /// <summary>
+    /// The name of a type that wraps one value is all that tells it from others. A row's own class has its table's name for that,
+    /// and a migration renames it.
+    /// </summary>
+    private bool IsTypedId(Type type, List<JsonPropertyInfo> properties) =>
+        properties is [var only] && JsonContract.SimpleTypes.Contains(only.PropertyType)
+        && (ScalarSchemas.BareNameOf(type).EndsWith("Id", StringComparison.Ordinal)
+            || (type != _root && (type.IsValueType || only.Name is "Value" or "Id")));
+
+    private SchemaMember DescribeProperty(JsonTypeInfo owner, JsonPropertyInfo property)
+    {
+        var member = property.AttributeProvider as MemberInfo;
+        var converter = JsonRules.OwnConverterOf(property) is null ? null : FindConverter(member);
+        var type = converter is null ? Describe(property.PropertyType) : _converted.Describe(property.PropertyType, converter);
+        var condition = member?.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition;
+        var isOmittable = condition is JsonIgnoreCondition.WhenWritingDefault or JsonIgnoreCondition.WhenWritingNull;
+        var name = property.IsExtensionData ? "[JsonExtensionData]" : property.Name;
+        var (initial, text) = PropertyDefaults.Find(owner, property);
+        return new SchemaMember(isOmittable ? MemberRole.OmittableProperty : MemberRole.Property, name, type)
+        {
+            Value = text,
+            Format = DescribeFormat(owner, property, initial),
+            ReplacesNull = property.Set is not null && !MissingProperties.MayBeNull(property),
+            TupleNames = ScalarSchemas.TupleNamesOf(member),
+        };
+    }
+
+    private TypeSchema AddDerivedTypes(TypeSchema schema, JsonTypeInfo info)
+    {
+        var derived = (info.PolymorphismOptions?.DerivedTypes ?? [])
+            .Select(static one => (Name: FormattableString.Invariant($"({one.TypeDiscriminator})"), Type: one.DerivedType));
+        foreach (var (name, type) in derived.OrderBy(static one => one.Name, StringComparer.Ordinal))
+        {
+            schema.Add(new SchemaMember(MemberRole.DerivedType, name, Describe(type)) { Value = ScalarSchemas.NameOf(type) });
+        }
+
+        return schema;
+    }
+}

@@ -1,0 +1,277 @@
+namespace Raft.Actors.Serialization.Schemas;
+
+/// <summary>What a release does with the values of another.</summary>
+internal enum SchemaUse
+{
+    /// <summary>It stores them again. Whatever is accepted, the other release must accept in turn after a rollback.</summary>
+    Store,
+
+    /// <summary>It reads each once, as a command, a result or a watched row.</summary>
+    Read,
+
+    /// <summary>It reads them once, and a property that they lack may have been migrated away.</summary>
+    ReadAllProperties,
+}
+
+/// <summary>
+/// Decides whether a release reads the values of others as they meant them. It accepts only the changes that
+/// docs/guide/releases.md lists. Some of these suit only the values that fit, such as a narrower integer or fewer enum members;
+/// decoding any other value fails.
+/// </summary>
+internal sealed class SchemaComparison
+{
+    private readonly SchemaUse _use;
+    private readonly string _remedy;
+    private readonly Queue<(string Path, TypeSchema Declared, TypeSchema[] Stored)> _pending = [];
+    private readonly Dictionary<(TypeSchema Declared, TypeSchema FirstStored), List<TypeSchema[]>> _visited = [];
+
+    // A property that only this release has, and one that it lacks. Together they may be one that was renamed or moved.
+    private string? _addedPath;
+    private (string Path, string Name)? _lacked;
+
+    private SchemaComparison(SchemaUse use, string remedy)
+    {
+        _use = use;
+        _remedy = remedy;
+    }
+
+    /// <summary>Describes the first change that is not allowed, with its remedy; null if there is none.</summary>
+    /// <param name="declared">The reader's schema.</param>
+    /// <param name="stored">The schemas of all releases that have used the values.</param>
+    /// <param name="use">What the reader does with them.</param>
+    /// <param name="remedy">How to change a type in this place.</param>
+    public static string? FindConflict(TypeSchema declared, IEnumerable<TypeSchema> stored, SchemaUse use, string remedy)
+    {
+        var comparison = new SchemaComparison(use, remedy);
+        comparison.Enqueue(string.Empty, declared, stored);
+        while (comparison._pending.TryDequeue(out var next))
+        {
+            if (comparison.CompareTypes(next.Path, next.Declared, next.Stored) is { } conflict)
+            {
+                return conflict;
+            }
+        }
+
+        return comparison.FindRename();
+    }
+
+    private static string Quote(string path) => path.Length == 0 ? "the whole value" : $"'{path.TrimStart('.')}'";
+
+    private static string PathOf(string parent, SchemaMember member) =>
+        member.Role is MemberRole.Part or MemberRole.DerivedType ? parent + member.Name : $"{parent}.{member.Name}";
+
+    private static string? FindFirst<T>(IEnumerable<T> items, Func<T, string?> find) =>
+        items.Select(find).FirstOrDefault(static conflict => conflict is not null);
+
+    private static bool IsSameType(TypeSchema declared, TypeSchema stored) => declared.Kind == stored.Kind && declared.Kind switch
+    {
+        SchemaKind.Integer => true,
+        SchemaKind.Object when declared.Name.Length == 0 || stored.Name.Length == 0 => true,
+        _ => declared.Name == stored.Name,
+    };
+
+    /// <summary>Returns the names of the typed IDs around a key's part, and that part.</summary>
+    private static (HashSet<string> Names, TypeSchema Part) Unwrap(TypeSchema type)
+    {
+        var wrappers = new HashSet<TypeSchema>();
+        while (type is { Kind: SchemaKind.KeyWrapper, Members: [var part] } && wrappers.Add(type))
+        {
+            type = part.Type;
+        }
+
+        return ([.. wrappers.Select(static wrapper => wrapper.Name)], type);
+    }
+
+    private static string? CompareEnums(string path, TypeSchema declared, TypeSchema stored) =>
+        FindFirst(declared.Members, member => CompareEnumNumber(path, member, stored))
+        ?? FindFirst(declared.Members, member => CompareEnumName(path, member, declared, stored));
+
+    private static string? CompareEnumNumber(string path, SchemaMember member, TypeSchema stored) =>
+        stored.Find(member.Name) is { } old && old.Value != member.Value
+            ? $"{Quote(PathOf(path, member))} is stored as {old.Value}, but is {member.Value} in this release; give the enum's "
+                + "members their old numbers"
+            : null;
+
+    private static string? CompareEnumName(string path, SchemaMember member, TypeSchema declared, TypeSchema stored)
+    {
+        // A number may have several names, and one is enough to recognize it.
+        var names = stored.Members.Where(other => other.Value == member.Value).Select(static other => other.Name).ToList();
+        if (names.Count == 0 || names.Exists(name => declared.Find(name) is not null))
+        {
+            return null;
+        }
+
+        return $"the number {member.Value} of {Quote(path)} is stored for {names[0]}, but means {member.Name} in this release. "
+            + $"If the member was renamed, add [PayloadName(\"{names[0]}\")] to it; if not, give it an unused number";
+    }
+
+    /// <summary>A class may be renamed, but must not leave its discriminator, and so its values, to another.</summary>
+    private static string? CompareDiscriminators(string path, TypeSchema declared, TypeSchema stored)
+    {
+        var moved = from own in FindUnmatched(declared, stored)
+                    join old in FindUnmatched(stored, declared) on own.Value equals old.Value
+                    select $"{own.Value} in {Quote(path)} is stored as {old.Name}, but is {own.Name} in this release; give it "
+                        + "its old discriminator with [JsonDerivedType] or [PayloadName]";
+        return moved.FirstOrDefault();
+
+        static IEnumerable<SchemaMember> FindUnmatched(TypeSchema one, TypeSchema other) =>
+            one.Members.Where(member => member.Role == MemberRole.DerivedType && other.Find(member.Name)?.Value != member.Value);
+    }
+
+    private static bool HasMovedTupleElement(SchemaMember declared, SchemaMember stored) =>
+        declared.TupleNames.Zip(stored.TupleNames).Any(pair => pair.First != pair.Second
+            && (IsIn(stored, pair.First) || IsIn(declared, pair.Second)));
+
+    private static bool IsIn(SchemaMember member, string element) => element.Length > 0 && member.TupleNames.Contains(element);
+
+    private static string DescribeChangedDefault(string path, SchemaMember declared, SchemaMember stored) =>
+        $"values without {Quote(path)} have the default {PropertyDefaults.Describe(stored.Value)}, but would have "
+        + $"{PropertyDefaults.Describe(declared.Value)} in this release; keep the default, and set the new value in a handler";
+
+    private void Enqueue(string path, TypeSchema declared, IEnumerable<TypeSchema> stored)
+    {
+        TypeSchema[] distinct = [.. stored.Distinct()];
+        if (distinct.Length == 0)
+        {
+            return;
+        }
+
+        _visited.TryAdd((declared, distinct[0]), []);
+        var visited = _visited[(declared, distinct[0])];
+        if (!visited.Exists(earlier => earlier.SequenceEqual(distinct)))
+        {
+            visited.Add(distinct);
+            _pending.Enqueue((path, declared, distinct));
+        }
+    }
+
+    private string? CompareTypes(string path, TypeSchema declared, TypeSchema[] stored)
+    {
+        if (stored.Append(declared).Any(static type => type.Kind == SchemaKind.KeyWrapper))
+        {
+            return FindFirst(stored, old => CompareKeyWrappers(path, declared, old));
+        }
+
+        if (Array.Find(stored, old => !IsSameType(declared, old)) is { } other)
+        {
+            var areTypedIds = declared.Kind == SchemaKind.Object && other.Kind == SchemaKind.Object;
+            return areTypedIds ? DescribeOtherId(path, declared, other) : DescribeChange(path, $"{declared}", $"{other}");
+        }
+
+        if (declared.Kind == SchemaKind.Enum)
+        {
+            return FindFirst(stored, old => CompareEnums(path, declared, old));
+        }
+
+        var members = stored.SelectMany(static old => old.Members);
+        if (members.FirstOrDefault(old => old.IsStoredProperty && declared.Find(old.Name) is null) is { } lacked)
+        {
+            _lacked ??= (PathOf(path, lacked), lacked.Name);
+        }
+
+        return FindFirst(stored, old => CompareDiscriminators(path, declared, old))
+            ?? FindFirst(declared.Members, member => CompareMember(PathOf(path, member), member, stored));
+    }
+
+    /// <summary>A typed ID may be introduced or dropped, but not exchanged for another.</summary>
+    private string? CompareKeyWrappers(string path, TypeSchema declared, TypeSchema stored)
+    {
+        var own = Unwrap(declared);
+        var old = Unwrap(stored);
+        Enqueue(path, own.Part, [old.Part]);
+        return own.Names.IsSubsetOf(old.Names) || own.Names.IsSupersetOf(old.Names)
+            ? null
+            : DescribeOtherId(path, declared, stored);
+    }
+
+    private string? CompareMember(string path, SchemaMember member, TypeSchema[] owners)
+    {
+        var mentions = owners.Select(owner => owner.Find(member.Name)).OfType<SchemaMember>().ToList();
+        var stored = mentions.FindAll(static old => old.Role is not (MemberRole.RemovedProperty or MemberRole.NotStoredProperty));
+        if (member.Role is MemberRole.RemovedProperty or MemberRole.NotStoredProperty)
+        {
+            return member.Role == MemberRole.NotStoredProperty && stored.Count > 0
+                ? $"{Quote(path)} is stored, but is [NotStored] in this release; to discard its values, add "
+                    + $"[RemovedProperty(\"{member.Name}\")] to its type"
+                : null;
+        }
+
+        if (mentions.Exists(static old => old.Role == MemberRole.NotStoredProperty))
+        {
+            return $"{Quote(path)} was [NotStored], so a rollback would ignore its values; give it a new name with [PayloadName]";
+        }
+
+        Enqueue(path, member.Type, stored.Select(static old => old.Type));
+        if (member.Role == MemberRole.DerivedType)
+        {
+            return null;
+        }
+
+        // The removal of a property can be rolled back, also where no value ever had it.
+        if (member.IsStoredProperty && (_use == SchemaUse.Store ? mentions : stored).Count == 0)
+        {
+            return CheckAddedProperty(path, member);
+        }
+
+        // Another type explains another format or default, and is reported in its turn.
+        var alike = stored.FindAll(old => IsSameType(member.Type, old.Type));
+        return FindFirst(alike, old => CompareFormats(path, member, old))
+            ?? (stored.Count < owners.Length ? CompareDefaults(path, member, alike) : null);
+    }
+
+    private string? CheckAddedProperty(string path, SchemaMember property)
+    {
+        _addedPath ??= path;
+        return _use switch
+        {
+            SchemaUse.ReadAllProperties => $"{Quote(path)} is not stored, but is {property.Type} in this release; {_remedy}",
+            SchemaUse.Store when property.Value == PropertyDefaults.Varying =>
+                $"the initializer of the new property {Quote(path)} gives a stored row another value at each read; set it in the "
+                + "handler that creates the row",
+            _ => null,
+        };
+    }
+
+    private string? CompareFormats(string path, SchemaMember declared, SchemaMember stored)
+    {
+        if (HasMovedTupleElement(declared, stored))
+        {
+            return DescribeChange(
+                path, $"({string.Join(", ", declared.TupleNames)})", $"({string.Join(", ", stored.TupleNames)})");
+        }
+
+        var losesNull = declared.ReplacesNull != stored.ReplacesNull && (declared.ReplacesNull || _use == SchemaUse.Store);
+        if (losesNull)
+        {
+            return DescribeChange(path, WithNullability(declared), WithNullability(stored));
+        }
+
+        if (declared.Format != stored.Format)
+        {
+            return DescribeChange(path, $"{declared.Type}{declared.Format}", $"{stored.Type}{stored.Format}");
+        }
+
+        var mayBeOmitted = declared.Role == MemberRole.OmittableProperty || stored.Role == MemberRole.OmittableProperty;
+        return mayBeOmitted ? CompareDefaults(path, declared, [stored]) : null;
+
+        static string WithNullability(SchemaMember member) => member.ReplacesNull ? $"{member.Type}" : $"{member.Type}?";
+    }
+
+    /// <summary>The stored defaults differ among themselves only if they changed while every value had the property.</summary>
+    private static string? CompareDefaults(string path, SchemaMember declared, List<SchemaMember> stored) =>
+        stored.Count == 0 || stored.Exists(old => PropertyDefaults.AreEqual(declared.Value, old.Value))
+            ? null
+            : DescribeChangedDefault(path, declared, stored[^1]);
+
+    private string? FindRename() => _addedPath is not null && _lacked is var (path, name)
+        ? $"{Quote(_addedPath)} is new, and this release lacks the stored property {Quote(path)}. If it was renamed, add "
+            + $"[PayloadName(\"{name}\")] to it; if it was removed, add [RemovedProperty(\"{name}\")] to its type; otherwise "
+            + _remedy
+        : null;
+
+    private string DescribeChange(string path, string declared, string stored) =>
+        $"{Quote(path)} is stored as {stored}, but is {declared} in this release; {_remedy}";
+
+    private string DescribeOtherId(string path, TypeSchema declared, TypeSchema stored) =>
+        $"{DescribeChange(path, declared.Name, stored.Name)}. If it was only renamed, add [PayloadName] with its old full name";
+}

@@ -1,0 +1,220 @@
+using Raft.Actors.StateMachine.Proposing;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.StateMachine.Sessions;
+using Raft.Actors.StateMachine.Verifying;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Actors.StateMachine.Loading;
+
+/// <summary>
+/// Manages on-disk state (docs/guide/low-level-state-machines.md): opens it, verifies it against the log, and syncs it.
+/// Invariant: a checkpoint takes effect only after the state has been synced up to it.
+/// </summary>
+internal sealed class DurableState(
+    ReplicaContext replica, StateCondition condition, AppliedState state, TimedCommands timedCommands,
+    BackgroundReaders readers, StateScrubs scrubs, StateQuarantine quarantine, StateSenders senders)
+{
+    public const string NotDurable =
+        "the snapshot is a checkpoint of on-disk state, but this server's state machine does not implement IDurableStateMachine";
+
+    private bool _isReopened;
+
+    public bool IsReleasingSpace { get; private set; }
+
+    public void OpenIfDurable()
+    {
+        if (state.Machine is not IDurableStateMachine disk)
+        {
+            return;
+        }
+
+        try
+        {
+            ResumeFrom(disk.Open(replica.Directory()));
+        }
+        catch (StateDamagedException damage)
+        {
+            // Leave the damaged files in place until a leader offers its own state, because they may be the only copy of the
+            // data.
+            state.UseDisk(disk);
+            replica.Node.Tell(new StateOpened(0));
+            replica.Control.IsolateDamaged(damage.Message);
+            return;
+        }
+        catch (Exception exception)
+        {
+            // Akka does not call PostStop on an actor that failed to start.
+            disk.Dispose();
+            throw new InvalidOperationException(
+                $"{replica.Settings.PersistenceId} failed to open its on-disk state "
+                + "(docs/guide/low-level-state-machines.md, Failures): "
+                    + $"{exception.Message}",
+                exception);
+        }
+
+        state.UseDisk(disk);
+        if (state.LastApplied == 0)
+        {
+            // An empty state, such as one that an operator has cleared, does not need to be quarantined.
+            condition.CancelQuarantine();
+        }
+
+        replica.Node.Tell(new StateOpened(state.LastApplied));
+        scrubs.Schedule(isFirst: true);
+    }
+
+    /// <summary>
+    /// Loads the last applied index and the sessions from the bookmark, the metadata that is stored with the on-disk state.
+    /// Empty bytes mean a new state.
+    /// </summary>
+    public void ResumeFrom(ReadOnlyMemory<byte> bytes)
+    {
+        var (bookmark, sessions) = bytes.IsEmpty
+            ? (new Bookmark(default, 0, 0, 0, 0), new SessionTable(replica.Codec))
+            : ReadBookmark(bytes);
+        state.MoveTo(bookmark);
+        state.ReplaceSessions(sessions);
+        if (!bytes.IsEmpty)
+        {
+            state.PublishDispute();
+            state.NotifyRestored();
+            timedCommands.Schedule();
+        }
+    }
+
+    public (Bookmark Bookmark, SessionTable Sessions) ReadBookmark(ReadOnlyMemory<byte> bytes)
+    {
+        var bookmark = Bookmark.Read(bytes, out var sessions);
+        return (bookmark, SessionTable.Read(sessions.Span, replica.Codec));
+    }
+
+    /// <summary>
+    /// Verifies the on-disk state against the committed log. The state may be ahead of the node's commit index, so its
+    /// entries are reported as applied only once the node knows that they are committed.
+    /// </summary>
+    /// <returns>False if the state contains an entry that the group has discarded or skipped.</returns>
+    public bool TryMatchLog(ApplyCommitted committed)
+    {
+        state.BindToGroup(committed.Group);
+        foreach (var skip in committed.Skips)
+        {
+            if (state.Bookmark.ViolatesSkip(skip))
+            {
+                InvalidateState($"it includes entry {skip.Index}, which the group has skipped");
+                return false;
+            }
+
+            state.RecordSkip(skip.At);
+        }
+
+        var index = Math.Min(state.LastApplied, committed.CommitIndex);
+        if (index > state.Reported.Index && committed.Log.TermAt(index) is { } term && ContainsEntry(index, term))
+        {
+            state.ReportApplied(index, term);
+        }
+
+        return condition.InvalidReason is null;
+    }
+
+    /// <summary>
+    /// Returns whether the state includes a committed entry. Invalidates the state if it has a conflicting entry.
+    /// </summary>
+    public bool ContainsEntry(long index, long term)
+    {
+        if (condition.InvalidReason is null && state.Bookmark.Contradicts(index, term))
+        {
+            InvalidateState(
+                $"it ends with entry {state.LastApplied} of term {state.LastAppliedTerm}, but entry {index} has term {term}");
+        }
+
+        return condition.InvalidReason is null && state.LastApplied >= index;
+    }
+
+    private void InvalidateState(string reason)
+    {
+        condition.Invalidate(reason);
+        replica.Node.Tell(new StateInvalidated(reason));
+    }
+
+    /// <summary>Releases disk space one step at a time, so that commands and queries run between the steps.</summary>
+    public void ReleaseSomeSpace()
+    {
+        IsReleasingSpace = false;
+        if (condition.IsUnavailable || condition.Fault is not null || condition.Isolation is not null)
+        {
+            return;
+        }
+
+        state.Commit();
+        if (state.Disk!.ReleaseSpace())
+        {
+            IsReleasingSpace = true;
+            replica.Self.Tell(ReplicaTick.ReleaseSpace);
+        }
+    }
+
+    /// <summary>
+    /// Fsyncs the on-disk state, which is already committed up to the checkpoint, and notifies the node once the checkpoint
+    /// is durable.
+    /// </summary>
+    public void Sync(StoredSnapshot checkpoint)
+    {
+        if (condition.MustQuarantine)
+        {
+            replica.Node.Tell(new SnapshotFailed(checkpoint.Number, condition.InvalidReason!));
+            return;
+        }
+
+        var disk = state.Disk!;
+        var self = replica.Self;
+        replica.Workers.Sync(Run, replica.Node);
+
+        object Run()
+        {
+            try
+            {
+                disk.Sync();
+                return new CheckpointReached(checkpoint);
+            }
+            catch (StateDamagedException damage)
+            {
+                self.Tell(damage);
+                return new SnapshotFailed(checkpoint.Number, damage.Message);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Ensures that the on-disk state has no uncommitted changes, so that it can be sent or replaced. After a fault, the
+    /// state is reopened in a new state machine, which still applies nothing but can send its state to a follower or receive
+    /// the leader's. A damaged or outvoted state is quarantined and replaced by an empty one.
+    /// </summary>
+    /// <returns>
+    /// False while other threads still use the state machine that must be replaced, or if the state could not be quarantined.
+    /// </returns>
+    public bool TryReachCommitBoundary()
+    {
+        if (!condition.MustQuarantine && (condition.Fault is null || _isReopened))
+        {
+            state.Commit();
+            return true;
+        }
+
+        if (!replica.Workers.AreIdle || senders.IsSending || readers.IsReading)
+        {
+            return false;
+        }
+
+        state.CloseDisk();
+        _isReopened = condition.Fault is not null;
+        if (condition.MustQuarantine)
+        {
+            quarantine.MoveFiles();
+        }
+
+        state.RecreateMachine();
+        OpenIfDurable();
+        return !condition.MustQuarantine;
+    }
+}

@@ -1,0 +1,93 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Actors.StateMachine.Loading;
+
+/// <summary>
+/// Splits a snapshot of on-disk state into chunks: first the library's metadata (<see cref="Bookmark"/>), then the state
+/// machine's blocks. The snapshot can be read only once, so chunks are kept until the follower acknowledges them.
+/// </summary>
+/// <param name="header">The header of each chunk.</param>
+/// <param name="stream">The stream id that the follower chose.</param>
+/// <param name="bookmark">The serialized metadata of the commit that the snapshot reflects.</param>
+/// <param name="view">The snapshot, which is disposed with this object.</param>
+/// <param name="chunkBytes">The maximum size of a chunk, in bytes.</param>
+/// <param name="window">The maximum number of unacknowledged chunks.</param>
+/// <param name="clock">A monotonic clock.</param>
+internal sealed class OutgoingState(
+    PeerHeader header, long stream, byte[] bookmark, IStateMachineSnapshot view, int chunkBytes, int window, Func<TimeSpan> clock)
+    : IDisposable
+{
+    // An incremental snapshot may scan much data and yield little. Send a partial chunk after this time, or the follower
+    // would time out.
+    private static readonly TimeSpan MaxFillTime = TimeSpan.FromMilliseconds(100);
+
+    private readonly Queue<StateChunk> _unacknowledged = new();
+    private IEnumerator<ReadOnlyMemory<byte>>? _frames;
+    private ReadOnlyMemory<byte> _remainder;
+    private long _offset;
+    private uint _checksum;
+    private bool _isAtEnd;
+
+    /// <summary>
+    /// Returns the chunks to send for a follower's request. The snapshot is read lazily, and its exceptions propagate.
+    /// </summary>
+    public IEnumerable<StateChunk> ChunksFor(StateTransferRequest request)
+    {
+        while (_unacknowledged.TryPeek(out var oldest) && oldest.Offset < request.Offset)
+        {
+            _unacknowledged.Dequeue();
+        }
+
+        if (request.IsRepeated)
+        {
+            foreach (var chunk in _unacknowledged)
+            {
+                yield return chunk;
+            }
+        }
+
+        while (!_isAtEnd && _unacknowledged.Count < Math.Min(window, IncomingState.MaxChunksAhead))
+        {
+            var chunk = Next();
+            _unacknowledged.Enqueue(chunk);
+            yield return chunk;
+        }
+    }
+
+    /// <inheritdoc />
+    public void Dispose()
+    {
+        _frames?.Dispose();
+        view.Dispose();
+    }
+
+    private StateChunk Next()
+    {
+        _frames ??= SnapshotFrames.Write(BookmarkBlocks(), [], view.Blocks()).GetEnumerator();
+        var bytes = GC.AllocateUninitializedArray<byte>(chunkBytes);
+        var length = 0;
+        var dueAt = clock() + MaxFillTime;
+        while (length < bytes.Length && !_isAtEnd && (length == 0 || clock() < dueAt))
+        {
+            if (_remainder.IsEmpty)
+            {
+                _isAtEnd = !_frames.MoveNext();
+                _remainder = _isAtEnd ? default : _frames.Current;
+            }
+
+            var count = Math.Min(_remainder.Length, bytes.Length - length);
+            _remainder[..count].CopyTo(bytes.AsMemory(length));
+            _remainder = _remainder[count..];
+            length += count;
+        }
+
+        _checksum = Crc32C.Continue(_checksum, bytes.AsSpan(0, length));
+        _offset += length;
+        return new StateChunk(header, stream, _offset - length, bytes.AsMemory(0, length), _checksum, _isAtEnd);
+    }
+
+    private IEnumerable<ReadOnlyMemory<byte>> BookmarkBlocks() =>
+        bookmark.Chunk(IStateMachineSnapshot.MaxBlockBytes).Select(static block => (ReadOnlyMemory<byte>)block);
+}

@@ -1,0 +1,225 @@
+using Akka.Event;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Common.Logging;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Replica.Workers;
+using Raft.Actors.Typed.Timers;
+using Raft.Actors.Typed.Transactions;
+
+namespace Raft.Actors.StateMachine.Proposing;
+
+/// <summary>
+/// To the state machine actor: the node's response to the last of the timed commands that were proposed together.
+/// </summary>
+internal sealed record TimedCommandEnded(Apply Command, object Response) : IDeadLetterSuppression;
+
+/// <summary>Proposes the commands that the state machine has scheduled for itself, while this server leads.</summary>
+internal sealed class TimedCommands(ReplicaContext replica, StateCondition condition, AppliedState state)
+{
+    // Timers that are due together share journal writes, but must leave room for the clients' commands.
+    private const int MaxInFlight = 128;
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+
+    private readonly LogRateLimiter _logLimiter = new();
+
+    // The last proposal, until it has taken effect or the retry interval has passed. Nothing else is proposed meanwhile.
+    private (Apply Command, long Due, bool WasOverdue)? _proposed;
+    private TimerClaims? _claims;
+    private bool _isDraining;
+
+    /// <summary>Whether a planned end of the leadership must wait, because it would look like a timer's crash.</summary>
+    public bool IsWithdrawingClaims => _isDraining && _claims is { HasOpenClaims: true };
+
+    private WallTime WallTime => replica.GroupClock.Read(replica.Clock, replica.Settings.MaxClockSkew);
+
+    private long ClockOffset => WallTime.Reached - state.Sessions.Time;
+
+    // The setting is for the application's timers. Locks must expire regardless.
+    private ITimerQueue? Timers => state.IsLeader && condition is { Fault: null, IsFetching: false, Isolation: null }
+        && !(replica.Settings.Timers.Paused && state.Router is not null)
+            ? ITimerQueue.Of(state.Machine)
+            : null;
+
+    /// <summary>Proposes the timed commands that are overdue, or else waits for the next one.</summary>
+    public void Schedule()
+    {
+        if (!state.IsLeader || condition.IsUnavailable)
+        {
+            _claims = null;
+        }
+        else if (state.Router is { } router)
+        {
+            _claims ??= CreateClaims(router);
+        }
+
+        if (Timers is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
+        {
+            _proposed = null;
+            replica.Metrics.TimerFailure = null;
+            replica.Timers.Cancel(ReplicaTick.CommandDue);
+            return;
+        }
+
+        if (_proposed is not null)
+        {
+            return;
+        }
+
+        // Each batch restarts the wait, so in a busy group it never ends. There the entries advance the log time instead.
+        if (due <= state.Sessions.Time)
+        {
+            Propose(timers, due);
+            return;
+        }
+
+        replica.Metrics.TimerFailure = null;
+
+        // Log time advances only when an entry is applied, so the wait is measured from the last applied entry.
+        Wait(IsWithinInterval(due) ? TimeSpan.FromMilliseconds(due - state.Sessions.Time) : replica.Settings.LogTimeInterval);
+    }
+
+    /// <summary>
+    /// Proposes the timed commands that are due. If none is, proposes a barrier instead to record the elapsed log time, because a
+    /// new leader continues from the last entry's log time.
+    /// </summary>
+    public void OnCommandDue()
+    {
+        _proposed = null;
+        if (Timers is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
+        {
+            return;
+        }
+
+        if (IsWithinInterval(due))
+        {
+            Propose(timers, due);
+            return;
+        }
+
+        replica.Node.Tell(new CommandDue(new ApplyBarrier { EnqueueTimeout = TimeSpan.Zero }), ActorRefs.Nobody);
+        Wait(RetryInterval);
+    }
+
+    public void OnEnded(TimedCommandEnded ended)
+    {
+        if (_proposed is not var (command, due, wasOverdue) || !ReferenceEquals(command, ended.Command))
+        {
+            return;
+        }
+
+        switch (ended.Response)
+        {
+            case RaftFailure { IsPermanent: true } failure:
+                ReportFailure(failure.Message);
+                break;
+            case Applied when state.Router is not null && !WallTime.IsConfirmed:
+                // A timer for a time of day fires only once the followers have reported their clocks.
+                Wait(replica.Settings.HeartbeatInterval);
+                break;
+            case Applied when wasOverdue && state.Router is null && IsNext(command, due):
+                ReportFailure("it was applied, but is still the next one; handle it in Apply, and then change Next");
+                break;
+            case Applied:
+                _proposed = null;
+                replica.Metrics.TimerFailure = null;
+                Schedule();
+                break;
+        }
+    }
+
+    public void BeginDrain()
+    {
+        _isDraining = true;
+        CommandDue.SendAll(replica.Node, _claims?.Withdraw() ?? [], ActorRefs.Nobody);
+    }
+
+    public void EndDrain() => _isDraining = false;
+
+    private TimerClaims CreateClaims(ITransactionRouter router)
+    {
+        var claims = new TimerClaims(replica, router, state.LastAppliedTerm);
+        if (!state.WasElectedByTransfer)
+        {
+            claims.Inherit();
+        }
+
+        return claims;
+    }
+
+    private bool IsNext(Apply command, long due)
+    {
+        if (Timers is not { } timers || timers.GetNextDue(ClockOffset) != due)
+        {
+            return false;
+        }
+
+        try
+        {
+            return timers.GetDue(due, ClockOffset).Take(MaxInFlight).Any(next => AreEqual(next, command));
+        }
+        catch (PayloadException)
+        {
+            // The applied command was serializable, so this is another one. Its proposal reports the problem.
+            return false;
+        }
+    }
+
+    private bool AreEqual(Apply one, Apply other) => one.Extensions.Span.SequenceEqual(other.Extensions.Span)
+        && BytesOf(one).SequenceEqual(BytesOf(other));
+
+    private ReadOnlySpan<byte> BytesOf(Apply apply) => RequestSchema.RemoveFrom(replica.Codec.Encode(apply.Command)).Bytes.Span;
+
+    private bool IsWithinInterval(long due) =>
+        due <= state.Sessions.Time + (long)replica.Settings.LogTimeInterval.TotalMilliseconds;
+
+    private void Propose(ITimerQueue timers, long due)
+    {
+        var commands = timers.GetDue(Math.Max(due, state.Sessions.Time), ClockOffset).Take(MaxInFlight).ToList();
+        if (state.Router is { } router)
+        {
+            _claims ??= CreateClaims(router);
+            commands = _claims.Plan(commands, state.Sessions.Time, mayClaim: !_isDraining);
+        }
+
+        if (commands is [.., var last] && TryEncode(commands))
+        {
+            var replyTo = new WrappingRef(replica.Self, "timers", response => new TimedCommandEnded(last, response));
+            CommandDue.SendAll(replica.Node, commands, replyTo);
+            _proposed = (last, due, due <= state.Sessions.Time);
+        }
+
+        // The leader may be overloaded, or may be transferring its leadership.
+        Wait(RetryInterval);
+    }
+
+    private bool TryEncode(List<Apply> commands)
+    {
+        var encoder = new RequestEncoder(replica.Codec, replica.Settings.Admission.MaxCommandBytes);
+        for (var i = 0; i < commands.Count; i++)
+        {
+            commands[i] = (Apply)encoder.Encode(commands[i], out var refusal);
+            if (refusal is not null)
+            {
+                ReportFailure(refusal.Message);
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private void Wait(TimeSpan time) => replica.Timers.StartSingleTimer(ReplicaTick.CommandDue, ReplicaTick.CommandDue, time);
+
+    private void ReportFailure(string reason)
+    {
+        replica.Metrics.TimerFailure = reason;
+        if (_logLimiter.ShouldLog(replica.Clock.HighResMonotonicClock, out _))
+        {
+            replica.Log.Warning(
+                "{Server} failed to fire a timed command, and repeats it every second: {Reason}",
+                replica.Settings.PersistenceId, reason);
+        }
+    }
+}

@@ -1,0 +1,27 @@
+using Akka.Event;
+
+namespace Raft.Actors.StateMachine.Replica.Messages;
+
+/// <summary>From the node: the state has caught up, so check from now on that this release can use it.</summary>
+internal sealed record BeginDataCheck : IDeadLetterSuppression;
+
+/// <summary>From a leader's node: whether a follower is checking its data, which a backfill at full speed would delay.</summary>
+internal sealed record ThrottleBackfill(bool IsThrottled) : IDeadLetterSuppression;
+
+/// <summary>From the node: the check has let this server become ready.</summary>
+internal sealed record ReleaseAdmitted : IDeadLetterSuppression;
+
+/// <summary>To the node: the present result of that check.</summary>
+/// <param name="Fitness">The part that the leader learns.</param>
+/// <param name="Conflict">Describes a finding, with its remedy; null if there is none.</param>
+internal sealed record DataChecked(ReleaseFitness Fitness, string? Conflict) : IDeadLetterSuppression
+{
+    /// <summary>Whether this build has led as a ready server before, so that its deploy is a rollback.</summary>
+    public bool HasServed { get; init; }
+
+    /// <summary>The checks, index builds and migrations that are not finished.</summary>
+    public ImmutableArray<DataProgress> Progress { get; init; } = [];
+
+    /// <summary>Identifies the schemas of a partition's data; 0 in any other group.</summary>
+    public ulong SchemaDigest { get; init; }
+}

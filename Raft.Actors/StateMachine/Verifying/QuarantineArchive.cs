@@ -1,0 +1,38 @@
+using System.Text.Json;
+using Raft.Actors.Storage.Restore;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Actors.StateMachine.Verifying;
+
+/// <summary>
+/// Encodes an outvoted in-memory state as a backup archive of one group, which <c>raftctl backup restore</c> reads.
+/// </summary>
+internal sealed record QuarantineArchive(
+    string Group, GroupIdentity Identity, string StateMachine, long Index, int Version, DateTimeOffset Time)
+{
+    /// <inheritdoc cref="BeginRestore.LogTime" />
+    public long LogTime { get; init; }
+
+    /// <summary>Lazily enumerates the archive. Each buffer is valid only until the next one is requested.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> Write(IEnumerable<ReadOnlyMemory<byte>> blocks)
+    {
+        var id = new Guid([.. BitConverter.GetBytes(Time.UtcTicks), .. BitConverter.GetBytes(Index)]);
+        var records = new ArchiveRecords();
+        var digest = default(BlockDigest);
+        records.Append(RecordKind.Header, JsonSerializer.SerializeToUtf8Bytes(id));
+        records.Append(RecordKind.Part, []);
+        foreach (var block in blocks)
+        {
+            digest = digest.Add(block.Span);
+            records.Append(RecordKind.Block, block.Span);
+            yield return records.Take();
+        }
+
+        // This is a BackupManifest. That type belongs to Raft.Hosting, which depends on this package.
+        var parts = new[] { new { Number = 1, Index, Version, digest.Bytes, digest.Checksum, LogTime, IsStale = true } };
+        var group = new { Name = Group, Kind = "Unpartitioned", Identity = Identity.ToString(), StateMachine, Parts = parts };
+        var manifest = new { Id = id, StartedAt = Time, CompletedAt = Time, Groups = new[] { group } };
+        records.Append(RecordKind.Manifest, JsonSerializer.SerializeToUtf8Bytes(manifest, JsonSerializerOptions.Web));
+        yield return records.Take();
+    }
+}

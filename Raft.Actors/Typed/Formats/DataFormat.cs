@@ -1,0 +1,49 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Raft.Actors.Typed.Formats;
+
+/// <summary>Encodes a <see cref="DataQuery"/> as the bytes of a <see cref="Read"/>, and its results, in JSON.</summary>
+internal static class DataFormat
+{
+    public static readonly JsonSerializerOptions Options = new(JsonSerializerDefaults.Web)
+    {
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+
+        // A row alone may be nested as deeply as the default allows.
+        MaxDepth = 128,
+    };
+
+    // It is not valid UTF-8, so no text in an application's query contains it.
+    private static readonly byte[] Signature = [0xE3, .. "raft-data-query"u8];
+
+    public static byte[] WriteQuery(DataQuery query) => [.. Signature, .. Write(query)];
+
+    /// <summary>
+    /// Returns whether a serialized request may hold a data query. It parses nothing, so it cannot be misled into disagreeing
+    /// with <see cref="ReadQuery"/>.
+    /// </summary>
+    public static bool MayHoldQuery(ReadOnlySpan<byte> request) => request.IndexOf(Signature) >= 0;
+
+    public static bool IsQuery(object query) => BytesOf(query).StartsWith(Signature);
+
+    /// <summary>Reads a query that has not been decoded; null if it is the application's.</summary>
+    /// <exception cref="JsonException">The query is malformed.</exception>
+    public static DataQuery? ReadQuery(object query) => IsQuery(query)
+        ? JsonSerializer.Deserialize<DataQuery>(BytesOf(query)[Signature.Length..], Options)
+        : null;
+
+    public static byte[] Write(object value) => JsonSerializer.SerializeToUtf8Bytes(value, Options);
+
+    public static T Read<T>(object? result) => JsonSerializer.Deserialize<T>(BytesOf(result), Options)!;
+
+    public static ReadOnlySpan<byte> BytesOf(object? payload) => payload switch
+    {
+        EncodedPayload { Format: PayloadFormat.Bytes } encoded => encoded.Bytes.Span,
+        ReadOnlyMemory<byte> bytes => bytes.Span,
+        byte[] bytes => bytes,
+        _ => [],
+    };
+}

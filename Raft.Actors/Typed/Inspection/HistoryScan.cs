@@ -1,0 +1,92 @@
+using Raft.Actors.Storage.Log;
+using Raft.Actors.Typed.Formats;
+
+namespace Raft.Actors.Typed.Inspection;
+
+/// <summary>A row, and the start of the extensions of the log entries that belong to its slot.</summary>
+internal sealed record TracedRow(int? Slot, ReadOnlyMemory<byte> Extensions, byte[] Key);
+
+/// <summary>An index in a group's log, and the last transaction that was applied up to it.</summary>
+internal sealed record ChainPosition(string Group, long Index, TransactionId Head);
+
+/// <summary>
+/// Finds a row's changes in one page of the log, the newest first. The log also holds transactions that were committed and then
+/// rejected, so this follows the chain of predecessors from the last applied one.
+/// </summary>
+internal sealed class HistoryScan(LogView log, ChainPosition start, TracedRow[] rows, int firstSlot, PageBuilder page)
+{
+    private const int MaxEntries = 4096;
+    private const int MaxBytes = 1024 * 1024;
+
+    public LogView Log => log;
+
+    public long LastIndex => Math.Min(start.Index, log.LastIndex);
+
+    /// <summary>Returns the first index of the page; it is above <see cref="LastIndex"/> if that has been compacted.</summary>
+    public long FindFirstIndex()
+    {
+        var first = LastIndex + 1;
+        var bytes = 0L;
+        while (first > log.FirstIndex && bytes < MaxBytes && LastIndex - first < MaxEntries)
+        {
+            first--;
+            bytes += log.SlotAt(first).Size;
+        }
+
+        return first;
+    }
+
+    /// <summary>Returns the serialized result for the page's entries, which are in log order.</summary>
+    public byte[] Run(IReadOnlyList<LogEntry> entries)
+    {
+        var head = start.Head;
+        foreach (var entry in entries.Reverse())
+        {
+            if (head == TransactionId.OfEntry(entry.Index))
+            {
+                return End(entry, "it is complete since the group's start, or its last restore, recovery or slot move");
+            }
+
+            if (entry.Kind != EntryKind.Transaction || TransactionFormat.Decode(entry.Data) is not { } transaction
+                || transaction.Id != head)
+            {
+                continue;
+            }
+
+            if (FindChange(entry, transaction) is { } change && !page.TryAdd(change))
+            {
+                return ContinueAt(entry.Index, head);
+            }
+
+            head = transaction.Predecessor;
+        }
+
+        var oldest = entries.Count > 0 ? entries[0] : null;
+        return oldest?.Index > log.FirstIndex
+            ? ContinueAt(oldest.Index - 1, head)
+            : End(oldest, "earlier entries were compacted");
+    }
+
+    private ChangeView? FindChange(LogEntry entry, TransactionRecord transaction)
+    {
+        var row = Array.Find(rows, row => entry.Extensions.Span.StartsWith(row.Extensions.Span));
+        var position = row is null ? -1 : Array.FindIndex(transaction.Writes, write => write.Key.Span.SequenceEqual(row.Key));
+        if (position < 0)
+        {
+            return null;
+        }
+
+        var value = transaction.Writes[position].Value is { } stored ? RowText.ValueOf(stored) : null;
+        var time = RowText.TimeOf(transaction.Timestamp);
+        return new ChangeView(entry.Index, row!.Slot, time, transaction.Name, value is null, value);
+    }
+
+    private byte[] ContinueAt(long index, TransactionId head) =>
+        page.Write(new DataCursor(firstSlot, DataFormat.Write(start with { Index = index, Head = head })));
+
+    private byte[] End(LogEntry? oldest, string reason)
+    {
+        DateTimeOffset? since = oldest?.Timestamp > 0 ? RowText.TimeOf(oldest.Timestamp) : null;
+        return page.Write(next: null, new LogReach(start.Group, oldest?.Index ?? LastIndex + 1, since, reason));
+    }
+}

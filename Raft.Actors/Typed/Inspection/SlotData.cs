@@ -1,0 +1,152 @@
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Keys;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Transactions;
+using Raft.Settings;
+
+namespace Raft.Actors.Typed.Inspection;
+
+/// <summary>Reads the applied rows of one slot, or of an unpartitioned group, for an operator's query.</summary>
+/// <param name="target">The slot's state.</param>
+/// <param name="extensions">The start of the extensions of the slot's log entries; empty in an unpartitioned group.</param>
+/// <param name="query">The query.</param>
+internal sealed class SlotData(TransactionTarget target, ReadOnlyMemory<byte> extensions, DataQuery query)
+{
+    public int Slot => target.Slot;
+
+    private int? ShownSlot => extensions.IsEmpty ? null : Slot;
+
+    private AppliedRows Rows => target.Machine.Rows;
+
+    private RowText Text => field ??= ReadCatalog();
+
+    private string Table => query.Table ?? RowKeys.RootTable;
+
+    public DataSummary Summarize(RaftSettings settings)
+    {
+        var stored = Rows.Sizes.All
+            .Select(size => new TableSummary(size.Name, Text.FindKeyType(size.Name)?.ToString(), size.Rows, size.Bytes));
+        var declared = target.Machine.Schema.Tables
+            .Select(static table => new TableSummary(table.Name, table.Keys.Signature, 0, 0));
+        return new DataSummary(
+            [.. stored, .. declared, new TableSummary(RowKeys.RootTable, null, 0, 0)],
+            Rows.QuotaBytes,
+            Count(EffectKinds.Timers, Rows.Timers.Count, Rows.Timers.ParkedCount, settings.Timers.Paused),
+            Count(EffectKinds.Outbox, Rows.Outbox.Count, Rows.Outbox.ParkedCount, settings.Outbox.Paused));
+
+        EffectSummary Count(EffectKinds kind, int count, int parked, bool isPausedBySetting)
+        {
+            var isPaused = Rows.Control.Paused.HasFlag(kind);
+            return new EffectSummary(count, parked, isPaused, isPaused && Rows.Control.IsCopy, isPausedBySetting);
+        }
+    }
+
+    /// <summary>Lazily reads the rows that the query may select, in the order of their keys.</summary>
+    /// <exception cref="FormatException">The query's key is not one of its table.</exception>
+    public IEnumerable<StoredRow> Scan()
+    {
+        if (FindPrefix() is not [var kind, .. var rest])
+        {
+            return [];
+        }
+
+        var range = query.Id is null ? KeyRange.All.WithPrefix(rest) : new KeyRange(rest, [.. rest, 0]);
+        if (Slot == query.FirstSlot && query.After is [_, .. var after])
+        {
+            range = range.ResumingAfter(after);
+        }
+
+        return range.Read(Rows.Store, [kind]);
+    }
+
+    /// <summary>Returns the row whose history is queried; null if this slot has never had its table.</summary>
+    public TracedRow? FindTracedRow() => FindPrefix() is { } key ? new TracedRow(ShownSlot, extensions, key) : null;
+
+    /// <summary>Returns what the operator sees of a row; null if the query's filters exclude it.</summary>
+    /// <param name="row">A result of <see cref="Scan"/>.</param>
+    /// <param name="clockOffset">The wall time minus the group's log time.</param>
+    public object? Describe(StoredRow row, long clockOffset) => query.Subject switch
+    {
+        DataSubject.Timers => DescribeTimer(row, clockOffset),
+        DataSubject.Outbox => DescribeMessage(row),
+        _ => Text.Describe(row, ShownSlot),
+    };
+
+    /// <summary>Returns the start of the selected keys, or the whole key of a single row; null if there can be none.</summary>
+    private byte[]? FindPrefix() => query switch
+    {
+        { Subject: DataSubject.Timers } => EffectRows.TimerKey(query.Id ?? query.Prefix ?? string.Empty),
+        { Subject: DataSubject.Outbox, Id: { } text } => OutboxId.Parse(text) is { } id ? EffectRows.MessageKey(id) : null,
+        { Subject: DataSubject.Outbox } => [(byte)RowKind.Outbox],
+        _ when Table == RowKeys.RootTable => [.. RowKeys.Root],
+        { Id: null } => RowKeys.TablePrefix(Table),
+        _ => Text.FindKeyType(Table) is { } type ? [.. RowKeys.TablePrefix(Table), .. KeyText.Parse(type, query.Id)] : null,
+    };
+
+    private RowText ReadCatalog()
+    {
+        var text = new RowText();
+        foreach (var row in KeyRange.All.Read(Rows.Store, [(byte)RowKind.Catalog]))
+        {
+            text.Observe(row.ToWrite());
+        }
+
+        return text;
+    }
+
+    private EffectView? DescribeTimer(StoredRow row, long clockOffset)
+    {
+        var timer = EffectRows.ReadTimer(row);
+        if (Select(timer.Name, timer.Type, timer.Record, timer.Command) is not { } view)
+        {
+            return null;
+        }
+
+        var isPostponed = timer is { IsWallClock: false, Record: { IsParked: false, LastError: not null } };
+        return view with
+        {
+            DueAt = RowText.TimeOf(isPostponed ? timer.Due - target.TimeOffset + clockOffset : timer.ScheduledAt),
+            Recurrence = timer.Recurrence is { } rule ? $"{rule.Cron} ({rule.TimeZone}; missed runs: {rule.Missed})" : null,
+            TimerNumber = timer.Id.Number,
+        };
+    }
+
+    private EffectView? DescribeMessage(StoredRow row)
+    {
+        var message = EffectRows.ReadMessage(row);
+        var queued = Rows.Outbox.Find(message.Id)!;
+        if ((query.OrderingKey is { } key && key != message.Key)
+            || Select(message.FormatId(Slot), queued.Type, queued.Record, message.Payload) is not { } view)
+        {
+            return null;
+        }
+
+        var isNext = Rows.Outbox.WithKey(message.Key).First().Id == message.Id;
+        return view with
+        {
+            State = isNext ? view.State : "waiting",
+            OrderingKey = message.Key,
+            SentAt = RowText.TimeOf(message.Id.Timestamp),
+        };
+    }
+
+    private EffectView? Select(string id, string type, AttemptRecord record, EncodedPayload body)
+    {
+        var hasType = query.Type is null || query.Type == type || query.Type == type.Split('.', '+')[^1];
+        if (!hasType || (query.Id is not null && query.Id != id) || (query.IsParked && !record.IsParked))
+        {
+            return null;
+        }
+
+        var state = record switch
+        {
+            { IsParked: true } => "parked",
+            { LastError: not null } => "failing",
+            _ => "pending",
+        };
+        return new EffectView(id, ShownSlot, type, state, record.Attempts, record.LastError)
+        {
+            Body = query.OmitsBodies ? null : RowText.BodyOf(body),
+        };
+    }
+}

@@ -1,0 +1,78 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Transactions;
+
+namespace Raft.Actors.Typed.Inspection;
+
+/// <summary>Describes a transaction for an operator, without the application's code.</summary>
+internal static class TransactionText
+{
+    private const string Removed = "removed";
+
+    /// <summary>Returns the command's type, and its failure or the rows, timers and messages that it wrote.</summary>
+    /// <param name="data">The data of a log entry.</param>
+    /// <param name="rows">Has seen the catalog rows before this entry, and is shown those in it.</param>
+    public static string Of(EncodedPayload data, RowText rows)
+    {
+        try
+        {
+            return TransactionFormat.Decode(data) switch
+            {
+                null => "(not run: a duplicate, or refused by its session)",
+                { Failure: { } failure } failed => $"{failed.Name} failed with {failure.ExceptionType}: {failure.Reason}",
+                var done => string.Join(' ', done.Writes.Select(row => Describe(row, rows)).OfType<string>().Prepend(done.Name)),
+            };
+        }
+        catch (Exception cause)
+            when (cause is MalformedMessageException or InvalidDataException or PayloadException or ArgumentException)
+        {
+            return $"(unreadable: {cause.Message})";
+        }
+    }
+
+    private static string? Describe(RowWrite write, RowText rows)
+    {
+        rows.Observe(write);
+        var key = write.Key.Span;
+        var name = RowKeys.KindOf(key) switch
+        {
+            RowKind.Root => StateSchema.WholeState,
+            RowKind.Table => $"{RowKeys.TableOf(key)}[{rows.KeyOf(key)}]",
+            RowKind.Timer => $"timer[{EffectRows.TimerNameOf(key)}]",
+            RowKind.Outbox => $"message[{NumberOf(key)}]",
+            RowKind.Attempts => $"attempts[{NumberOf(key)}]",
+            RowKind.EffectControl => "paused",
+            _ => null,
+        };
+        return name is null ? null : $"{name}={(write.Value is { } value ? Describe(StoredRow.Of(key, value.Span)) : Removed)}";
+    }
+
+    /// <summary>Returns the end of a message's ID. Its row's key has neither the group nor the slot.</summary>
+    private static string NumberOf(ReadOnlySpan<byte> key)
+    {
+        var id = EffectRows.MessageIdOf(key);
+        return $"{id.Number}-{id.Position}";
+    }
+
+    private static string Describe(StoredRow row)
+    {
+        switch (RowKeys.KindOf(row.KeySpan))
+        {
+            case RowKind.Timer:
+                var timer = EffectRows.ReadTimer(row);
+                return $"{PayloadText.Of(timer.Command)} due {RowText.TimeOf(timer.ScheduledAt):u}";
+            case RowKind.Outbox:
+                var message = EffectRows.ReadMessage(row);
+                return $"{PayloadText.Of(message.Payload) ?? RowText.BodyOf(message.Payload).Text} for key '{message.Key}'";
+            case RowKind.Attempts:
+                var record = EffectRows.ReadRecord(row);
+                return $"{record.Attempts}{(record.IsParked ? ", parked" : null)} ({record.LastError ?? "no error"})";
+            case RowKind.EffectControl:
+                return EffectControl.Decode(row).Paused.ToString();
+            default:
+                return RowText.ValueOf(row.Value).Text;
+        }
+    }
+}

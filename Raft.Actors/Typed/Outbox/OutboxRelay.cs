@@ -1,0 +1,429 @@
+using Raft.Actors.Common;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Transactions;
+
+namespace Raft.Actors.Typed.Outbox;
+
+/// <summary>
+/// Delivers the outbox on the leader, and then removes the delivered messages through the log. A crash in between repeats them,
+/// so delivery is at least once. Each ordering key has at most one <see cref="DeliveryAttempt"/>, which is looked at only when
+/// something about that key changes (docs/internals/architecture.md, Timers and outbox).
+/// </summary>
+internal sealed class OutboxRelay
+{
+    // A new leader may find a hundred thousand keys, and commands must not wait for all of them.
+    private const int MaxVisitsPerRun = 2048;
+
+    private static readonly TimeSpan StartPollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan SuspectHeadStart = TimeSpan.FromSeconds(1);
+    private static readonly Resume Continue = new();
+    private static readonly HeadStartEnded HeadStart = new();
+    private static readonly LeaseRequestEnded LeaseRequest = new();
+
+    private readonly ReplicaContext _replica;
+    private readonly AppliedState _state;
+    private readonly ServedOutboxes _outboxes = new();
+    private readonly OutcomeLog _outcomes;
+    private readonly AttemptRunner _runner;
+    private readonly Dictionary<OrderingKey, DeliveryAttempt> _attempts = [];
+    private readonly OrderedDictionary<string, Bulkhead> _bulkheads = new(StringComparer.Ordinal);
+    private readonly HashSet<Bulkhead> _hadHeadStart = [];
+
+    // Null while the relay is stopped.
+    private long? _seenIndex;
+    private bool _isContinuing;
+
+    // Suspects run one at a time, each handler's first with a head start, so that the next crash identifies its cause.
+    private DeliveryAttempt? _suspect;
+    private bool _isDraining;
+
+    public OutboxRelay(ReplicaContext replica, AppliedState state)
+    {
+        _replica = replica;
+        _state = state;
+        _outcomes = new OutcomeLog(replica, _outboxes);
+        _runner = new AttemptRunner(replica, _outcomes);
+    }
+
+    /// <summary>Whether the relay is stopped, or all its attempts have ended and their outcomes are applied.</summary>
+    public bool IsIdle => _seenIndex is null || (_outcomes.IsEmpty && _bulkheads.Values.All(static one => one.Running == 0));
+
+    private bool MayStart => !_isDraining && !_replica.Settings.Outbox.Paused && _replica.Outbox.IsRunning();
+
+    private bool HasLease => _replica.DeliveryLease.IsHeld(_state.LastAppliedTerm, _replica.Clock);
+
+    /// <summary>Starts the attempts and proposals that are due. Called after each message.</summary>
+    /// <param name="router">The state; null unless it is trusted, and this server leads and has applied earlier terms.</param>
+    /// <param name="lastApplied">The state's index.</param>
+    /// <exception cref="StateDamagedException">A message that is due is damaged.</exception>
+    public void Run(ITransactionRouter? router, long lastApplied)
+    {
+        if (router is null)
+        {
+            Stop();
+        }
+        else
+        {
+            Follow(router, lastApplied);
+            StartAttempts();
+            _outcomes.Propose(router);
+        }
+    }
+
+    /// <summary>Records the end of an attempt, a pause or a proposal. <see cref="Run"/> must follow.</summary>
+    public void Handle(RelayMessage message)
+    {
+        switch (message)
+        {
+            case AttemptEnded(var attempt, var failure):
+                _runner.OnEnded(attempt, failure);
+                Discard(attempt);
+                Visit(attempt.Key);
+                break;
+            case AttemptTimedOut(var attempt):
+                _runner.OnTimedOut(attempt);
+                EndSuspicion(attempt);
+                break;
+            case BackoffEnded(var attempt):
+                MakeReady(attempt);
+                break;
+            case CoolDownEnded(var bulkhead):
+                bulkhead.EndCoolDown();
+                break;
+            case OutcomesProposed proposed:
+                _outcomes.OnProposed(proposed);
+                break;
+            case Resume:
+                _isContinuing = false;
+                break;
+        }
+    }
+
+    public void BeginDrain()
+    {
+        _isDraining = true;
+
+        // The leadership may end before these attempts do, but not through any fault of theirs.
+        GetRunning().ForEach(_runner.WithdrawClaim);
+        GetRunning().ForEach(static attempt => attempt.Recall());
+    }
+
+    public void EndDrain() => _isDraining = false;
+
+    /// <summary>Cancels all attempts. The next leader delivers whatever is still in the outbox.</summary>
+    public void Stop()
+    {
+        if (_seenIndex is null)
+        {
+            return;
+        }
+
+        _seenIndex = null;
+        _hadHeadStart.Clear();
+        _outboxes.Refresh([], isFirst: false);
+        VisitAll();
+
+        // Concurrency that anything else still held would be lost to all later terms.
+        Invariant.Require(_bulkheads.Values.Sum(static bulkhead => bulkhead.Running) == _runner.Running);
+    }
+
+    private List<DeliveryAttempt> GetRunning() => [.. _attempts.Values.Where(static one => one.State == AttemptState.Running)];
+
+    private void Follow(ITransactionRouter router, long lastApplied)
+    {
+        if (_seenIndex != lastApplied)
+        {
+            var isFirst = _seenIndex is null;
+            _seenIndex = lastApplied;
+            if (_outboxes.Refresh(router.Targets, isFirst))
+            {
+                VisitAll();
+            }
+
+            _outcomes.TakeSettled().ForEach(OnRecordSettled);
+        }
+
+        for (var visits = 0; visits < MaxVisitsPerRun; visits++)
+        {
+            if (!_outboxes.TryTakeChanged(out var key))
+            {
+                return;
+            }
+
+            Visit(key);
+        }
+
+        if (!_isContinuing)
+        {
+            _isContinuing = true;
+            _replica.Self.Tell(Continue);
+        }
+    }
+
+    private void OnRecordSettled(DeliveryAttempt attempt)
+    {
+        if (attempt.State != AttemptState.Claiming)
+        {
+            Visit(attempt.Key, mustBackOff: true);
+        }
+        else if (MayStart && HasLease && IsNext(attempt))
+        {
+            _runner.Start(attempt, _outboxes.Read(attempt.Id), _state.LastAppliedTerm);
+        }
+        else
+        {
+            Discard(attempt);
+            Visit(attempt.Key);
+        }
+    }
+
+    private void VisitAll() => _attempts.Keys.ToList().ForEach(key => Visit(key));
+
+    /// <summary>Brings a key's attempt in line with the applied rows.</summary>
+    private void Visit(OrderingKey key, bool mustBackOff = false)
+    {
+        if (_attempts.TryGetValue(key, out var current) && !TryReplace(current))
+        {
+            return;
+        }
+
+        if (FindNext(key) is not { } message || _outcomes.IsPending(message.Id with { Slot = key.Slot }))
+        {
+            return;
+        }
+
+        var record = message.Record;
+        var attempt = new DeliveryAttempt(key, message, GetBulkhead(message, key.Slot));
+        if (record is { IsParked: false, Unfinished: > 0 } && _outboxes.IsNewcomer(key.Slot))
+        {
+            // The move has interrupted the attempt, and the frozen slot could not record that.
+            _outcomes.AddRecord(attempt, record with { Unfinished = 0 });
+            return;
+        }
+
+        if (record is { IsParked: false, Unfinished: >= AttemptRecord.MaxUnfinished })
+        {
+            OnInterruptedTwice(attempt);
+            return;
+        }
+
+        _attempts.Add(key, attempt);
+        if (record.IsParked)
+        {
+            attempt.State = AttemptState.Parked;
+            attempt.Bulkhead.Fatal += record.IsFatal ? 1 : 0;
+        }
+        else if (mustBackOff && record.LastError is not null)
+        {
+            var policy = attempt.Bulkhead.Policy;
+            var pause = Backoff.Exponential(policy.MinBackoff, policy.MaxBackoff, record.Attempts, _replica.Random);
+            attempt.State = AttemptState.BackingOff;
+            _replica.Timers.StartSingleTimer(attempt, new BackoffEnded(attempt), pause);
+        }
+        else
+        {
+            MakeReady(attempt);
+        }
+    }
+
+    private void OnInterruptedTwice(DeliveryAttempt attempt)
+    {
+        if (_state.WasElectedByTransfer)
+        {
+            // The last leader is alive, but had no time to withdraw its claim.
+            _outcomes.AddRecord(attempt, attempt.Record with { Unfinished = AttemptRecord.MaxUnfinished - 1 });
+        }
+        else
+        {
+            _runner.Park(attempt, attempt.Record.WithError(AttemptRecord.FatalError));
+        }
+    }
+
+    /// <summary>Takes an outdated attempt from its key, and returns whether it has.</summary>
+    private bool TryReplace(DeliveryAttempt current)
+    {
+        var isServed = _outboxes.Serves(current.Key.Slot);
+        if (current.State != AttemptState.Running)
+        {
+            var isValid = current.State == AttemptState.Claiming ? isServed : IsNext(current);
+            if (!isValid)
+            {
+                Discard(current);
+            }
+
+            return !isValid;
+        }
+
+        if (FindNext(current.Key)?.Id != current.Message.Id)
+        {
+            current.Recall();
+        }
+
+        if (_outboxes.Find(current.Id) is not null)
+        {
+            return false;
+        }
+
+        current.Cancel();
+        _runner.WithdrawClaim(current);
+
+        // A key waits for its running attempt even across terms, unless the message was dropped or delivered elsewhere.
+        return isServed && _attempts.Remove(current.Key);
+    }
+
+    private QueuedMessage? FindNext(OrderingKey key) =>
+        _outboxes.GetDeliverable(key).FirstOrDefault(message => !_outcomes.IsDelivered(message.Id with { Slot = key.Slot }));
+
+    private bool IsNext(DeliveryAttempt attempt) =>
+        FindNext(attempt.Key) is { } next && next.Id == attempt.Message.Id && next.Record == attempt.Record;
+
+    private Bulkhead GetBulkhead(QueuedMessage message, int slot)
+    {
+        var route = _replica.Outbox.FindRoute(_outboxes.Read(message.Id with { Slot = slot }).Payload);
+        var name = route?.Name ?? $"unhandled {message.Type}";
+        if (!_bulkheads.TryGetValue(name, out var bulkhead))
+        {
+            bulkhead = new Bulkhead(route?.Options.ApplyTo(_replica.Settings.Outbox) ?? _replica.Settings.Outbox);
+            _bulkheads.Add(name, bulkhead);
+        }
+
+        return bulkhead;
+    }
+
+    private static void MakeReady(DeliveryAttempt attempt)
+    {
+        attempt.State = AttemptState.Ready;
+        attempt.Bulkhead.Add(attempt);
+    }
+
+    private void StartAttempts()
+    {
+        if (_attempts.Count == 0)
+        {
+            return;
+        }
+
+        if (!MayStart)
+        {
+            if (!_replica.Settings.Outbox.Paused && !_replica.Timers.IsTimerActive(Continue))
+            {
+                _replica.Timers.StartSingleTimer(Continue, Continue, StartPollInterval);
+            }
+
+            return;
+        }
+
+        if (!HasLease)
+        {
+            RequestLease();
+            return;
+        }
+
+        // Any handler may come first, so that none keeps the suspects' turn to itself.
+        var count = _bulkheads.Count;
+        var first = _replica.Random.Next(count);
+        for (var offset = 0; offset < count; offset++)
+        {
+            while (_suspect is null && _bulkheads.GetAt((first + offset) % count).Value.TakeNext(isSuspect: true) is { } suspect)
+            {
+                Begin(suspect);
+            }
+        }
+
+        if (_suspect is not null && _replica.Timers.IsTimerActive(HeadStart))
+        {
+            return;
+        }
+
+        for (var position = 0; position < _bulkheads.Count; position++)
+        {
+            while (_bulkheads.GetAt(position).Value.TakeNext(isSuspect: false) is { } next)
+            {
+                Begin(next);
+            }
+        }
+    }
+
+    /// <summary>Asks for a round of heartbeats, because a quiescent leader would not renew its lease by itself.</summary>
+    private void RequestLease()
+    {
+        if (!_replica.Timers.IsTimerActive(LeaseRequest) && _bulkheads.Values.Any(static bulkhead => bulkhead.HasWaiting))
+        {
+            var replyTo = new WrappingRef(_replica.Self, "outbox", static _ => LeaseRequest);
+            _replica.Node.Tell(new CommandDue(new VerifyLeader()), replyTo);
+            _replica.Timers.StartSingleTimer(LeaseRequest, LeaseRequest, StartPollInterval);
+        }
+    }
+
+    private void Begin(DeliveryAttempt attempt)
+    {
+        attempt.State = AttemptState.Claiming;
+        if (!IsNext(attempt))
+        {
+            // Its key has changed, and still waits for its visit.
+            Discard(attempt);
+            Visit(attempt.Key);
+        }
+        else if (attempt.IsSuspect)
+        {
+            _suspect = attempt;
+            _runner.Claim(attempt);
+            if (_hadHeadStart.Add(attempt.Bulkhead))
+            {
+                _replica.Timers.StartSingleTimer(HeadStart, HeadStart, SuspectHeadStart);
+            }
+        }
+        else if (_outboxes.IsInherited(attempt.Id))
+        {
+            // A claim costs a commit, which the messages of this leader's own term are spared.
+            _runner.Claim(attempt);
+        }
+        else
+        {
+            _runner.Start(attempt, _outboxes.Read(attempt.Id), _state.LastAppliedTerm);
+        }
+    }
+
+    private void Discard(DeliveryAttempt attempt)
+    {
+        switch (attempt.State)
+        {
+            case AttemptState.Parked when attempt.Record.IsFatal:
+                attempt.Bulkhead.Fatal--;
+                break;
+            case AttemptState.Ready:
+                attempt.Bulkhead.Remove(attempt);
+                break;
+            case AttemptState.Claiming or AttemptState.Running:
+                attempt.Bulkhead.Release(attempt);
+                _runner.WithdrawClaim(attempt);
+                break;
+        }
+
+        attempt.State = AttemptState.Idle;
+        _replica.Timers.Cancel(attempt);
+        EndSuspicion(attempt);
+        if (_attempts.GetValueOrDefault(attempt.Key) == attempt)
+        {
+            _attempts.Remove(attempt.Key);
+        }
+    }
+
+    private void EndSuspicion(DeliveryAttempt attempt)
+    {
+        if (_suspect == attempt)
+        {
+            _suspect = null;
+        }
+    }
+
+    private sealed record BackoffEnded(DeliveryAttempt Attempt) : RelayMessage;
+
+    private sealed record HeadStartEnded : RelayMessage;
+
+    private sealed record LeaseRequestEnded : RelayMessage;
+
+    private sealed record Resume : RelayMessage;
+}

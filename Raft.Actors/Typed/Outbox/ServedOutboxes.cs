@@ -1,0 +1,85 @@
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Transactions;
+
+namespace Raft.Actors.Typed.Outbox;
+
+/// <summary>
+/// The outboxes of the slots that a leader serves, and the ordering keys in which something has changed. A frozen slot's messages
+/// are not delivered here, because their removal could not be applied; they move with the slot.
+/// </summary>
+internal sealed class ServedOutboxes
+{
+    private readonly Dictionary<int, Served> _bySlot = [];
+    private readonly Queue<OrderingKey> _changed = new();
+    private long _refreshes;
+
+    /// <summary>Follows the slots as they are now. Returns whether one has left, or was restored, paused or resumed.</summary>
+    /// <param name="targets">The slots.</param>
+    /// <param name="isFirst">Whether the leader has just begun to serve them.</param>
+    public bool Refresh(IEnumerable<TransactionTarget> targets, bool isFirst)
+    {
+        var hasLostSlot = false;
+        _refreshes++;
+        foreach (var target in targets)
+        {
+            var rows = target.Machine.Rows;
+            var isPaused = rows.Control.Paused.HasFlag(EffectKinds.Outbox);
+            if (!_bySlot.TryGetValue(target.Slot, out var served) || served.Table != rows.Outbox || served.IsPaused != isPaused)
+            {
+                hasLostSlot |= served is not null;
+                served = Watch(target.Slot, rows, isPaused, isNewcomer: served?.IsNewcomer ?? !isFirst);
+            }
+
+            served.SeenAt = _refreshes;
+        }
+
+        foreach (var (slot, served) in _bySlot)
+        {
+            if (served.SeenAt != _refreshes)
+            {
+                hasLostSlot = true;
+                served.Table.OnChanged = null;
+                _bySlot.Remove(slot);
+            }
+        }
+
+        return hasLostSlot;
+    }
+
+    public bool TryTakeChanged(out OrderingKey key) => _changed.TryDequeue(out key);
+
+    public bool Serves(int slot) => _bySlot.ContainsKey(slot);
+
+    public QueuedMessage? Find(OutboxId id) => _bySlot.GetValueOrDefault(id.Slot)?.Table.Find(id);
+
+    /// <summary>Returns a key's messages in the order sent, or none if they must not be delivered here now.</summary>
+    public IEnumerable<QueuedMessage> GetDeliverable(OrderingKey key) =>
+        _bySlot.GetValueOrDefault(key.Slot) is { IsPaused: false } served ? served.Table.WithKey(key.Name) : [];
+
+    /// <summary>Returns whether a slot was created or moved here under this leader, so that it has lost no leader.</summary>
+    public bool IsNewcomer(int slot) => _bySlot[slot].IsNewcomer;
+
+    /// <summary>Returns whether a leader may have been lost while it delivered a message.</summary>
+    public bool IsInherited(OutboxId id) => !IsNewcomer(id.Slot) && id.Number <= _bySlot[id.Slot].InheritedUpTo;
+
+    /// <exception cref="StateDamagedException">The row is damaged.</exception>
+    public PendingMessage Read(OutboxId id) => _bySlot[id.Slot].Rows.Seek(EffectRows.MessageKey(id), SeekMode.At) is { } row
+        ? EffectRows.ReadMessage(row, _bySlot[id.Slot].Rows)
+        : throw new StateDamagedException("the row of an outbox message is missing");
+
+    private Served Watch(int slot, AppliedRows rows, bool isPaused, bool isNewcomer)
+    {
+        rows.Outbox.OnChanged = key => _changed.Enqueue(new OrderingKey(slot, key));
+        foreach (var head in rows.Outbox.Heads)
+        {
+            rows.Outbox.OnChanged(head.Key);
+        }
+
+        return _bySlot[slot] = new Served(rows.Store, rows.Outbox, isPaused, isNewcomer, rows.Header.LastNumber);
+    }
+
+    private sealed record Served(IRowReader Rows, OutboxTable Table, bool IsPaused, bool IsNewcomer, long InheritedUpTo)
+    {
+        public long SeenAt { get; set; }
+    }
+}

@@ -1,0 +1,188 @@
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Tables;
+
+namespace Raft.Actors.Typed.Releases;
+
+/// <summary>
+/// Stores what the leader's <see cref="DataCheck"/> has found: it rewrites the rows whose index entries differ or whose migration
+/// has begun, in small transactions, and then records in the <see cref="WriterStamp"/> that the state is verified.
+/// </summary>
+/// <param name="schema">This build's declarations.</param>
+/// <param name="check">This build's check of the applied rows.</param>
+/// <param name="level">How this server stores rows.</param>
+internal readonly struct Backfill(StateSchema schema, DataCheck check, SchemaLevel level)
+{
+    private const int MaxRowsPerStep = 512;
+
+    /// <summary>Whether a step would change anything.</summary>
+    public bool IsDue
+    {
+        get
+        {
+            if (!check.IsComplete || check.Stamp is null)
+            {
+                return false;
+            }
+
+            var stamp = Adopt(check.Stamp);
+            return !ReferenceEquals(stamp, check.Stamp) || stamp.BackfillFrom is not null || (!stamp.IsVerified && CanVerify);
+        }
+    }
+
+    private bool CanVerify => check.IsComplete && !check.HasCorrections && !check.Findings.ConcernRows;
+
+    /// <summary>Lists the tables that have rows left to visit, in the order in which they are visited.</summary>
+    public IEnumerable<(TableDefinition Table, bool IsMigration, long VisitedRows)> ListRemaining() =>
+        check.Stamp is { } stamp ? ListRemaining(Adopt(stamp)) : [];
+
+    /// <summary>Names this build as the writer of a transaction, unless the stamp does already.</summary>
+    public void Stamp(Transaction transaction)
+    {
+        if (check.Stamp is { } applied && ReferenceEquals(Adopt(applied), applied))
+        {
+            return;
+        }
+
+        var stored = WriterStamp.Read(transaction);
+        var stamp = stored is null ? CreateFirst() : Adopt(stored);
+        if (!ReferenceEquals(stamp, stored))
+        {
+            transaction.Write(stamp.ToRow());
+        }
+    }
+
+    /// <summary>Runs the next step.</summary>
+    /// <param name="transaction">The step's transaction.</param>
+    /// <param name="maxBytes">The size of the writes after which to stop.</param>
+    /// <param name="isTimeUp">Returns whether to stop, because the application's functions may be slow.</param>
+    public void Run(Transaction transaction, int maxBytes, Func<bool> isTimeUp)
+    {
+        // A restore may have replaced the state since the step was proposed.
+        if (!check.AreRowsChecked || WriterStamp.Read(transaction) is not { } stored)
+        {
+            return;
+        }
+
+        var stamp = Adopt(stored);
+        if (ListRemaining(stamp).FirstOrDefault() is ({ } table, _, var visited))
+        {
+            stamp = Visit(transaction, table, stamp with { BackfilledRows = visited }, maxBytes, isTimeUp);
+        }
+        else
+        {
+            stamp = Finish(stamp);
+        }
+
+        transaction.Write(stamp.ToRow());
+    }
+
+    private WriterStamp CreateFirst()
+    {
+        var stamp = Adopt(new WriterStamp(check.Build, level.Version));
+        return CanVerify ? Finish(stamp) : stamp;
+    }
+
+    private WriterStamp Finish(WriterStamp stamp)
+    {
+        stamp = stamp with { BackfillFrom = null, BackfilledRows = 0 };
+        if (!CanVerify || stamp.HasSkippedRows)
+        {
+            return stamp;
+        }
+
+        return stamp with
+        {
+            IsVerified = true,
+            MigrationGrowth = check.MigrationGrowth,
+            CompleteIndexes = [.. ListIndexes().Order()],
+            MigratedTo = level.Version,
+        };
+    }
+
+    private IEnumerable<ulong> ListIndexes() =>
+        schema.Tables.SelectMany(static table => table.Indexes, static (_, one) => one.Id);
+
+    /// <summary>Returns a stamp as it must be once this server writes; the same instance if it is so already.</summary>
+    private WriterStamp Adopt(WriterStamp stamp)
+    {
+        if (stamp.Build != check.Build || stamp.Version != level.Version)
+        {
+            stamp = new WriterStamp(check.Build, level.Version)
+            {
+                IsVerified = stamp.IsVerified && stamp.Build == check.Build,
+                ServedBuilds = stamp.ServedBuilds,
+                CompleteIndexes = [.. stamp.CompleteIndexes.Intersect(ListIndexes())],
+                MigratedTo = Math.Min(stamp.MigratedTo, level.Version),
+                MigrationGrowth = stamp.MigrationGrowth,
+            };
+        }
+
+        if (level.IsAdmitted && stamp.ServedBuilds.LastOrDefault() != check.Build)
+        {
+            var builds = stamp.ServedBuilds.Remove(check.Build).Add(check.Build);
+            stamp = stamp with { ServedBuilds = [.. builds.TakeLast(WriterStamp.MaxServedBuilds)] };
+        }
+
+        if (stamp is { HasSkippedRows: true, BackfillFrom: null } && check.IsComplete && !check.Findings.ConcernRows)
+        {
+            stamp = stamp with { HasSkippedRows = false, BackfillFrom = [] };
+        }
+
+        if (check.DifferingIndexes.Count > 0 && check.DifferingIndexes.Overlaps(stamp.CompleteIndexes))
+        {
+            stamp = stamp with { CompleteIndexes = stamp.CompleteIndexes.RemoveRange(check.DifferingIndexes) };
+        }
+
+        return stamp;
+    }
+
+    private IEnumerable<(TableDefinition Table, bool IsMigration, long VisitedRows)> ListRemaining(WriterStamp stamp)
+    {
+        if (stamp.BackfillFrom is not { } from)
+        {
+            yield break;
+        }
+
+        foreach (var table in schema.Tables.OrderBy(static table => Convert.ToHexString(table.Prefix), StringComparer.Ordinal))
+        {
+            var isMigration = table.Rows.GetWrittenVersion(level.Version) > stamp.MigratedTo;
+            var isCurrent = from.AsSpan().StartsWith(table.Prefix);
+            var isAhead = from.AsSpan().SequenceCompareTo(table.Prefix) < 0;
+            if ((isMigration || check.IsOutdated(table)) && (isCurrent || isAhead))
+            {
+                yield return (table, isMigration, isCurrent ? stamp.BackfilledRows : 0);
+            }
+        }
+    }
+
+    private WriterStamp Visit(
+        Transaction transaction, TableDefinition table, WriterStamp stamp, int maxBytes, Func<bool> isTimeUp)
+    {
+        var open = transaction.Open(table);
+        var from = stamp.BackfillFrom.AsSpan().StartsWith(table.Prefix) ? stamp.BackfillFrom![table.Prefix.Length..] : [];
+        var count = 0;
+        foreach (var row in KeyRange.All.StartingAt(from).Read(transaction, table.Prefix))
+        {
+            var isFull = count == MaxRowsPerStep || transaction.Bytes + row.Length > maxBytes;
+            if (count > 0 && (isFull || isTimeUp()))
+            {
+                return stamp with { BackfillFrom = row.KeySpan.ToArray(), BackfilledRows = stamp.BackfilledRows + count };
+            }
+
+            // Such a row stays as it is until a command replaces it, or until a build arrives that can use it.
+            if (check.HasFinding(row.KeySpan))
+            {
+                stamp = stamp with { HasSkippedRows = true };
+            }
+            else
+            {
+                open.Backfill(row);
+            }
+
+            count++;
+        }
+
+        // A table's prefix ends with a zero, so this is the first key after its rows.
+        return stamp with { BackfillFrom = [.. table.Prefix[..^1], 1], BackfilledRows = 0 };
+    }
+}

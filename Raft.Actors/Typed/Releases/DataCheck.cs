@@ -1,0 +1,360 @@
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Tables;
+
+namespace Raft.Actors.Typed.Releases;
+
+/// <summary>
+/// What one build knows about one state: which data it has yet to check, what it cannot use, and how its indexes differ from the
+/// stored ones (docs/internals/architecture.md, Releases). It scans the state once, and then follows the writes of other builds.
+/// Nothing here is replicated.
+/// </summary>
+internal sealed class DataCheck : ILocalIndexes
+{
+    private static readonly byte[][] EffectRanges = [[(byte)RowKind.Timer], [(byte)RowKind.Outbox]];
+
+    private readonly IRowReader _store;
+    private readonly StateSchema _schema;
+    private readonly ScanPosition _effectScan = new(EffectRanges);
+    private readonly HashSet<TableDefinition> _outdated = [];
+    private ScanPosition _rowScan;
+    private IndexCorrections _corrections;
+    private long _checkedRows;
+    private long _growthBytes;
+
+    // The rows that another build has written behind the scan. Their tables' indexes cannot be used meanwhile.
+    private RowSet _foreign = new();
+
+    // The other keys to check behind the scans: timers, messages, unique values, and rows whose entries are known to be right.
+    private RowSet _marked = new();
+
+    /// <param name="store">The applied rows.</param>
+    /// <param name="schema">This build's declarations.</param>
+    /// <param name="build">See <see cref="WriterStamp.Build"/>.</param>
+    public DataCheck(IRowReader store, StateSchema schema, ulong build)
+    {
+        _store = store;
+        _schema = schema;
+        _corrections = new IndexCorrections(store);
+        Build = build;
+        Findings = new Findings(schema);
+        Stamp = WriterStamp.Read(store);
+        _rowScan = new ScanPosition(IsVerified ? [] : ListRanges());
+
+        // A new state, and one that is verified and has no timers or messages, needs no step.
+        _ = _rowScan.FindNext(store);
+        _ = _effectScan.FindNext(store);
+    }
+
+    public ulong Build { get; }
+
+    /// <summary>The applied stamp; null in a new state.</summary>
+    public WriterStamp? Stamp { get; private set; }
+
+    public Findings Findings { get; }
+
+    /// <summary>The number of applied transactions that may have changed anything here.</summary>
+    public long Changes { get; private set; }
+
+    /// <summary>The applied rows, with this build's index entries.</summary>
+    public IRowReader Rows => _corrections.IsEmpty ? _store : _corrections;
+
+    public bool HasCorrections => !_corrections.IsEmpty;
+
+    /// <inheritdoc cref="IndexCorrections.Differing"/>
+    public IReadOnlySet<ulong> DifferingIndexes => _corrections.Differing;
+
+    /// <summary>The memory that the check takes, in bytes.</summary>
+    public long Bytes => _corrections.Bytes + Findings.Bytes + _foreign.Bytes + _marked.Bytes;
+
+    /// <inheritdoc cref="WriterStamp.MigrationGrowth"/>
+    public long MigrationGrowth => IsVerified ? Stamp!.MigrationGrowth : 1000 * _growthBytes / Math.Max(1, _checkedRows);
+
+    public bool IsScanning => !_rowScan.HasEnded || !_effectScan.HasEnded;
+
+    /// <summary>Whether this build has computed the index values of all rows.</summary>
+    public bool AreRowsChecked => _rowScan.HasEnded && _foreign.IsEmpty;
+
+    /// <summary>Whether the findings are those of all applied data.</summary>
+    public bool IsComplete => !IsScanning && _foreign.IsEmpty && _marked.IsEmpty;
+
+    private bool IsVerified => Stamp is { IsVerified: true } && Stamp.Build == Build;
+
+    public bool IsChecked(TableDefinition table) =>
+        _rowScan.HasFinished(table.Prefix) && _foreign.FindFirst(table.Prefix) is null;
+
+    /// <summary>Returns whether a row of a table was seen with entries that this build would not write.</summary>
+    public bool IsOutdated(TableDefinition table) => _outdated.Contains(table);
+
+    public bool HasFinding(ReadOnlySpan<byte> key) => Findings.Contains(key);
+
+    public string? FindMissingRow(TableDefinition table, IndexDefinition index)
+    {
+        if (Findings.Count == 0)
+        {
+            return null;
+        }
+
+        // An unreadable row keeps its stored entry. That entry counts only if the index is the same for all other rows.
+        var isUnchanged = Stamp?.CompleteIndexes.Contains(index.Id) == true && !DifferingIndexes.Contains(index.Id);
+        return Findings.FindUnindexed(index) ?? (isUnchanged ? null : Findings.FindUnreadable(table));
+    }
+
+    public ReadOnlyMemory<byte>[]? FindLocalKeys(TableDefinition table, ReadOnlySpan<byte> key, RowValue row)
+    {
+        if (table.Indexes.Count == 0 || (AreRowsChecked && _corrections.IsEmpty))
+        {
+            return null;
+        }
+
+        // A row that differs from the applied one is from a pending transaction, and so from this build.
+        if (_store.Seek(key, SeekMode.At) is not { } applied || !applied.Value.Span.SequenceEqual(row.Encode()))
+        {
+            return null;
+        }
+
+        // The check may reach the row before the write is applied, so the write must cover the entries that it will add.
+        var isUnchecked = _rowScan.WillReach(key) || _foreign.Contains(key);
+        return isUnchecked ? RowCheck.Run(_schema, applied, long.MaxValue).LocalKeys : _corrections.FindKeys(key);
+    }
+
+    /// <summary>Estimates the number of the tables' rows that are left to check.</summary>
+    public long CountUnchecked(TableSizes sizes)
+    {
+        var count = _foreign.Count;
+        foreach (var table in _schema.Tables.Where(table => !_rowScan.HasFinished(table.Prefix)))
+        {
+            count += sizes.CountRows(table.Prefix) - (_rowScan.IsIn(table.Prefix) ? _rowScan.Rows : 0);
+        }
+
+        return count;
+    }
+
+    /// <summary>Marks what a transaction has written, after it is applied. This runs none of the application's code.</summary>
+    public void OnApplied(TransactionRecord transaction, WriterStamp? stamp)
+    {
+        var wasVerified = IsVerified;
+        var isNewStamp = !ReferenceEquals(stamp, Stamp);
+        Stamp = stamp;
+
+        // This build verifies what it writes. But it may only have moved a row, or postponed a timer, that it cannot use.
+        // A backfill writes only rows that its leader has checked.
+        var isOwn = stamp?.Build == Build;
+
+        var isTrusted = isOwn && (AreRowsChecked || transaction.IsBackfill) && Findings.Count == 0;
+        if (isTrusted && !isNewStamp && AreRowsChecked && _corrections.Bytes == 0)
+        {
+            return;
+        }
+
+        Changes++;
+        foreach (var write in transaction.Writes)
+        {
+            OnWritten(write, isOwn, isTrusted);
+        }
+
+        MarkUndescribed();
+
+        if (IsVerified && !wasVerified)
+        {
+            OnVerified();
+        }
+    }
+
+    /// <summary>Checks the next row, timer, message or unique value, if there is one.</summary>
+    /// <param name="judge">Runs the application's code. If it returns null, nothing is touched, and the step stays due.</param>
+    /// <returns>False if <paramref name="judge"/> has returned null.</returns>
+    public bool TryStep(Func<StoredRow, RowVerdict?> judge)
+    {
+        var marks = _foreign.IsEmpty ? _marked : _foreign;
+        if (marks.First is { } mark)
+        {
+            return TryCheckMarked(marks, mark, judge);
+        }
+
+        var scan = _rowScan.HasEnded ? _effectScan : _rowScan;
+        if (scan.FindNext(Rows) is not { } row)
+        {
+            return true;
+        }
+
+        if (RowKeys.KindOf(row.KeySpan) == RowKind.Index)
+        {
+            var value = row.KeySpan[..^IndexDefinition.RowKeyOf(row).Length];
+            if (scan.Last.Span.StartsWith(value))
+            {
+                CheckUnique(value);
+            }
+        }
+        else if (judge(row) is { } verdict)
+        {
+            Record(row, verdict);
+        }
+        else
+        {
+            return false;
+        }
+
+        scan.Pass(row);
+        return true;
+    }
+
+    /// <summary>The unique indexes come last, because their entries are right only once the rows are checked.</summary>
+    private IEnumerable<byte[]> ListRanges()
+    {
+        var unique = _schema.Tables.SelectMany(static table => table.Indexes).Where(static index => index.IsUnique);
+        var ranges = _schema.Tables.Select(static table => table.Prefix).Concat(unique.Select(static index => index.Prefix));
+        return _schema.Root is null ? ranges : ranges.Prepend([.. RowKeys.Root]);
+    }
+
+    /// <summary>A leader with this build has checked the same rows, and has stored their entries.</summary>
+    private void OnVerified()
+    {
+        // Its verdict does not hold where this server has reached another, for example because of a timeout.
+        if (!Findings.ConcernRows)
+        {
+            _rowScan = new ScanPosition([]);
+            _foreign = new RowSet();
+            _corrections = new IndexCorrections(_store);
+            _outdated.Clear();
+            var effects = EffectRanges.SelectMany(prefix => KeyRange.All.Read(_marked, prefix)).ToList();
+            _marked = new RowSet();
+            effects.ForEach(_marked.Put);
+        }
+    }
+
+    private void OnWritten(RowWrite write, bool isOwn, bool isTrusted)
+    {
+        var key = write.Key.Span;
+        var marks = _marked;
+        switch (RowKeys.KindOf(key))
+        {
+            case RowKind.Index:
+                MarkIfDuplicate(key);
+                return;
+            case RowKind.Table when _schema.FindTable(key) is not null:
+                RemoveCorrection(key, write.Value);
+                marks = isOwn ? _marked : _foreign;
+                break;
+            case RowKind.Root when _schema.Root is not null:
+            case RowKind.Timer or RowKind.Outbox:
+                break;
+            default:
+                return;
+        }
+
+        _foreign.Remove(key);
+        if (write.Value is null)
+        {
+            _marked.Remove(key);
+            Findings.Remove(key);
+        }
+        else if (!isTrusted)
+        {
+            Mark(marks, key);
+        }
+    }
+
+    private void Mark(RowSet marks, ReadOnlySpan<byte> key)
+    {
+        if (!_rowScan.WillReach(key) && !_effectScan.WillReach(key))
+        {
+            marks.Add(key);
+        }
+    }
+
+    private void MarkIfDuplicate(ReadOnlySpan<byte> indexKey)
+    {
+        if (Findings.FindDuplicate(indexKey) is { } duplicate)
+        {
+            _marked.Add(duplicate.KeySpan);
+        }
+    }
+
+    private void MarkUndescribed()
+    {
+        if (Findings.Undescribed is { } finding)
+        {
+            _marked.Add(finding.KeySpan);
+        }
+    }
+
+    private void RemoveCorrection(ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? value)
+    {
+        if (Findings.Count > 0)
+        {
+            Array.ForEach(_corrections.FindKeys(key) ?? [], indexKey => MarkIfDuplicate(indexKey.Span));
+        }
+
+        _corrections.Remove(key, value);
+    }
+
+    private bool TryCheckMarked(RowSet marks, StoredRow mark, Func<StoredRow, RowVerdict?> judge)
+    {
+        if (RowKeys.KindOf(mark.KeySpan) == RowKind.Index)
+        {
+            CheckUnique(mark.KeySpan);
+        }
+        else if (_store.Seek(mark.KeySpan, SeekMode.At) is { } row)
+        {
+            if (judge(row) is not { } verdict)
+            {
+                return false;
+            }
+
+            if (RowKeys.KindOf(row.KeySpan) == RowKind.Table)
+            {
+                RemoveCorrection(row.KeySpan, row.Value);
+            }
+
+            Record(row, verdict);
+        }
+
+        marks.Remove(mark.KeySpan);
+        MarkUndescribed();
+        return true;
+    }
+
+    private void Record(StoredRow row, RowVerdict verdict)
+    {
+        Findings.Set(row.KeySpan, verdict);
+        if (verdict.IsUnreadable || _schema.FindTable(row.KeySpan) is not { } table)
+        {
+            return;
+        }
+
+        _checkedRows++;
+        _growthBytes += verdict.Growth;
+        var storedKeys = RowValue.Decode(row.Value).IndexKeys;
+        if (verdict.LocalKeys is { } localKeys)
+        {
+            _corrections.Add(table, row, localKeys);
+            _outdated.Add(table);
+            Array.ForEach(storedKeys, indexKey => MarkIfDuplicate(indexKey.Span));
+        }
+
+        foreach (var indexKey in verdict.LocalKeys ?? storedKeys)
+        {
+            if (table.FindIndex(indexKey.Span) is not { } index)
+            {
+                _outdated.Add(table);
+            }
+            else if (index.IsUnique)
+            {
+                Mark(_marked, indexKey.Span);
+            }
+        }
+    }
+
+    private void CheckUnique(ReadOnlySpan<byte> value)
+    {
+        foreach (var table in _schema.Tables)
+        {
+            if (table.FindIndex(value) is { } index)
+            {
+                var duplicate = table.FindDuplicate(Rows, index, value.ToArray());
+                Findings.Set(value, new(duplicate is null ? null : $"{duplicate}. Roll back, or change or remove one of them"));
+            }
+        }
+    }
+}

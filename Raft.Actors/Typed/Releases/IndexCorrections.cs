@@ -1,0 +1,93 @@
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Tables;
+
+namespace Raft.Actors.Typed.Releases;
+
+/// <summary>
+/// The temporary local indexes: the difference between the stored entries and those that this build computes. Reading the store
+/// through them shows complete indexes. They shrink as the backfill rewrites their rows.
+/// </summary>
+internal sealed class IndexCorrections(IRowReader store) : IRowReader
+{
+    private readonly RowSet _added = new();
+    private readonly HiddenEntries _hidden = new(store);
+
+    // All index keys of each row that has a correction. A write needs them to find the row's added entries.
+    private readonly RowSet _keysByRow = new();
+    private readonly HashSet<ulong> _differing = [];
+
+    public bool IsEmpty => _keysByRow.IsEmpty;
+
+    public long Bytes => _added.Bytes + _hidden.Bytes + _keysByRow.Bytes;
+
+    /// <summary>The IDs of the indexes that have needed a correction, even if its row was rewritten since.</summary>
+    public IReadOnlySet<ulong> Differing => _differing;
+
+    public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
+    {
+        var stored = _hidden.Seek(key, mode);
+        if (_added.Seek(key, mode) is not { } added)
+        {
+            return stored;
+        }
+
+        var order = stored?.KeySpan.SequenceCompareTo(added.KeySpan);
+        var isStoredNearer = mode == SeekMode.Before ? order > 0 : order < 0;
+        return isStoredNearer ? stored : added;
+    }
+
+    /// <summary>Returns this build's index keys of a row; null if the row has no correction.</summary>
+    public ReadOnlyMemory<byte>[]? FindKeys(ReadOnlySpan<byte> key) =>
+        _keysByRow.Seek(key, SeekMode.At) is { } row ? RowValue.Decode(row.Value).IndexKeys : null;
+
+    /// <summary>Lists a stored row under this build's index keys.</summary>
+    public void Add(TableDefinition table, StoredRow row, ReadOnlyMemory<byte>[] localKeys)
+    {
+        var stored = RowValue.Decode(row.Value);
+        var local = new RowValue(Version: 0, localKeys, Json: default);
+        var rowKey = row.KeySpan[table.Prefix.Length..];
+        foreach (var key in localKeys)
+        {
+            if (!stored.HasIndexKey(key))
+            {
+                _added.Put(IndexDefinition.CreateEntry(key.Span, rowKey));
+                _differing.Add(table.FindIndex(key.Span)!.Id);
+            }
+        }
+
+        foreach (var key in stored.IndexKeys)
+        {
+            if (!local.HasIndexKey(key) && table.FindIndex(key.Span) is { } index)
+            {
+                _hidden.Hide([.. key.Span, .. rowKey]);
+                _differing.Add(index.Id);
+            }
+        }
+
+        _keysByRow.Put(StoredRow.Of(row.KeySpan, local.Encode()));
+    }
+
+    /// <summary>Lists a row under its stored index keys again.</summary>
+    /// <param name="key">The row's key.</param>
+    /// <param name="value">Its present value; null if it was deleted.</param>
+    public void Remove(ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? value)
+    {
+        var rowKey = key[RowKeys.TablePrefixOf(key).Length..];
+        if (FindKeys(key) is { } localKeys)
+        {
+            _keysByRow.Remove(key);
+            foreach (var indexKey in localKeys)
+            {
+                _added.Remove([.. indexKey.Span, .. rowKey]);
+            }
+        }
+
+        if (!_hidden.IsEmpty && value is { } stored)
+        {
+            foreach (var indexKey in RowValue.Decode(stored).IndexKeys)
+            {
+                _hidden.Reveal([.. indexKey.Span, .. rowKey]);
+            }
+        }
+    }
+}

@@ -1,0 +1,144 @@
+using Raft.Actors.Common.Logging;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Tables;
+
+namespace Raft.Actors.Typed.Releases;
+
+/// <summary>What this build makes of one stored row, timer or message.</summary>
+/// <param name="Finding">Why it cannot use it, with the remedy; null if it can.</param>
+internal readonly record struct RowVerdict(string? Finding)
+{
+    /// <summary>Whether the row did not become an object, so that none of its index values is known.</summary>
+    public bool IsUnreadable { get; init; }
+
+    /// <summary>The indexes whose functions failed for the row; null if none did.</summary>
+    public List<IndexDefinition>? FailedIndexes { get; init; }
+
+    /// <summary>This build's index keys of the row; null if the stored ones are right for all of its indexes.</summary>
+    public ReadOnlyMemory<byte>[]? LocalKeys { get; init; }
+
+    /// <summary>The bytes by which the row grows in the migrations that it has yet to pass.</summary>
+    public int Growth { get; init; }
+}
+
+/// <summary>
+/// Does to a stored row all that a request or the backfill might do. It runs the application's code, and changes nothing, so it
+/// may be abandoned at any point.
+/// </summary>
+internal static class RowCheck
+{
+    /// <summary>Checks the root row, or a row of a declared table.</summary>
+    /// <param name="schema">This build's declarations.</param>
+    /// <param name="row">The row.</param>
+    /// <param name="maxBytes">The size limit of the transaction that will store a migrated row.</param>
+    public static RowVerdict Run(StateSchema schema, StoredRow row, long maxBytes)
+    {
+        var table = schema.FindTable(row.KeySpan);
+        var type = table?.Rows ?? schema.Root!;
+        RowValue stored;
+        object value;
+        Exception? alteration;
+        try
+        {
+            stored = RowValue.Decode(row.Value);
+            var decoded = type.CodecOf(stored).Read(stored.Json.Span);
+            alteration = FindAlteration(type, stored, decoded);
+            value = type.Migrate(decoded, stored);
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            return new RowVerdict(Describe("read", table, row, cause)) { IsUnreadable = true };
+        }
+
+        var verdict = table is null ? default : CheckIndexes(table, row, stored, value);
+        try
+        {
+            RequireSameKey(table, row);
+            verdict = verdict with { Growth = MeasureConverted(type, stored, value, maxBytes) - stored.Json.Length };
+            return alteration is null ? verdict : verdict with { Finding = Describe("store", table, row, alteration) };
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            return verdict with { Finding = Describe("store", table, row, cause) };
+        }
+    }
+
+    /// <summary>Handlers can read a row that a setter has altered, so it still needs its index values.</summary>
+    private static Exception? FindAlteration(RowType type, RowValue stored, object decoded)
+    {
+        try
+        {
+            type.CodecOf(stored).RequireUnalteredIn(decoded, stored.Json.Span);
+            return null;
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            return cause;
+        }
+    }
+
+    private static RowVerdict CheckIndexes(TableDefinition table, StoredRow row, RowValue stored, object value)
+    {
+        var verdict = default(RowVerdict);
+        var keys = new List<ReadOnlyMemory<byte>>(table.Indexes.Count);
+        var differs = false;
+        foreach (var index in table.Indexes)
+        {
+            byte[]? key;
+            try
+            {
+                key = index.FindKey(value);
+                StoredRow.RequireKeyLength((key?.Length ?? 0) + row.KeySpan.Length - table.Prefix.Length);
+            }
+            catch (Exception cause) when (cause is not OutOfMemoryException)
+            {
+                var finding = Describe($"compute the index {index.Name} for", table, row, cause);
+                verdict = new RowVerdict(finding) { FailedIndexes = [.. verdict.FailedIndexes ?? [], index] };
+                key = null;
+            }
+
+            differs |= !RowValue.FindIndexKey(stored.IndexKeys, index.Prefix).SequenceEqual(key);
+            if (key is not null)
+            {
+                keys.Add(key);
+            }
+        }
+
+        return differs ? verdict with { LocalKeys = [.. keys] } : verdict;
+    }
+
+    private static void RequireSameKey(TableDefinition? table, StoredRow row)
+    {
+        if (table is null)
+        {
+            return;
+        }
+
+        var stored = row.KeySpan[table.Prefix.Length..];
+        if (!stored.SequenceEqual(table.Keys.Encode(table.Keys.Decode(stored))))
+        {
+            throw new NotSupportedException("the key's type changes the stored key, so that key would not find its row");
+        }
+    }
+
+    private static int MeasureConverted(RowType type, RowValue stored, object value, long maxBytes)
+    {
+        if (stored.Version == type.LatestVersion)
+        {
+            return stored.Json.Length;
+        }
+
+        var bytes = type.Convert(value, stored, groupVersion: int.MaxValue)!.Value.Json.Length;
+        if (bytes > maxBytes)
+        {
+            throw new NotSupportedException(
+                $"it has {bytes} bytes after its migration, but the limit is {maxBytes} (raft.transactions.max-bytes)");
+        }
+
+        return bytes;
+    }
+
+    private static string Describe(string action, TableDefinition? table, StoredRow row, Exception cause) =>
+        $"this release cannot {action} {table?.DescribeRow(row.KeySpan) ?? "the state"}: "
+        + $"{Exceptions.MakeReadable(cause).Message.TrimEnd('.')}. Roll back, fix the code, or replace the row";
+}

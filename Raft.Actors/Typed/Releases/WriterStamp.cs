@@ -1,0 +1,98 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed.Rows;
+
+namespace Raft.Actors.Typed.Releases;
+
+/// <summary>
+/// The row that names the build which last wrote to a state. A replica learns from it which writes it must check. It is a row, so
+/// a snapshot, a backup or a slot move carries it along with the data that it describes.
+/// </summary>
+/// <param name="Build">Identifies the application's code and its declarations.</param>
+/// <param name="Version">The group's command version at that write.</param>
+internal sealed record WriterStamp(ulong Build, int Version)
+{
+    /// <summary>The number of builds that <see cref="ServedBuilds"/> remembers.</summary>
+    public const int MaxServedBuilds = 8;
+
+    /// <summary>Whether that build can use all rows, and all index entries are its own. Its starts then check no row.</summary>
+    public bool IsVerified { get; init; }
+
+    /// <summary>The latest builds that have led as ready servers, oldest first. Deploying one again is a rollback.</summary>
+    public ImmutableArray<ulong> ServedBuilds { get; init; } = [];
+
+    /// <summary>The IDs of the indexes that were verified, and that no writer since has lacked or found to differ.</summary>
+    public ImmutableArray<ulong> CompleteIndexes { get; init; } = [];
+
+    /// <summary>The version up to which all rows of the tables have passed their migrations.</summary>
+    public int MigratedTo { get; init; }
+
+    /// <summary>The key at which the backfill continues; null if it has ended.</summary>
+    public byte[]? BackfillFrom { get; init; } = [];
+
+    /// <summary>The number of rows that the backfill has passed in the table of that key.</summary>
+    public long BackfilledRows { get; init; }
+
+    /// <summary>Whether the backfill has left out a row that had a finding, so that it must run again.</summary>
+    public bool HasSkippedRows { get; init; }
+
+    /// <summary>The bytes by which 1,000 rows grow in that build's pending migrations; known once it is verified.</summary>
+    public long MigrationGrowth { get; init; }
+
+    private static ReadOnlySpan<byte> Key => [(byte)RowKind.Writer];
+
+    /// <summary>Returns a state's stamp; null if nothing was written yet.</summary>
+    public static WriterStamp? Read(IRowReader rows) => rows.Seek(Key, SeekMode.At) is { } row ? Decode(row.Value) : null;
+
+    public static WriterStamp Decode(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new WireReader(bytes);
+        return new WriterStamp(reader.Hash(), reader.Int())
+        {
+            IsVerified = reader.Bool(),
+            ServedBuilds = ReadBuilds(ref reader),
+            CompleteIndexes = reader.Hashes(ushort.MaxValue, "indexes"),
+            MigratedTo = reader.Int(),
+            BackfilledRows = reader.Index(),
+            HasSkippedRows = reader.Bool(),
+            MigrationGrowth = reader.Signed(),
+            BackfillFrom = reader.Bool() ? reader.Bytes().ToArray() : null,
+        };
+    }
+
+    public StoredRow ToRow()
+    {
+        var writer = new WireWriter(128);
+        writer.Hash(Build);
+        writer.Index(Version);
+        writer.Bool(IsVerified);
+        writer.Index(ServedBuilds.Length);
+        foreach (var build in ServedBuilds)
+        {
+            writer.Hash(build);
+        }
+
+        writer.Hashes(CompleteIndexes);
+        writer.Index(MigratedTo);
+        writer.Index(BackfilledRows);
+        writer.Bool(HasSkippedRows);
+        writer.Signed(MigrationGrowth);
+        writer.Bool(BackfillFrom is not null);
+        if (BackfillFrom is not null)
+        {
+            writer.Bytes(BackfillFrom);
+        }
+
+        return StoredRow.Of(Key, writer.ToArray());
+    }
+
+    private static ImmutableArray<ulong> ReadBuilds(ref WireReader reader)
+    {
+        var builds = new ulong[reader.Count(sizeof(ulong))];
+        for (var i = 0; i < builds.Length; i++)
+        {
+            builds[i] = reader.Hash();
+        }
+
+        return [.. builds];
+    }
+}

@@ -1,0 +1,52 @@
+using Raft.Actors.Protocol.Serialization;
+
+namespace Raft.Actors.Typed.Rows;
+
+/// <summary>
+/// The row that decides whether a state's timers fire and its messages leave. Its absence reads as the default.
+/// </summary>
+/// <param name="Origin">Identifies the group, or its slot, that owns the state; null before its first command.</param>
+/// <param name="Paused">What waits for an operator to resume it.</param>
+/// <param name="IsCopy">Whether that pause began with the restore of another group's backup.</param>
+/// <param name="RestoredUpTo">The transaction number up to which timers come from a backup.</param>
+internal readonly record struct EffectControl(string? Origin, EffectKinds Paused, bool IsCopy, long RestoredUpTo)
+{
+    private static ReadOnlySpan<byte> Key => [(byte)RowKind.EffectControl];
+
+    public static EffectControl Read(IRowReader rows) => rows.Seek(Key, SeekMode.At) is { } row ? Decode(row) : default;
+
+    public static EffectControl Decode(StoredRow row)
+    {
+        var reader = new WireReader(row.Value);
+        return new EffectControl(
+            reader.OptionalText(), (EffectKinds)reader.Choice((byte)EffectKinds.All, "pause"), reader.Bool(), reader.Index());
+    }
+
+    public StoredRow ToRow()
+    {
+        var writer = new WireWriter(64);
+        writer.OptionalText(Origin);
+        writer.Byte((byte)Paused);
+        writer.Bool(IsCopy);
+        writer.Index(RestoredUpTo);
+        return StoredRow.Of(Key, writer.ToArray());
+    }
+
+    public EffectControl WithPause(EffectKinds kinds, bool isPaused)
+    {
+        var paused = isPaused ? Paused | kinds : Paused & ~kinds;
+        return this with { Paused = paused, IsCopy = IsCopy && paused != EffectKinds.None };
+    }
+
+    /// <summary>
+    /// Returns this row after a backup has replaced its state. Another group's data may be a copy beside the original, which
+    /// still sends the same messages. Only an operator knows, so everything waits.
+    /// </summary>
+    public EffectControl AfterRestore(EffectControl backup, StateHeader backupHeader, Epoch epoch)
+    {
+        // An empty slot has no origin, and a snapshot that is restored without its archive has nothing else.
+        var isForeign = epoch.IsForeign || (backupHeader.IsInitialized && (Origin is null || Origin != backup.Origin));
+        var paused = isForeign ? EffectKinds.All : Paused | backup.Paused;
+        return new EffectControl(Origin, paused, isForeign || IsCopy || backup.IsCopy, backupHeader.LastNumber);
+    }
+}

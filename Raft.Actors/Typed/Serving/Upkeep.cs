@@ -1,0 +1,123 @@
+using Akka.Event;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Typed.Formats;
+
+namespace Raft.Actors.Typed.Serving;
+
+/// <summary>To the state machine actor: the node's response to a step of the upkeep.</summary>
+internal sealed record UpkeepEnded(string Step, long Attempt, object Response) : IDeadLetterSuppression;
+
+/// <summary>
+/// Proposes the transactions that no client asks for, while this server leads: the start of an epoch, and the backfill of indexes
+/// and migrations. One runs at a time, so the clients' commands keep their share.
+/// </summary>
+internal sealed class Upkeep(
+    ReplicaContext replica, StateCondition condition, AppliedState state, HandlerFaults faults, DataChecker checker)
+{
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ThrottledInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan FailureInterval = TimeSpan.FromSeconds(10);
+
+    // A step that fails waits here, so that the other slots go on.
+    private readonly SortedDictionary<string, (TimeSpan RetryAt, string Reason)> _failed = new(StringComparer.Ordinal);
+    private long _attempt;
+    private bool _isWaiting;
+    private bool _isBackfilling;
+    private long? _checkedIndex;
+
+    /// <inheritdoc cref="ThrottleBackfill"/>
+    public bool IsThrottled { get; set; }
+
+    /// <summary>Proposes the next step, if one is due. Called after each message.</summary>
+    /// <param name="hasChecked">Whether the data check has advanced, on which the backfill depends.</param>
+    public void Run(bool hasChecked)
+    {
+        if (state.Router is not { } router)
+        {
+            return;
+        }
+
+        if (!state.IsLeader || condition is not { Fault: null, IsUnavailable: false })
+        {
+            _failed.Clear();
+            faults.SetUpkeepFailure(null);
+            OnTick();
+        }
+        else if (!_isWaiting && (hasChecked || _checkedIndex != state.LastApplied))
+        {
+            _checkedIndex = state.LastApplied;
+            ProposeNext(router.GetUpkeep(state.Level, mayBackfill: checker.SchemaConflict is null));
+        }
+    }
+
+    public void OnTick()
+    {
+        _isWaiting = false;
+        _checkedIndex = null;
+    }
+
+    public void OnEnded(UpkeepEnded ended)
+    {
+        switch (ended.Response)
+        {
+            case Applied:
+                _failed.Remove(ended.Step);
+                break;
+            case RaftFailure failure when failure.IsPermanent || failure is CommandNotSupported:
+                _failed[ended.Step] = (replica.Clock.HighResMonotonicClock + FailureInterval, failure.Message);
+                break;
+            default:
+                // The leader is overloaded, or is transferring its leadership. The timer repeats the step.
+                return;
+        }
+
+        if (ended.Attempt == _attempt && _isBackfilling && IsThrottled)
+        {
+            replica.Timers.StartSingleTimer(ReplicaTick.Upkeep, ReplicaTick.Upkeep, ThrottledInterval);
+        }
+        else if (ended.Attempt == _attempt)
+        {
+            replica.Timers.Cancel(ReplicaTick.Upkeep);
+            OnTick();
+        }
+    }
+
+    private static string Identify(Apply step) => Convert.ToHexString([.. step.Extensions.Span, .. (byte[])step.Command]);
+
+    private void ProposeNext(IEnumerable<Apply> steps)
+    {
+        var now = replica.Clock.HighResMonotonicClock;
+        var isAnyDue = false;
+        foreach (var step in steps)
+        {
+            isAnyDue = true;
+            if (_failed.GetValueOrDefault(Identify(step)).RetryAt <= now)
+            {
+                Propose(step);
+                break;
+            }
+        }
+
+        if (isAnyDue)
+        {
+            _isWaiting = true;
+            replica.Timers.StartSingleTimer(ReplicaTick.Upkeep, ReplicaTick.Upkeep, RetryInterval);
+        }
+        else
+        {
+            _failed.Clear();
+        }
+
+        faults.SetUpkeepFailure(_failed.Count == 0 ? null : _failed.First().Value.Reason);
+    }
+
+    private void Propose(Apply step)
+    {
+        var attempt = ++_attempt;
+        _isBackfilling = EffectFormat.ReadUpkeep((byte[])step.Command) == true;
+        var replyTo = new WrappingRef(replica.Self, "upkeep", response => new UpkeepEnded(Identify(step), attempt, response));
+        replica.Node.Tell(new CommandDue(step), replyTo);
+    }
+}

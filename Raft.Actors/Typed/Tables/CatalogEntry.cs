@@ -1,0 +1,22 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed.Keys;
+
+namespace Raft.Actors.Typed.Tables;
+
+/// <summary>The stored description of a table. It is a row, so a restore or a slot move takes it along with the others.</summary>
+/// <param name="KeyType">The structure of the keys' bytes.</param>
+internal sealed record CatalogEntry(KeyFormat KeyType)
+{
+    public static CatalogEntry Decode(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new WireReader(bytes);
+        return new CatalogEntry(KeyFormat.Read(ref reader));
+    }
+
+    public byte[] Encode()
+    {
+        var writer = new WireWriter(64);
+        KeyType.Write(ref writer);
+        return writer.ToArray();
+    }
+}

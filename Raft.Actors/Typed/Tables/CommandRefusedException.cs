@@ -1,0 +1,10 @@
+namespace Raft.Actors.Typed.Tables;
+
+/// <summary>
+/// Ends a transaction that may succeed later, because the group's condition prevents it and not its handler. Nothing is logged,
+/// so a retry runs the handler again.
+/// </summary>
+internal sealed class CommandRefusedException(RaftFailure refusal) : Exception(refusal.Message)
+{
+    public RaftFailure Refusal => refusal;
+}

@@ -1,0 +1,157 @@
+using System.Collections.Concurrent;
+using System.Linq.Expressions;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using Raft.Actors.Serialization.Json;
+
+namespace Raft.Actors.Typed.Tables;
+
+/// <summary>The fields of a type as they are in memory, including the private ones of .NET's collections. Thread-safe.</summary>
+internal sealed class ObjectLayout
+{
+    private const BindingFlags Declared =
+        BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+
+    // A value that a converter stores may refer to a large graph, such as a database of time zones.
+    private const int MaxObjects = 10_000;
+
+    private static readonly ConcurrentDictionary<Type, ObjectLayout> Layouts = [];
+
+    private readonly Type _type;
+    private readonly FieldInfo[] _fields;
+    private readonly FieldInfo[] _references;
+    private readonly FieldInfo[] _mutableFields;
+    private readonly bool _hasReferences;
+
+    // Whether the fields do not show all of an instance's data, or a copy would be finalized too.
+    private readonly bool _isOpaque;
+
+    private ObjectLayout(Type type)
+    {
+        _type = type;
+        var levels = IsLeaf(type) ? [] : ValueModel.LevelsOf(type).Where(static level => level != typeof(object)).ToList();
+        _fields = [.. levels.SelectMany(static one => one.GetFields(Declared)).Where(static one => !ValueModel.IsNotStored(one))];
+        _references = Array.FindAll(_fields, static one => MayHoldObjects(one.FieldType));
+        _mutableFields = Array.FindAll(_fields, static one => !one.IsInitOnly);
+
+        Type[] parts = type.IsArray ? [type.GetElementType()!] : [.. _fields.Select(static one => one.FieldType)];
+        _hasReferences = Array.Exists(parts, MayHoldObjects);
+        _isOpaque = type.IsVariableBoundArray
+            || type.IsDefined(typeof(InlineArrayAttribute)) || type.IsDefined(typeof(UnsafeValueTypeAttribute))
+            || levels.Exists(static level => level.GetMember("Finalize", Declared) is not [])
+            || Array.Exists(parts, static one => one.IsPointer || one.IsFunctionPointer)
+            || Array.Exists(parts, static one => one.IsValueType && Of(one)._isOpaque);
+    }
+
+    /// <summary>Returns the position of the first instance that differs from its shallow copy, or else the end.</summary>
+    public delegate int Search((object Instance, object Copy)[] pairs, int start, int end);
+
+    public Search FindDifferent => field ??= CompileSearch();
+
+    public static ObjectLayout Of(Type type) => Layouts.GetOrAdd(type, static type => new ObjectLayout(type));
+
+    /// <summary>Returns the objects in a value in which an input can change; null if they cannot all be compared.</summary>
+    public static List<object>? FindMutableObjects(object root, IndexInputs inputs)
+    {
+        var found = new List<object>();
+        var visited = new HashSet<object>(ReferenceEqualityComparer.Instance);
+        var pending = new Stack<(object? Value, Type Declared)>([(root, typeof(object))]);
+        while (pending.TryPop(out var next))
+        {
+            // A struct is compared as a part of the object that holds it.
+            var isObject = !next.Declared.IsValueType;
+            if (next.Value is null or Array { Length: 0 } || (isObject && !visited.Add(next.Value)))
+            {
+                continue;
+            }
+
+            var layout = Of(next.Value.GetType());
+            if (layout._isOpaque || visited.Count > MaxObjects)
+            {
+                return null;
+            }
+
+            if (isObject && (next.Value is Array || Array.Exists(layout._mutableFields, inputs.Contains)))
+            {
+                found.Add(next.Value);
+            }
+
+            layout.PushParts(next.Value, inputs, pending);
+        }
+
+        return found;
+    }
+
+    private static bool IsLeaf(Type type) => type.IsPrimitive || type.IsEnum || type == typeof(string)
+        || type.IsAssignableTo(typeof(MemberInfo)) || type.IsAssignableTo(typeof(Delegate));
+
+    private static bool MayHoldObjects(Type type) => !IsLeaf(type) && (!type.IsValueType || Of(type)._hasReferences);
+
+    private static Expression AreIdentical(Expression left, Expression right) => left.Type switch
+    {
+        { IsValueType: false } => Expression.ReferenceEqual(left, right),
+        var type when type == typeof(double) || type == typeof(float) => Expression.Equal(BitsOf(left), BitsOf(right)),
+        var type when IsLeaf(type) => Expression.Equal(left, right),
+        var type => AreIdentical(left, right, Of(type)._fields),
+    };
+
+    private static Expression AreIdentical(Expression left, Expression right, IEnumerable<FieldInfo> fields) => fields
+        .Select(one => AreIdentical(Expression.Field(left, one), Expression.Field(right, one)))
+        .Aggregate<Expression, Expression>(Expression.Constant(true), Expression.AndAlso);
+
+    private static MethodCallExpression BitsOf(Expression number) => Expression.Call(
+        typeof(BitConverter), nameof(BitConverter.DoubleToInt64Bits), null, Expression.Convert(number, typeof(double)));
+
+    /// <summary>Builds <c>while (position &lt; end &amp;&amp; condition) position++</c>, which yields the position.</summary>
+    private static LoopExpression AdvanceWhile(ParameterExpression position, Expression end, Expression condition)
+    {
+        var exit = Expression.Label(typeof(int));
+        var continues = Expression.AndAlso(Expression.LessThan(position, end), condition);
+        var step = Expression.IfThenElse(continues, Expression.PreIncrementAssign(position), Expression.Break(exit, position));
+        return Expression.Loop(step, exit);
+    }
+
+    private static BlockExpression HaveIdenticalItems(Expression left, Expression right)
+    {
+        var position = Expression.Variable(typeof(int));
+        var length = Expression.ArrayLength(left);
+        var isIdentical = AreIdentical(Expression.ArrayIndex(left, position), Expression.ArrayIndex(right, position));
+        return Expression.Block(
+            [position],
+            Expression.Assign(position, Expression.Constant(0)),
+            AdvanceWhile(position, length, isIdentical),
+            Expression.Equal(position, length));
+    }
+
+    private void PushParts(object value, IndexInputs inputs, Stack<(object? Value, Type Declared)> pending)
+    {
+        foreach (var reference in _references.Where(inputs.Contains))
+        {
+            pending.Push((reference.GetValue(value), reference.FieldType));
+        }
+
+        if (_hasReferences && value is Array items)
+        {
+            foreach (var item in items)
+            {
+                pending.Push((item, _type.GetElementType()!));
+            }
+        }
+    }
+
+    private Search CompileSearch()
+    {
+        var pairs = Expression.Parameter(typeof((object, object)[]));
+        var position = Expression.Parameter(typeof(int));
+        var end = Expression.Parameter(typeof(int));
+        var instance = Expression.Variable(_type);
+        var copy = Expression.Variable(_type);
+        var pair = Expression.ArrayIndex(pairs, position);
+        var isUnchanged = Expression.Block(
+            [instance, copy],
+            Expression.Assign(instance, Expression.Convert(Expression.Field(pair, nameof(ValueTuple<,>.Item1)), _type)),
+            Expression.Assign(copy, Expression.Convert(Expression.Field(pair, nameof(ValueTuple<,>.Item2)), _type)),
+            _type.IsArray ? HaveIdenticalItems(instance, copy) : AreIdentical(instance, copy, _mutableFields));
+        return Expression.Lambda<Search>(AdvanceWhile(position, end, isUnchanged), pairs, position, end).Compile();
+    }
+}

@@ -1,0 +1,339 @@
+using System.Buffers.Binary;
+using System.Diagnostics;
+using Raft.Actors.Serialization.Json;
+using Raft.Actors.Typed.Rows;
+
+namespace Raft.Actors.Typed.Tables;
+
+/// <summary>
+/// A table within one transaction. It remembers the objects that it has handed out, like Entity Framework's change tracker, so a
+/// handler gets the same object for the same key, and a change in place is saved. All keys include the table's prefix.
+/// </summary>
+internal sealed class OpenTable
+{
+    private readonly Transaction _transaction;
+    private readonly Dictionary<ReadOnlyMemory<byte>, TrackedRow> _tracked = new(BytesComparer.Instance);
+
+    // One for each index that the handler has read.
+    private ChangeTracker[] _changes = [];
+    private CatalogEntry? _catalog;
+    private bool _isHistoryObsolete;
+
+    /// <exception cref="NotSupportedException">This release would misread the stored table.</exception>
+    public OpenTable(Transaction transaction, TableDefinition definition)
+    {
+        _transaction = transaction;
+        Definition = definition;
+        Indexes = new OpenIndexes(transaction, this);
+        _catalog = definition.ReadCatalog(transaction);
+        if (_catalog is null)
+        {
+            definition.RequireNotRenamed(transaction);
+        }
+        else
+        {
+            _isHistoryObsolete = definition.Schemas.Check(transaction);
+        }
+    }
+
+    public TableDefinition Definition { get; }
+
+    public OpenIndexes Indexes { get; }
+
+    public int Count => _transaction.Seek(Definition.CountKey, SeekMode.At) is { } row
+        ? BinaryPrimitives.ReadInt32LittleEndian(row.Value.Span)
+        : 0;
+
+    /// <summary>The number of times that the transaction has added a row.</summary>
+    public int Additions { get; private set; }
+
+    public bool Contains(byte[] key) => _transaction.Seek(key, SeekMode.At) is not null;
+
+    public IEnumerable<StoredRow> Read(KeyRange range) => range.Read(_transaction, Definition.Prefix);
+
+    /// <summary>Reads rows for a handler's loop, which does not meet those that are added from now on.</summary>
+    public IEnumerable<StoredRow> Scan(KeyRange range)
+    {
+        var additions = Additions;
+        return Read(range).Where(row => Additions == additions || (FindTracked(row.Key)?.Addition ?? 0) <= additions);
+    }
+
+    public TrackedRow? FindTracked(ReadOnlyMemory<byte> key) => _tracked.GetValueOrDefault(key);
+
+    /// <summary>Returns a row as it was last saved; null if it never was.</summary>
+    public RowValue? FindSaved(byte[] key) =>
+        _transaction.Seek(key, SeekMode.At) is { Value.IsEmpty: false } row ? RowValue.Decode(row.Value) : null;
+
+    public object? Find(byte[] key) => _transaction.Seek(key, SeekMode.At) is { } row ? Load(row) : null;
+
+    /// <summary>Returns the object of a row for the handler.</summary>
+    public object Load(StoredRow row)
+    {
+        if (_tracked.TryGetValue(row.Key, out var tracked))
+        {
+            MarkPossiblyMoved(tracked);
+            return tracked.Value;
+        }
+
+        var value = Decode(row);
+        if (!_transaction.IsReadOnly)
+        {
+            tracked = new TrackedRow(row.Key, value, RowState.Loaded) { Stored = RowValue.Decode(row.Value) };
+            tracked.AsLoaded = Definition.Rows.Codec.Remember(value);
+            _transaction.OnLoaded(value, Definition.Rows, tracked.Stored.Value);
+            _tracked.Add(row.Key, tracked);
+            MarkPossiblyMoved(tracked);
+        }
+
+        return value;
+    }
+
+    /// <summary>Returns a new object for a row that is saved.</summary>
+    public object Decode(StoredRow row)
+    {
+        try
+        {
+            return Definition.Rows.Read(RowValue.Decode(row.Value));
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            throw new NotSupportedException($"{Definition.DescribeRow(row.KeySpan)} cannot be read: {cause.Message}", cause);
+        }
+    }
+
+    public void Set(byte[] key, object value)
+    {
+        _transaction.RequireWritable();
+        if (!_tracked.TryGetValue(key, out var tracked))
+        {
+            tracked = FindSaved(key) is { } stored ? new(key, value, RowState.Replaced) { Stored = stored } : Add(key, value);
+            _tracked.Add(key, tracked);
+        }
+
+        tracked.OnAssigned(value, _transaction.FindOrigin(value, Definition.Rows));
+        MarkPossiblyMoved(tracked);
+    }
+
+    public bool Remove(ReadOnlyMemory<byte> key)
+    {
+        _transaction.RequireWritable();
+        if (_transaction.Seek(key.Span, SeekMode.At) is not { } row)
+        {
+            return false;
+        }
+
+        if (_tracked.Remove(key, out var tracked))
+        {
+            Array.ForEach(_changes, changes => changes.Remove(tracked));
+        }
+
+        if (!row.Value.IsEmpty)
+        {
+            var stored = RowValue.Decode(row.Value);
+            Indexes.Update(key.Span, stored, after: null);
+        }
+
+        _transaction.Delete(key.Span);
+        AddToCount(-1);
+        return true;
+    }
+
+    /// <summary>Writes the rows and index entries of the objects that have changed.</summary>
+    public void Save()
+    {
+        foreach (var row in _tracked.Values)
+        {
+            if (row.IsAssigned || Definition.Rows.Codec.MayChangeInPlace)
+            {
+                Save(row);
+            }
+        }
+    }
+
+    /// <summary>Saves the rows that have moved in an index which is about to be read.</summary>
+    public void SaveMoved(IndexDefinition index)
+    {
+        if (_tracked.Count == 0)
+        {
+            return;
+        }
+
+        if (Array.Find(_changes, one => one.Index == index) is not { } changes)
+        {
+            changes = new ChangeTracker(index, _tracked.Values, Definition.Rows.Codec.IsImmutable);
+            _changes = [.. _changes, changes];
+        }
+
+        foreach (var row in changes.TakeCandidates())
+        {
+            SaveIfMoved(row, index);
+        }
+    }
+
+    /// <summary>Saves a row only if an index needs that, because the handler may be halfway through changing it.</summary>
+    public void SaveIfMoved(TrackedRow row, IndexDefinition index)
+    {
+        if (MayHaveMoved(row, index))
+        {
+            Save(row);
+            _transaction.AddOrigins(row.Value, Definition.Rows, row.Stored!.Value);
+
+            // The row's snapshots are older than its entries now, and would hide a change back.
+            MarkPossiblyMoved(row);
+        }
+    }
+
+    /// <summary>Stores a row with this release's index entries, and converts it if its migration has begun.</summary>
+    public void Backfill(StoredRow row)
+    {
+        var stored = RowValue.Decode(row.Value);
+        var version = _transaction.Level.Version;
+        var isMigrationDue = stored.Version < Definition.Rows.GetWrittenVersion(version);
+        try
+        {
+            var next = isMigrationDue ? Definition.Rows.Convert(Definition.Rows.Read(stored), stored, version)!.Value : stored;
+            var keys = Indexes.GetListedKeys(row.KeySpan, stored);
+            next = next with { IndexKeys = Array.FindAll(keys, key => Definition.FindIndex(key.Span) is not null) };
+            var bytes = next.Encode();
+            if (!row.Value.Span.SequenceEqual(bytes))
+            {
+                Indexes.Update(row.KeySpan, stored, next);
+                RecordSchema(next);
+                _transaction.Put(row.KeySpan, bytes);
+            }
+        }
+        catch (Exception cause)
+        {
+            throw Unstorable(row.KeySpan, cause);
+        }
+    }
+
+    private TrackedRow Add(byte[] key, object value)
+    {
+        Definition.Keys.RequireDecodable(key.AsSpan(Definition.Prefix.Length));
+
+        // The handler may still change the object, so an empty row holds its position in ranges until it is saved.
+        _transaction.Put(key, []);
+        AddToCount(1);
+        Additions++;
+        return new TrackedRow(key, value, RowState.Added) { Addition = Additions };
+    }
+
+    private void MarkPossiblyMoved(TrackedRow row)
+    {
+        foreach (var changes in _changes)
+        {
+            changes.Add(row);
+        }
+    }
+
+    private bool MayHaveMoved(TrackedRow row, IndexDefinition index)
+    {
+        try
+        {
+            if (row.Stored is not { } stored)
+            {
+                return true;
+            }
+
+            var value = index.IsPure ? row.Value : Definition.Rows.CopyIfChanged(row.Value, stored);
+            return value is not null
+                && !index.FindKey(value).AsSpan().SequenceEqual(Indexes.FindSavedKey(index, row.Key.Span, stored));
+        }
+        catch (RoundTripException cause)
+        {
+            throw _transaction.Abort(Unstorable(row.Key.Span, cause));
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            // Saving reports the error with the row's key, unless the row turns out to be unchanged.
+            return true;
+        }
+    }
+
+    private void Save(TrackedRow row)
+    {
+        try
+        {
+            if (Serialize(row) is { } changed)
+            {
+                Write(row, changed);
+            }
+        }
+        catch (Exception cause)
+        {
+            // Reading an index saves rows, so a handler could catch this and continue with half of a row's entries.
+            throw _transaction.Abort(Unstorable(row.Key.Span, cause));
+        }
+    }
+
+    /// <summary>Returns the new value of a row, without its index keys; null if the row is unchanged.</summary>
+    private RowValue? Serialize(TrackedRow row)
+    {
+        var type = Definition.Rows;
+        var version = _transaction.Level.Version;
+        var origins = _transaction.Origins;
+        return row.State switch
+        {
+            RowState.Added => type.Write(row.Value, replaced: null, version, origins),
+            RowState.Loaded => type.Update(row.Value, row.AsLoaded, row.Stored, version, origins),
+            RowState.Replaced => type.Replace(row.Value, row.Stored!.Value, version, origins),
+            RowState.Moved => type.Write(row.Value, row.Origin, version, origins) ?? row.Origin,
+            _ => throw new UnreachableException(),
+        };
+    }
+
+    private void Write(TrackedRow row, RowValue changed)
+    {
+        // An index's function may fill a lazy property, so it never gets an object that the handler can still use.
+        var needsCopy = Definition.Indexes.Exists(static index => !index.IsPure) && Definition.Rows.Codec.MayChangeWhenRead;
+        var next = changed with { IndexKeys = Indexes.GetKeys(needsCopy ? Definition.Rows.Read(changed) : row.Value) };
+        Indexes.OnSaving(row);
+        RecordKeyType();
+        RecordSchema(next);
+        Indexes.Update(row.Key.Span, row.Stored, next);
+        _transaction.Put(row.Key.Span, next.Encode());
+        row.OnSaved(next);
+    }
+
+    private Exception Unstorable(ReadOnlySpan<byte> key, Exception cause) => cause is CommandRefusedException
+        ? cause
+        : new NotSupportedException($"{Definition.DescribeRow(key)} cannot be stored: {cause.Message}", cause);
+
+    private void RecordSchema(RowValue written)
+    {
+        Definition.Schemas.Record(_transaction, written.Version, _isHistoryObsolete);
+        _isHistoryObsolete = false;
+    }
+
+    private void AddToCount(int change)
+    {
+        Span<byte> count = stackalloc byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32LittleEndian(count, checked(Count + change));
+        _transaction.Put(Definition.CountKey, count);
+    }
+
+    private void RecordKeyType()
+    {
+        // The key's type can differ only if the table was empty.
+        if (_catalog?.KeyType != Definition.KeyType)
+        {
+            _catalog = new CatalogEntry(Definition.KeyType);
+            _transaction.Put(Definition.CatalogKey, _catalog.Encode());
+        }
+    }
+
+    private sealed class BytesComparer : IEqualityComparer<ReadOnlyMemory<byte>>
+    {
+        public static readonly BytesComparer Instance = new();
+
+        public bool Equals(ReadOnlyMemory<byte> x, ReadOnlyMemory<byte> y) => x.Span.SequenceEqual(y.Span);
+
+        public int GetHashCode(ReadOnlyMemory<byte> obj)
+        {
+            var hash = default(HashCode);
+            hash.AddBytes(obj.Span);
+            return hash.ToHashCode();
+        }
+    }
+}

@@ -1,0 +1,105 @@
+using System.Buffers.Binary;
+using System.Buffers.Text;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed.Rows;
+
+namespace Raft.Actors.Typed.Tables;
+
+/// <summary>
+/// Writes and reads the cursors of one range. Any bytes are a position, so a mistyped cursor, or one of another range, would skip
+/// or repeat rows in silence.
+/// </summary>
+/// <remarks>
+/// An index's function may call code that a deploy changes. So its cursor also describes the next row, which the page's handler
+/// has not seen. If that row is unchanged but has another position, then the order has changed.
+/// </remarks>
+internal sealed class PageCursor(OpenTable table, IndexDefinition? index, KeyRange range)
+{
+    /// <summary>Returns the cursor between the last position of a page and the next row.</summary>
+    public string Encode(ReadOnlySpan<byte> last, ReadOnlySpan<byte> nextPosition, StoredRow next)
+    {
+        var writer = new WireWriter(64);
+        writer.Hash(HashRange());
+        writer.Bytes(last);
+        if (index is not null)
+        {
+            var key = next.KeySpan[table.Definition.Prefix.Length..];
+            writer.Bytes(key);
+            writer.Index(Crc32C.Of(RowValue.Decode(next.Value).Json.Span));
+            writer.Index(Crc32C.Of(nextPosition[..^key.Length]));
+        }
+
+        return ToText(writer.ToArray());
+    }
+
+    /// <summary>Returns the part of the range that follows a cursor.</summary>
+    /// <exception cref="ArgumentException">The cursor is malformed, or belongs to another range.</exception>
+    public KeyRange Resume(string cursor)
+    {
+        var reader = new WireReader(FromText(cursor));
+        var isSameRange = reader.Hash() == HashRange();
+        var last = reader.Bytes().ToArray();
+        var isReordered = isSameRange && index is not null && HasMoved(reader.Bytes(), reader.Index(), reader.Index());
+        if (!isSameRange || !range.Contains(last) || isReordered)
+        {
+            throw new ArgumentException(
+                $"the cursor belongs to another range than this one of {index?.Name ?? table.Definition.Name}: the table, index, "
+                + "direction or bounds differ, or a release has changed the index; use the same range, or start again with null",
+                nameof(cursor));
+        }
+
+        return range.ResumingAfter(last);
+    }
+
+    private static string ToText(ReadOnlySpan<byte> content)
+    {
+        byte[] bytes = [0, 0, 0, 0, .. content];
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes, Crc32C.Of(content));
+        return Base64Url.EncodeToString(bytes);
+    }
+
+    private static byte[] FromText(string cursor)
+    {
+        if (Base64Url.IsValid(cursor, out var length) && length > sizeof(uint) + sizeof(ulong))
+        {
+            var content = Base64Url.DecodeFromChars(cursor)[sizeof(uint)..];
+            if (ToText(content) == cursor)
+            {
+                return content;
+            }
+        }
+
+        throw new ArgumentException("the cursor is malformed; pass the previous page's Next, or null", nameof(cursor));
+    }
+
+    /// <summary>The range's end is left out. It may move, as in <c>Before(now)</c>, without a row being skipped.</summary>
+    private ulong HashRange()
+    {
+        var writer = new WireWriter(128);
+        writer.Text(table.Definition.Name);
+        writer.Text(table.Definition.Keys.Signature);
+        writer.Bool(range.IsDescending);
+        writer.Bytes(range.IsDescending ? range.Before : range.From);
+        if (index is not null)
+        {
+            writer.Text(index.Name);
+            writer.Text(index.Keys.Signature);
+            writer.Hash(index.SourceHash);
+            writer.Index(table.Definition.Rows.LatestVersion);
+        }
+
+        return Capabilities.Hash(writer.ToArray());
+    }
+
+    private bool HasMoved(ReadOnlyMemory<byte> key, long rowChecksum, long valueChecksum)
+    {
+        byte[] rowKey = [.. table.Definition.Prefix, .. key.Span];
+        if (table.FindSaved(rowKey) is not { } row || Crc32C.Of(row.Json.Span) != rowChecksum)
+        {
+            return false;
+        }
+
+        return table.Indexes.FindSavedKey(index!, rowKey, row) is not { } indexKey
+            || Crc32C.Of(indexKey.AsSpan(index!.Prefix.Length)) != valueChecksum;
+    }
+}

@@ -1,0 +1,175 @@
+using System.Collections;
+using Raft.Actors.Typed.Keys;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Tables;
+
+namespace Raft;
+
+/// <summary>
+/// Rows in the order of a table's keys, or of an index. The methods narrow the range without reading a row, and can be chained.
+/// A loop meets the rows that were in the range when it began, with their current values. It skips those that the handler has
+/// since removed or moved to another position, and meets none that were added.
+/// </summary>
+/// <typeparam name="TOrder">The type that orders the rows: the table's key, or the indexed value.</typeparam>
+/// <typeparam name="TKey">The type of the table's keys.</typeparam>
+/// <typeparam name="TRow">The type of the rows.</typeparam>
+/// <example><code>byCustomer.Prefix(get.Customer).Reverse().Page(get.Cursor, limit: 50)</code></example>
+public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>>
+    where TKey : notnull
+    where TRow : notnull
+{
+    private readonly IndexDefinition? _index;
+    private readonly KeyRange _range;
+    private TableHandle? _handle;
+
+    internal RowRange(TableHandle? handle, IndexDefinition? index, KeyRange range)
+    {
+        _handle = handle;
+        _index = index;
+        _range = range;
+    }
+
+    /// <summary>The table's keys of the rows, in this range's order. It deserializes no row.</summary>
+    public IEnumerable<TKey> Keys
+    {
+        get
+        {
+            foreach (var (_, row) in Read(Handle.Open(), _range))
+            {
+                yield return KeyOf(row);
+            }
+        }
+    }
+
+    /// <summary>The rows, in this range's order.</summary>
+    public IEnumerable<TRow> Values
+    {
+        get
+        {
+            var table = Handle.Open();
+            foreach (var (_, row) in Read(table, _range))
+            {
+                yield return (TRow)table.Load(row);
+            }
+        }
+    }
+
+    private protected TableHandle Handle
+    {
+        get => _handle ??= TableHandle.CreateDetached(typeof(TKey), typeof(TRow));
+        set => _handle = value;
+    }
+
+    private KeyCodec Order => _index?.Keys ?? Handle.Definition.Keys;
+
+    /// <summary>Returns the rows at and above a value.</summary>
+    /// <param name="first">The lowest value to include. No row needs to have it.</param>
+    public RowRange<TOrder, TKey, TRow> From(TOrder first) => With(_range.StartingAt(Encode(first)));
+
+    /// <summary>Returns the rows below a value.</summary>
+    /// <param name="end">The lowest value to exclude. No row needs to have it.</param>
+    public RowRange<TOrder, TKey, TRow> Before(TOrder end) => With(_range.EndingBefore(Encode(end)));
+
+    /// <summary>Returns the rows whose tuple or record begins with the given parts.</summary>
+    /// <typeparam name="TParts">The type of the first part, or a tuple of the first parts.</typeparam>
+    /// <param name="parts">The parts. Each must be equal; for the start of a string, use <see cref="StartsWith"/>.</param>
+    /// <exception cref="ArgumentException"><typeparamref name="TOrder"/> has no such first parts.</exception>
+    public RowRange<TOrder, TKey, TRow> Prefix<TParts>(TParts parts)
+    {
+        var codec = RequireFirstParts(typeof(TParts));
+        if (typeof(TOrder) == typeof(string))
+        {
+            throw new ArgumentException("a string has no parts; use StartsWith for the strings that begin with a text");
+        }
+
+        return With(_range.WithPrefix(codec.Encode(parts)));
+    }
+
+    /// <summary>Returns the rows whose string, or whose first part, starts with a text. The case matters.</summary>
+    /// <param name="text">The text.</param>
+    /// <exception cref="ArgumentException"><typeparamref name="TOrder"/> does not begin with a string.</exception>
+    public RowRange<TOrder, TKey, TRow> StartsWith(string text)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        return KeyPrefixes.BeginsWithText(Order)
+            ? With(_range.WithPrefix(SimpleKeys.EncodeStart(text)))
+            : throw WrongPrefix(KeyCodec.Of(typeof(string)));
+    }
+
+    /// <summary>Returns the same rows in the opposite order.</summary>
+    public RowRange<TOrder, TKey, TRow> Reverse() => With(_range with { IsDescending = !_range.IsDescending });
+
+    /// <summary>
+    /// Reads the next rows. The cursor is a position, so a row that keeps its place is neither missed nor repeated while others
+    /// change. Two pages are not one snapshot.
+    /// </summary>
+    /// <param name="cursor">The previous page's <see cref="RowPage{TKey, TRow}.Next"/>; null or empty for the first page.</param>
+    /// <param name="limit">The maximum number of rows. Must be positive.</param>
+    /// <exception cref="ArgumentException">
+    /// The limit is not positive, or the cursor is malformed or belongs to another range. Only the bound at which the range ends
+    /// may differ between pages. A release that changes an index's function, or migrates its table, ends that index's cursors.
+    /// </exception>
+    public RowPage<TKey, TRow> Page(string? cursor, int limit)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
+        var table = Handle.Open();
+        var cursors = new PageCursor(table, _index, _range);
+        var range = string.IsNullOrEmpty(cursor) ? _range : cursors.Resume(cursor);
+        var rows = new List<KeyValuePair<TKey, TRow>>();
+        var last = ReadOnlyMemory<byte>.Empty;
+        foreach (var (position, row) in Read(table, range))
+        {
+            if (rows.Count == limit)
+            {
+                return new RowPage<TKey, TRow>(rows, cursors.Encode(last.Span, position.Span, row));
+            }
+
+            rows.Add(new(KeyOf(row), (TRow)table.Load(row)));
+            last = position;
+        }
+
+        return new RowPage<TKey, TRow>(rows, Next: null);
+    }
+
+    /// <summary>Enumerates the rows with their table's keys.</summary>
+    public IEnumerator<KeyValuePair<TKey, TRow>> GetEnumerator()
+    {
+        var table = Handle.Open();
+        foreach (var (_, row) in Read(table, _range))
+        {
+            yield return new(KeyOf(row), (TRow)table.Load(row));
+        }
+    }
+
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+    private protected RowRange<TOrder, TKey, TRow> EqualTo(TOrder value) =>
+        With(value is null ? _range.EndingBefore([]) : _range.WithPrefix(Encode(value)));
+
+    private byte[] Encode(TOrder value) => Order.Encode(value ?? throw new ArgumentNullException(nameof(value)));
+
+    private RowRange<TOrder, TKey, TRow> With(KeyRange range) => new(Handle, _index, range);
+
+    private KeyCodec RequireFirstParts(Type parts)
+    {
+        var codec = KeyCodec.Of(parts);
+        return KeyPrefixes.BeginsWith(Order, codec) ? codec : throw WrongPrefix(codec);
+    }
+
+    private ArgumentException WrongPrefix(KeyCodec prefix) => new(
+        $"{_index?.Name ?? Handle.Definition.Name} is ordered by {KeyPrefixes.Describe(Order)}, which does not begin with "
+        + $"{KeyPrefixes.Describe(prefix)}; pass its first parts with their declared types, or declare another index");
+
+    private TKey KeyOf(StoredRow row) => (TKey)Handle.Definition.Keys.Decode(row.KeySpan[Handle.Definition.Prefix.Length..]);
+
+    private IEnumerable<(ReadOnlyMemory<byte> Position, StoredRow Row)> Read(OpenTable table, KeyRange range) => _index is null
+        ? table.Scan(range).Select(row => (row.Key[table.Definition.Prefix.Length..], row))
+        : table.Indexes.Read(_index, range);
+}
+
+/// <summary>A part of a range, from <see cref="RowRange{TOrder, TKey, TRow}.Page"/>. It can be a query's result.</summary>
+/// <typeparam name="TKey">The type of the table's keys.</typeparam>
+/// <typeparam name="TRow">The type of the rows.</typeparam>
+/// <param name="Rows">The rows with their keys, in the range's order.</param>
+/// <param name="Next">The cursor for the next page; null on the last. It is safe in a URL, but not encrypted.</param>
+public sealed record RowPage<TKey, TRow>(IReadOnlyList<KeyValuePair<TKey, TRow>> Rows, string? Next);

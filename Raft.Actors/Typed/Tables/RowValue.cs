@@ -1,0 +1,70 @@
+using Raft.Actors.Protocol.Serialization;
+
+namespace Raft.Actors.Typed.Tables;
+
+/// <summary>The stored value of an application's row.</summary>
+/// <param name="Version">The last migration that the row has passed; 0 if none.</param>
+/// <param name="IndexKeys">
+/// The keys of the row's index entries, without the row's own key. They are stored, because the release that next changes the row
+/// may compute other keys, or may not know the index.
+/// </param>
+/// <param name="Json">The object.</param>
+internal readonly record struct RowValue(int Version, ReadOnlyMemory<byte>[] IndexKeys, ReadOnlyMemory<byte> Json)
+{
+    public static RowValue Decode(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new WireReader(bytes);
+        var version = reader.Int();
+        var count = reader.Count(1);
+        var indexKeys = count == 0 ? [] : new ReadOnlyMemory<byte>[count];
+        for (var i = 0; i < count; i++)
+        {
+            indexKeys[i] = reader.Bytes();
+        }
+
+        return new RowValue(version, indexKeys, reader.Bytes());
+    }
+
+    /// <summary>Returns the one of a row's index keys that belongs to an index; empty if there is none.</summary>
+    public static ReadOnlySpan<byte> FindIndexKey(ReadOnlyMemory<byte>[] keys, ReadOnlySpan<byte> prefix)
+    {
+        foreach (var key in keys)
+        {
+            if (key.Span.StartsWith(prefix))
+            {
+                return key.Span;
+            }
+        }
+
+        return [];
+    }
+
+    public static bool Contains(ReadOnlyMemory<byte>[] keys, ReadOnlySpan<byte> key)
+    {
+        foreach (var one in keys)
+        {
+            if (one.Span.SequenceEqual(key))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    public bool HasIndexKey(ReadOnlyMemory<byte> key) => Contains(IndexKeys, key.Span);
+
+    public byte[] Encode()
+    {
+        var writer = new WireWriter(Json.Length + 64);
+        writer.Index(Version);
+        writer.Index(IndexKeys.Length);
+        foreach (var key in IndexKeys)
+        {
+            writer.Bytes(key.Span);
+        }
+
+        writer.Bytes(Json.Span);
+        return writer.ToArray();
+    }
+}

@@ -1,0 +1,310 @@
+using System.Collections;
+using System.Reflection;
+using System.Text;
+using Raft.Actors.Serialization.Json;
+using Raft.Actors.Serialization.Schemas;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Schemas;
+
+namespace Raft.Actors.Typed.Tables;
+
+/// <summary>Maps the state's type to rows: each table has its own, and all other members share the root row.</summary>
+internal sealed class StateSchema
+{
+    /// <summary>The name of a table that is the whole state.</summary>
+    public const string WholeState = "State";
+
+    private const BindingFlags Declared =
+        BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+
+    private readonly object _initial;
+    private readonly List<TableMember> _members = [];
+    private readonly List<string> _knownNames;
+    private readonly StoredSchemas? _rootSchemas;
+
+    // A state that has nothing but tables is decoded once for each root row.
+    private DecodedRoot? _tablesOnlyRoot;
+
+    /// <param name="type">The state's type.</param>
+    /// <param name="initial">The initial state. It is only ever copied.</param>
+    /// <param name="current">Returns the running transaction.</param>
+    /// <param name="tupleNames">The names of the tuple elements in that type's declaration.</param>
+    /// <exception cref="NotSupportedException">The type cannot be mapped.</exception>
+    public StateSchema(Type type, object initial, Func<Transaction> current, ImmutableArray<string> tupleNames)
+    {
+        _initial = initial;
+        _knownNames = [.. type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static removed => removed.Name)];
+        if (initial is IUntypedTable)
+        {
+            AddTable(WholeState, field: null, initial, current, tupleNames);
+            return;
+        }
+
+        RefuseCollection(type, "the state");
+        Root = new RowType("the state", type, RowCodec.OfRoot);
+        _rootSchemas = new StoredSchemas(new DeclaredSchemas(Root, keys: null, tupleNames), [.. RowKeys.Root], siblings: []);
+        for (var level = type; level is not null; level = level.BaseType)
+        {
+            foreach (var field in level.GetFields(Declared))
+            {
+                var name = RowCodec.StoredNameOf(field);
+                if (field.FieldType.IsAssignableTo(typeof(IUntypedTable)))
+                {
+                    AddTable(name, field, field.GetValue(initial), current, ScalarSchemas.TupleNamesOf(field));
+                }
+                else if (!ValueModel.IsNotStored(field))
+                {
+                    RefuseCollection(field.FieldType, $"{type.Name}.{name}");
+                }
+            }
+        }
+    }
+
+    /// <summary>The type of the root row; null if the state is a table.</summary>
+    public RowType? Root { get; }
+
+    public List<TableDefinition> Tables { get; } = [];
+
+    /// <summary>The number of the last migration; 0 if there is none.</summary>
+    public int Version => RowTypes.Max(static type => type.LatestVersion);
+
+    /// <summary>The schemas that this release declares for its tables and the root row, in all versions.</summary>
+    public SchemaCatalog Catalog => field ??= new(
+        Schemas.SelectMany(static schemas => schemas.Declared.Entries),
+        Tables.SelectMany(_ => _knownNames, static (table, sibling) => (table.Name, sibling)));
+
+    private IEnumerable<StoredSchemas> Schemas =>
+        Tables.Select(static table => table.Schemas).Prepend(_rootSchemas).OfType<StoredSchemas>();
+
+    private IEnumerable<RowType> RowTypes => Tables.Select(static table => table.Rows).Append(Root).OfType<RowType>();
+
+    /// <summary>Returns the table to which a row's key belongs; null if this release declares none.</summary>
+    public TableDefinition? FindTable(ReadOnlySpan<byte> key)
+    {
+        foreach (var table in Tables)
+        {
+            if (key.StartsWith(table.Prefix))
+            {
+                return table;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Identifies some code together with these declarations, which a setting may choose within one assembly.</summary>
+    public ulong IdentifyBuild(string code)
+    {
+        var indexes = Tables.SelectMany(static table => table.Indexes, static (_, one) => (one.Id, one.SourceHash, one.IsUnique));
+        var migrations = RowTypes.SelectMany(static type => type.Migrations, static (_, one) => (one.Functions, one.IsLossy));
+        var text = $"{code} {Catalog.Id} {string.Concat(indexes)} {string.Concat(migrations)}";
+        return Capabilities.Hash(Encoding.UTF8.GetBytes(text));
+    }
+
+    /// <summary>Returns the table that a function selects from the state; null if it is none of the state's.</summary>
+    public TableHandle? Select(Func<object, object> selector)
+    {
+        var selected = selector(_initial);
+        return _members.Find(member => member.Initial == selected)?.Table.Handle;
+    }
+
+    /// <exception cref="NotSupportedException">A type cannot be stored, or a migration is missing.</exception>
+    public void Validate()
+    {
+        foreach (var type in RowTypes)
+        {
+            type.Validate();
+        }
+
+        // A number that the group has already passed would begin at once, while old servers still run.
+        var numbers = RowTypes.SelectMany(static type => type.Migrations).Select(static one => one.Version).Order().ToList();
+        if (!numbers.SequenceEqual(Enumerable.Range(1, numbers.Count)))
+        {
+            throw new NotSupportedException(
+                $"its migrations have the versions {string.Join(", ", numbers)}; number them 1, 2, 3 and so on across all "
+                + "tables, and keep the old ones, because a backup may need them");
+        }
+
+        _ = Catalog;
+    }
+
+    /// <summary>Returns why this release cannot use a table or the root row as they are stored; null if it can use all.</summary>
+    public string? FindConflict(SchemaCatalog catalog) => Schemas.Select(schemas => schemas.Declared.FindConflict(catalog))
+        .Concat(Tables.Select(table => table.FindRename(catalog)))
+        .FirstOrDefault(static conflict => conflict is not null);
+
+    /// <summary>
+    /// Returns whether the leader has yet to record its release. Even one that only reads gives old rows the defaults of its new
+    /// properties, which later releases must keep.
+    /// </summary>
+    public bool IsUnrecorded(IRowReader rows) =>
+        Schemas.Any(schemas => schemas.IsUnrecorded(rows)) && FindConflict(SchemaRows.ReadTables(rows)) is null;
+
+    public void Record(Transaction transaction)
+    {
+        foreach (var schemas in Schemas.Where(schemas => schemas.IsUnrecorded(transaction)))
+        {
+            schemas.Record(transaction, version: null);
+        }
+    }
+
+    public void WriteInitialState(Transaction transaction)
+    {
+        foreach (var member in _members)
+        {
+            var source = member.Initial.Handle.Open();
+            var target = transaction.Open(member.Table.Handle.Definition);
+            foreach (var row in source.Read(KeyRange.All))
+            {
+                target.Set([.. target.Definition.Prefix, .. row.KeySpan[source.Definition.Prefix.Length..]], source.Load(row));
+            }
+        }
+
+        transaction.SaveTables();
+        WriteRoot(transaction, _initial);
+    }
+
+    /// <summary>Returns the state for a transaction's handler.</summary>
+    public object GetState(Transaction transaction)
+    {
+        transaction.RequireActive();
+        return transaction.Root ??= Root is null ? _members[0].Table : ReadRoot(transaction);
+    }
+
+    /// <summary>Writes all that a handler has changed.</summary>
+    public void Save(Transaction transaction)
+    {
+        transaction.SaveTables();
+        if (transaction.Root is { } state)
+        {
+            RequireSameTables(state);
+
+            // A state that has anything to change in place is remembered as a copy.
+            if (state != transaction.RootAsLoaded)
+            {
+                WriteRoot(transaction, state);
+            }
+        }
+    }
+
+    private void RequireSameTables(object state)
+    {
+        foreach (var (field, _, table) in _members)
+        {
+            if ((field is null ? state : field.GetValue(state)) != table)
+            {
+                throw new InvalidOperationException(
+                    $"the handler has replaced the table {table.Handle.Definition.Name}; keep it, and call Clear() to empty it");
+            }
+        }
+    }
+
+    private static void RefuseCollection(Type type, string name)
+    {
+        if (type.IsAssignableTo(typeof(IEnumerable)) && type != typeof(string) && type != typeof(byte[]))
+        {
+            throw new NotSupportedException(
+                $"{name} is a collection ({type.Name.Split('`')[0]}), so every command would read and replicate all of it; use "
+                + "a Table<TKey, TRow>, which works like a sorted Dictionary (docs/guide/tables.md)");
+        }
+    }
+
+    private static bool HasOnlyTables(object state) =>
+        ValueModel.Of(state.GetType()).Fields is [_, ..] fields && Array.TrueForAll(fields, static one => one.IsTable);
+
+    private static RowValue? FindRoot(Transaction transaction) =>
+        transaction.Seek(RowKeys.Root, SeekMode.At) is { } row ? RowValue.Decode(row.Value) : null;
+
+    private void AddTable(
+        string name, FieldInfo? field, object? initial, Func<Transaction> current, ImmutableArray<string> tupleNames)
+    {
+        if (initial is null || _members.Exists(other => other.Initial == initial || other.Table.Handle.Definition.Name == name))
+        {
+            throw new NotSupportedException(
+                $"the table {name} needs a name and an instance of its own; initialize it with new()");
+        }
+
+        var types = initial.GetType().GenericTypeArguments;
+        var table = (IUntypedTable)Activator.CreateInstance(initial.GetType())!;
+        var definition = new TableDefinition(name, types[0], types[1]) { KnownNames = _knownNames, TupleNames = tupleNames };
+        table.Handle = new TableHandle(definition, current);
+        _knownNames.Add(name);
+        Tables.Add(table.Handle.Definition);
+        _members.Add(new TableMember(field, (IUntypedTable)initial, table));
+    }
+
+    private object ReadRoot(Transaction transaction)
+    {
+        _rootSchemas!.Check(transaction);
+        var row = transaction.Seek(RowKeys.Root, SeekMode.At);
+        if (_tablesOnlyRoot is var (decodedRow, decoded) && row?.IsSameInstance(decodedRow) == true)
+        {
+            transaction.RootAsLoaded = decoded;
+            return WithTables(decoded);
+        }
+
+        // There is no root row if the state of an earlier release was a single table.
+        var stored = row is { } found
+            ? RowValue.Decode(found.Value)
+            : new RowValue(Root!.LatestVersion, [], Root.Codec.Write(_initial));
+        object state;
+        try
+        {
+            state = Root!.Read(stored);
+        }
+        catch (Exception cause)
+        {
+            throw new NotSupportedException($"the state cannot be read: {cause.Message}", cause);
+        }
+
+        if (row is not null)
+        {
+            transaction.RootAsLoaded = Root.Codec.Remember(state);
+            transaction.AddOrigins(state, Root, stored);
+            _tablesOnlyRoot = HasOnlyTables(state) ? new DecodedRoot(row.Value, state) : null;
+        }
+
+        return WithTables(state);
+    }
+
+    private object WithTables(object state)
+    {
+        foreach (var (field, _, table) in _members)
+        {
+            field!.SetValue(state, table);
+        }
+
+        return state;
+    }
+
+    private void WriteRoot(Transaction transaction, object state)
+    {
+        try
+        {
+            // A handler may assign the state without reading it.
+            if (transaction.RootAsLoaded is null)
+            {
+                _rootSchemas?.Check(transaction);
+            }
+
+            var stored = FindRoot(transaction);
+            var version = transaction.Level.Version;
+            if (Root?.Update(state, transaction.RootAsLoaded, stored, version, transaction.Origins) is { } changed)
+            {
+                transaction.Put(RowKeys.Root, changed.Encode());
+                _rootSchemas!.Record(transaction, changed.Version);
+            }
+        }
+        catch (Exception cause) when (cause is not CommandRefusedException)
+        {
+            throw new NotSupportedException($"the state cannot be stored: {cause.Message}", cause);
+        }
+    }
+
+    private sealed record DecodedRoot(StoredRow Row, object State);
+
+    /// <param name="Field">The state's field; null if the table is the whole state.</param>
+    /// <param name="Initial">The table in the initial state.</param>
+    /// <param name="Table">The table that handlers see.</param>
+    private sealed record TableMember(FieldInfo? Field, IUntypedTable Initial, IUntypedTable Table);
+}

@@ -1,0 +1,121 @@
+using System.Text;
+using Raft.Actors.Serialization.Json;
+using Raft.Actors.Typed.Keys;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Schemas;
+
+namespace Raft.Actors.Typed.Tables;
+
+/// <summary>What decides how this server stores rows, besides the declarations of its tables.</summary>
+/// <param name="Version">The group's command version. The migrations up to it have begun.</param>
+/// <param name="Build">Identifies the application's code.</param>
+internal readonly record struct SchemaLevel(int Version, string Build)
+{
+    /// <summary>Whether the data check has let this server become ready.</summary>
+    public bool IsAdmitted { get; init; }
+}
+
+/// <summary>A table as this release declares it. It changes only in the state machine's constructor.</summary>
+internal sealed class TableDefinition(string name, Type keyType, Type rowType)
+{
+    private DecodedEntry? _lastRead;
+
+    public string Name => name;
+
+    /// <summary>The names of the state's tables, and those that it declares as removed.</summary>
+    public IReadOnlyList<string> KnownNames { get; init; } = [];
+
+    /// <summary>The names of the tuple elements in the declaration of its key and its row.</summary>
+    public ImmutableArray<string> TupleNames { get; init; } = [];
+
+    public KeyCodec Keys { get; } = KeyCodec.Of(keyType);
+
+    public KeyFormat KeyType => Keys.Format;
+
+    public RowType Rows { get; } = new(name, rowType, RowCodec.Of);
+
+    public List<IndexDefinition> Indexes { get; } = [];
+
+    public byte[] Prefix { get; } = RowKeys.TablePrefix(name);
+
+    public StoredSchemas Schemas => field ??= new(new DeclaredSchemas(Rows, Keys, TupleNames), Prefix, KnownNames);
+
+    public byte[] CatalogKey { get; } = RowKeys.Named(RowKind.Catalog, name);
+
+    public byte[] CountKey { get; } = RowKeys.Named(RowKind.Count, name);
+
+    /// <summary>Returns the table's catalog entry; null if it has never had a row.</summary>
+    public CatalogEntry? ReadCatalog(IRowReader rows)
+    {
+        if (rows.Seek(CatalogKey, SeekMode.At) is not { } row)
+        {
+            return null;
+        }
+
+        var last = _lastRead;
+        if (last is null || !last.Row.IsSameInstance(row))
+        {
+            _lastRead = last = new DecodedEntry(row, CatalogEntry.Decode(row.Value));
+        }
+
+        return last.Entry;
+    }
+
+    /// <summary>Returns the index to which the key of an entry belongs; null if this table declares none with that ID.</summary>
+    public IndexDefinition? FindIndex(ReadOnlySpan<byte> key)
+    {
+        foreach (var index in Indexes)
+        {
+            if (key.StartsWith(index.Prefix))
+            {
+                return index;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Describes two rows that have one value in a unique index; null if there are none.</summary>
+    public string? FindDuplicate(IRowReader entries, IndexDefinition index, byte[] key)
+    {
+        if (KeyRange.All.Read(entries, key).Take(2).ToList() is not [var first, var second])
+        {
+            return null;
+        }
+
+        return $"the rows {Keys.DescribeBytes(IndexDefinition.RowKeyOf(first))} and "
+            + $"{Keys.DescribeBytes(IndexDefinition.RowKeyOf(second))} of {name} both have "
+            + $"{index.Keys.DescribeBytes(key.AsSpan(index.Prefix.Length))} in the unique index {index.Name}";
+    }
+
+    /// <summary>Returns why this table may be a stored one's new name, so that it would look empty; null if it is not.</summary>
+    public string? FindRename(SchemaCatalog catalog)
+    {
+        var stored = catalog.Entries.Where(static entry => entry.Kind == RowKind.Table).Select(static entry => entry.Name);
+        var other = stored.FirstOrDefault(table => !KnownNames.Contains(table)
+            && !catalog.Siblings.Contains((table, name)) && !catalog.Siblings.Contains((name, table)));
+        return other is null
+            ? null
+            : $"the table {name} is new, and this release lacks the stored table {other}. If it was renamed, add "
+                + $"[PayloadName(\"{other}\")] to it; if not, add [RemovedProperty(\"{other}\")] to the state's class";
+    }
+
+    /// <exception cref="NotSupportedException">See <see cref="FindRename"/>.</exception>
+    public void RequireNotRenamed(IRowReader rows)
+    {
+        // Each request for a table that has never had a row gets here, and the names are cheaper to read than the schemas.
+        var stored = KeyRange.All.Read(rows, [(byte)RowKind.Catalog]);
+        if (stored.Any(row => !KnownNames.Contains(Encoding.UTF8.GetString(row.KeySpan[1..])))
+            && FindRename(SchemaRows.ReadTables(rows)) is { } conflict)
+        {
+            throw new NotSupportedException(conflict);
+        }
+    }
+
+    public string DescribeRow(ReadOnlySpan<byte> key) => $"the row {Keys.Describe(key[Prefix.Length..])} of {name}";
+
+    /// <inheritdoc cref="KeyCodec.DescribeBytes"/>
+    public string DescribeStoredRow(ReadOnlySpan<byte> key) => $"the row {Keys.DescribeBytes(key[Prefix.Length..])} of {name}";
+
+    private sealed record DecodedEntry(StoredRow Row, CatalogEntry Entry);
+}

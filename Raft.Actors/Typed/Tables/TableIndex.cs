@@ -1,0 +1,48 @@
+using System.Diagnostics.CodeAnalysis;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Tables;
+
+namespace Raft;
+
+/// <summary>
+/// A secondary index: the rows of a table, ordered by a value that is computed from each, and then by their keys. Declare it with
+/// <see cref="TypedStateMachine{TState}.Index"/>, and read it in handlers. It includes the running command's own changes.
+/// </summary>
+/// <typeparam name="TValue">The type of the indexed value. It may be any type that a table's key may be.</typeparam>
+/// <typeparam name="TKey">The type of the table's keys.</typeparam>
+/// <typeparam name="TRow">The type of the rows.</typeparam>
+public sealed class TableIndex<TValue, TKey, TRow> : RowRange<TValue, TKey, TRow>
+    where TKey : notnull
+    where TRow : notnull
+{
+    internal TableIndex(TableHandle table, IndexDefinition index)
+        : base(table, index, KeyRange.All)
+    {
+    }
+
+    /// <summary>Returns the rows that have a value. There are none for null.</summary>
+    /// <param name="value">The indexed value.</param>
+    public RowRange<TValue, TKey, TRow> this[TValue value] => EqualTo(value);
+
+    /// <summary>Returns whether any row has a value.</summary>
+    /// <param name="value">The indexed value.</param>
+    public bool Contains(TValue value) => this[value].Keys.Any();
+
+    /// <summary>Gets the only row that has a value, and returns whether there is one.</summary>
+    /// <param name="value">The indexed value.</param>
+    /// <param name="row">The row.</param>
+    /// <exception cref="InvalidOperationException">Several rows have the value.</exception>
+    public bool TryGetValue(TValue value, [MaybeNullWhen(false)] out TRow row)
+    {
+        var found = this[value].Take(2).ToList();
+        if (found is [var first, var second])
+        {
+            throw new InvalidOperationException(
+                $"the rows '{first.Key}' and '{second.Key}' of {Handle.Definition.Name} both have '{value}'; enumerate "
+                + "index[value] to get all of them");
+        }
+
+        row = found.FirstOrDefault().Value;
+        return found.Count == 1;
+    }
+}

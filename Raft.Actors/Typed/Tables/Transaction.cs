@@ -1,0 +1,199 @@
+using System.Runtime.ExceptionServices;
+using Raft.Actors.Serialization.Json;
+using Raft.Actors.Typed.Rows;
+
+namespace Raft.Actors.Typed.Tables;
+
+/// <summary>
+/// One run of a handler. It reads its own writes on top of rows that it never changes, so discarding it is the whole rollback.
+/// </summary>
+internal sealed class Transaction : IRowReader
+{
+    // Objects take several times the memory of their rows, and a command keeps them all to find its changes.
+    private const long MaxLoadedBytes = 16 * 1024 * 1024;
+    private const int BytesPerLoadedRow = 128;
+
+    private readonly int _thread = Environment.CurrentManagedThreadId;
+    private readonly RowTree _writes = new();
+    private readonly List<OpenTable> _tables = [];
+    private readonly RowOverlay _rows;
+    private readonly long _maxBytes;
+    private Dictionary<object, (RowType Type, RowValue Row)>? _loaded;
+    private long _loadedBytes;
+    private volatile bool _hasEnded;
+
+    /// <param name="rows">The rows before the transaction.</param>
+    /// <param name="level">How rows are stored.</param>
+    /// <param name="maxBytes">The limit of <see cref="Bytes"/>.</param>
+    public Transaction(IRowReader rows, SchemaLevel level, long maxBytes = long.MaxValue)
+    {
+        _rows = new RowOverlay(_writes, rows);
+        _maxBytes = maxBytes;
+        Level = level;
+    }
+
+    public SchemaLevel Level { get; }
+
+    /// <summary>How the rows' index entries relate to this build; null if it has written them all.</summary>
+    public ILocalIndexes? LocalIndexes { get; init; }
+
+    /// <summary>Whether the handler is a query's.</summary>
+    public bool IsReadOnly { get; set; }
+
+    /// <summary>Whether this only holds the rows of a table outside of any state, which any thread may use.</summary>
+    public bool IsDetached { get; init; }
+
+    /// <summary>The size of the writes and the result.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>The exception that ends this transaction even if the handler has caught it; null if there is none.</summary>
+    public Exception? AbortCause { get; private set; }
+
+    /// <summary>The state as the handler sees it; null until it is used.</summary>
+    public object? Root { get; set; }
+
+    /// <summary>The state as it was read, for <see cref="RowType.Update"/>; null if that is not known.</summary>
+    public object? RootAsLoaded { get; set; }
+
+    /// <summary>The origins of the objects in the loaded rows that have unknown properties; null if none has any.</summary>
+    public RowMatcher? Origins { get; private set; }
+
+    public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
+    {
+        RequireActive();
+        try
+        {
+            return _rows.Seek(key, mode);
+        }
+        catch (StateDamagedException damage)
+        {
+            AbortCause = damage;
+            throw;
+        }
+    }
+
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Write(StoredRow.Of(key, value));
+
+    public void Delete(ReadOnlySpan<byte> key) => Write(StoredRow.TombstoneOf(key));
+
+    public void Write(StoredRow row)
+    {
+        RequireWritable();
+        var replaced = _rows.Put(row);
+        AddBytes(row.Bytes.Length - (replaced?.Bytes.Length ?? 0));
+    }
+
+    /// <exception cref="InvalidOperationException">The transaction has become too large.</exception>
+    public void AddBytes(int count)
+    {
+        Bytes += count;
+        if (Bytes > _maxBytes)
+        {
+            throw Abort(new InvalidOperationException(
+                $"the transaction's rows, messages and result have at least {Bytes} bytes, but the limit is {_maxBytes} "
+                + "(raft.transactions.max-bytes, or the frame size); split the work into several commands"));
+        }
+    }
+
+    /// <summary>Records that a command's handler has got the object of a row.</summary>
+    /// <exception cref="InvalidOperationException">It holds too many.</exception>
+    public void OnLoaded(object value, RowType type, RowValue row)
+    {
+        _loadedBytes += row.Json.Length + BytesPerLoadedRow;
+        if (_loadedBytes > MaxLoadedBytes)
+        {
+            throw Abort(new InvalidOperationException(
+                $"the command has read more than {MaxLoadedBytes >> 20} MiB of rows, which it must all keep in memory; scan in a "
+                + "query, use an index, or handle one page per command"));
+        }
+
+        _loaded ??= new(ReferenceEqualityComparer.Instance);
+        _loaded[value] = (type, row);
+        AddOrigins(value, type, row);
+    }
+
+    /// <summary>Lets a row's unknown properties follow its objects, wherever the handler stores them.</summary>
+    public void AddOrigins(object value, RowType type, RowValue row)
+    {
+        if (!IsReadOnly && type.Codec.MayChangeInPlace && row.Version == type.LatestVersion && type.FindUnknown(row) is not null)
+        {
+            Origins ??= new RowMatcher();
+            type.Codec.AddOrigins(value, row.Json.Span, Origins);
+        }
+    }
+
+    /// <summary>Returns the row from which the handler got an object, if a table of a type could hold that row.</summary>
+    public RowValue? FindOrigin(object value, RowType type) =>
+        _loaded is not null && _loaded.TryGetValue(value, out var origin) && type.StoresLike(origin.Type) ? origin.Row : null;
+
+    public OpenTable Open(TableDefinition table)
+    {
+        RequireActive();
+        foreach (var open in _tables)
+        {
+            if (open.Definition == table)
+            {
+                return open;
+            }
+        }
+
+        _tables.Add(new OpenTable(this, table));
+        return _tables[^1];
+    }
+
+    /// <summary>Writes the objects that have changed, checks the unique indexes, and forgets all objects.</summary>
+    public void SaveTables()
+    {
+        for (var i = 0; i < _tables.Count; i++)
+        {
+            _tables[i].Save();
+            _tables[i].Indexes.RequireUnique();
+        }
+
+        _tables.Clear();
+    }
+
+    /// <summary>Returns the writes in the order of their keys.</summary>
+    public StoredRow[] GetWrites()
+    {
+        ThrowIfAborted();
+        return [.. _writes.Scan()];
+    }
+
+    /// <summary>Records an exception as the <see cref="AbortCause"/>, and returns it.</summary>
+    public Exception Abort(Exception cause)
+    {
+        AbortCause ??= cause;
+        return cause;
+    }
+
+    public void ThrowIfAborted()
+    {
+        if (AbortCause is not null)
+        {
+            ExceptionDispatchInfo.Throw(AbortCause);
+        }
+    }
+
+    /// <summary>Makes every later use throw. Another thread may call this while the handler still runs.</summary>
+    public void End() => _hasEnded = true;
+
+    public void RequireActive()
+    {
+        if (_hasEnded || (_thread != Environment.CurrentManagedThreadId && !IsDetached))
+        {
+            throw new InvalidOperationException(
+                "the state or a command's context was used after its handler had ended, or on another thread; use them only "
+                + "in the handler itself, and send an outbox message for later work");
+        }
+    }
+
+    public void RequireWritable()
+    {
+        RequireActive();
+        if (IsReadOnly)
+        {
+            throw new InvalidOperationException("a query tried to change the state; make the change in a command");
+        }
+    }
+}

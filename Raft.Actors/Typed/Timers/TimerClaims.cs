@@ -1,0 +1,186 @@
+using Akka.Event;
+using Raft.Actors.Common.Logging;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Transactions;
+
+namespace Raft.Actors.Typed.Timers;
+
+/// <summary>
+/// Finds the timer whose handler kills its process, within one term. Such a timer is among the first that the next leader fires,
+/// so that leader logs a claim before it fires them. A claim of an earlier term makes a timer a suspect, which fires alone.
+/// </summary>
+/// <remarks>
+/// Only a leader that succeeds a lost one parks a timer. A transfer, a slot move or a restore is no evidence of a crash.
+/// </remarks>
+internal sealed class TimerClaims(ReplicaContext replica, ITransactionRouter router, long term)
+{
+    private const int ClaimsPerTerm = 256;
+    private const int MaxBackoffMinutes = 60;
+
+    private readonly Dictionary<(int Slot, TimerId Id), OwnClaim> _claims = [];
+    private readonly Dictionary<string, TimeSpan> _parkedAtByType = new(StringComparer.Ordinal);
+    private readonly List<Apply> _justClaimed = [];
+    private readonly LogRateLimiter _logLimiter = new();
+
+    /// <summary>Whether a claim of this leader is in the log or on its way there, and its timer has not run.</summary>
+    public bool HasOpenClaims => OpenClaims.Any();
+
+    private IEnumerable<OwnClaim> OpenClaims =>
+        _claims.Values.Where(claim => Find(claim.Due.Firing)?.Timer.Record.Version <= claim.Record.Version);
+
+    /// <summary>Marks the present timers as those that a lost leader has left behind.</summary>
+    public void Inherit()
+    {
+        foreach (var target in router.Targets)
+        {
+            target.Machine.Rows.Timers.InheritedInTerm = term;
+        }
+    }
+
+    /// <summary>Returns the commands that withdraw the open claims, before a planned end of the leadership.</summary>
+    public List<Apply> Withdraw() =>
+        [.. OpenClaims.Select(static claim => ToCommand(claim.Due, claim.Record with { Unfinished = claim.Due.Interruptions }))];
+
+    /// <summary>Returns what to propose for the timers that are due: their firings, or claims that precede them.</summary>
+    public List<Apply> Plan(List<Apply> firings, long logTime, bool mayClaim)
+    {
+        // The claims are being withdrawn, so only the timers that need none may fire.
+        if (!mayClaim && (_claims.Count < ClaimsPerTerm || firings.Exists(one => Find(one)?.Timer.Record.Unfinished > 0)))
+        {
+            return [];
+        }
+
+        var claimed = _justClaimed.FindAll(firing => Find(firing) is { IsClaimed: true });
+        _justClaimed.Clear();
+        if (claimed.Count > 0)
+        {
+            return claimed;
+        }
+
+        var due = firings.Select(Find).OfType<DueTimer>().ToList();
+        if (SetAside(due, logTime) is [_, ..] changes)
+        {
+            return changes;
+        }
+
+        if (due is [{ Interruptions: > 0 } suspect, ..])
+        {
+            return [suspect.IsClaimed ? suspect.Firing : ClaimSuspect(suspect)];
+        }
+
+        var ordinary = due.TakeWhile(static one => one.Interruptions == 0).ToList();
+        return _claims.Count < ClaimsPerTerm && ordinary is [{ IsClaimed: false }, ..]
+            ? [.. ordinary.TakeWhile(static one => !one.IsClaimed).Select(Claim)]
+            : ordinary.ConvertAll(static one => one.Firing);
+    }
+
+    private static Apply ToCommand(DueTimer due, AttemptRecord record, EffectAction action = EffectAction.Record)
+    {
+        var change = new EffectChange(EffectRows.TimerKey(due.Timer.Name), action)
+        {
+            TimerNumber = due.Timer.Id.Number,
+            Record = record with { Version = record.Version + 1 },
+        };
+        return new Apply(EffectChangeFormat.WriteChanges([change])) { Extensions = due.Firing.Extensions };
+    }
+
+    private DueTimer? Find(Apply firing)
+    {
+        var (id, name) = EffectFormat.ReadFireTimer((byte[])firing.Command)!.Value;
+        if (router.FindTarget(firing.Extensions.Span) is not { } target
+            || target.Machine.Rows.Timers.Find(name) is not { } timer || timer.Id != id)
+        {
+            return null;
+        }
+
+        var record = timer.Record;
+        var isClaimed = record.Unfinished > 0 && _claims.GetValueOrDefault((target.Slot, id))?.Record.Version == record.Version;
+        var interruptions = record.Unfinished - (isClaimed ? 1 : 0);
+        if (target.Machine.Rows.Timers.InheritedInTerm != term)
+        {
+            interruptions = Math.Min(interruptions, AttemptRecord.MaxUnfinished - 1);
+        }
+
+        return new DueTimer(firing, timer, target.Slot, isClaimed, interruptions);
+    }
+
+    /// <summary>Returns the commands that park the fatal timers, and postpone those of a type in a crash loop.</summary>
+    private List<Apply> SetAside(List<DueTimer> due, long logTime)
+    {
+        var heldTypes = router.Targets.SelectMany(static target => target.Machine.Rows.Timers.Fatal)
+            .CountBy(static timer => timer.Type)
+            .Where(fatal => fatal.Value >= AttemptRecord.MaxFatalPerHandler && IsBackingOff(fatal.Key, fatal.Value, logTime))
+            .Select(static fatal => fatal.Key)
+            .ToList();
+        var commands = new List<Apply>();
+        foreach (var one in due)
+        {
+            if (one.Interruptions >= AttemptRecord.MaxUnfinished)
+            {
+                commands.Add(Park(one));
+            }
+            else if (heldTypes.Count > 0 && heldTypes.Contains(one.Timer.Type))
+            {
+                commands.Add(ToCommand(one, one.Timer.Record, EffectAction.Postpone));
+            }
+        }
+
+        return commands;
+    }
+
+    /// <summary>
+    /// Finding each fatal timer costs a crash, and a handler may be fatal for thousands. So from the third on, the others of its
+    /// type wait for a minute, and twice as long after each further one.
+    /// </summary>
+    private bool IsBackingOff(string type, int fatal, long logTime)
+    {
+        var backoff = TimeSpan.FromMinutes(Math.Min(Math.Pow(2, fatal - AttemptRecord.MaxFatalPerHandler), MaxBackoffMinutes));
+        if (_parkedAtByType.TryGetValue(type, out var parkedAt))
+        {
+            return replica.Clock.HighResMonotonicClock - parkedAt < backoff;
+        }
+
+        // The leadership often returns to the server that has crashed. It knows only when the parked timers were due.
+        var ages = from target in router.Targets
+                   from timer in target.Machine.Rows.Timers.Fatal
+                   where !timer.IsWallClock && timer.Type == type
+                   select logTime + target.TimeOffset - timer.Due;
+        return ages.Any(age => Math.Abs(age) < backoff.TotalMilliseconds);
+    }
+
+    private Apply Park(DueTimer due)
+    {
+        _parkedAtByType[due.Timer.Type] = replica.Clock.HighResMonotonicClock;
+        if (_logLimiter.ShouldLog(due.Timer.Type, replica.Clock.HighResMonotonicClock, out var suppressed))
+        {
+            replica.Log.Error(
+                "{Server} parked the timer '{Name}' ({Type}) until an operator retries or drops it: {Reason}{Suppressed}",
+                replica.Settings.PersistenceId, due.Timer.Name, due.Timer.Type, AttemptRecord.FatalError,
+                LogRateLimiter.FormatSuppressed(suppressed));
+        }
+
+        return ToCommand(due, due.Timer.Record.WithError(AttemptRecord.FatalError) with { IsParked = true });
+    }
+
+    private Apply ClaimSuspect(DueTimer due)
+    {
+        replica.Log.Warning(
+            "{Server} found that a leader was lost while it fired the timer '{Name}' ({Type}), and tries it once more",
+            replica.Settings.PersistenceId, due.Timer.Name, due.Timer.Type);
+        return Claim(due);
+    }
+
+    private Apply Claim(DueTimer due)
+    {
+        var record = due.Timer.Record with { Unfinished = due.Interruptions + 1 };
+        _claims[(due.Slot, due.Timer.Id)] = new OwnClaim(due, record with { Version = record.Version + 1 });
+        _justClaimed.Add(due.Firing);
+        return ToCommand(due, record);
+    }
+
+    /// <summary>A timer that is due, with the number of earlier leaders' claims that count against it.</summary>
+    private sealed record DueTimer(Apply Firing, PendingTimer Timer, int Slot, bool IsClaimed, int Interruptions);
+
+    private sealed record OwnClaim(DueTimer Due, AttemptRecord Record);
+}

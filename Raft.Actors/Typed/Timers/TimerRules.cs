@@ -1,0 +1,72 @@
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Transactions;
+
+namespace Raft.Actors.Typed.Timers;
+
+/// <summary>Decides when a timer runs. Times are in milliseconds.</summary>
+internal static class TimerRules
+{
+    private const long MinBackoff = 1000;
+    private const long MaxBackoff = 300_000;
+    private const long MaxRoundingError = 2;
+
+    // A larger step corrects a wrong clock, which may have been years ahead. No delay waits for that time to return.
+    private const long MaxClockSetback = 60_000;
+
+    /// <summary>Returns the log time at which a delay ends.</summary>
+    public static long GetEndOfDelay(long delay, in TransactionInput input)
+    {
+        // The log's clock and the wall clock are rounded separately. A timer that had to wait for the difference when it is due
+        // would cost another transaction, and later timers could overtake it.
+        var rounding = delay == 0 ? 0 : Math.Clamp(input.Timestamp - input.LogTimestamp, 0, MaxRoundingError);
+        return input.LogTime + delay + rounding;
+    }
+
+    /// <summary>Returns a due timer with a later time if its scheduled time has not come; null if it may run.</summary>
+    public static PendingTimer? PostponeIfEarly(PendingTimer timer, in TransactionInput input)
+    {
+        if (timer.IsWallClock)
+        {
+            return null;
+        }
+
+        if (timer.WasWallClock)
+        {
+            return timer.ScheduledAt <= (input.ReachedTime ?? input.Timestamp) ? null : timer.ScheduleAt(timer.ScheduledAt);
+        }
+
+        // The log time of the group that a backup was restored into may be far ahead of the one in which a delay was measured.
+        if (timer.Id.Number <= EffectControl.Read(input.Rows).RestoredUpTo)
+        {
+            return timer.ScheduledAt <= input.ReachedTime ? null : timer.ScheduleAt(timer.ScheduledAt);
+        }
+
+        var remaining = timer.ScheduledAt - input.Timestamp;
+        return remaining is > 0 and <= MaxClockSetback ? timer.PostponeTo(input.LogTime + remaining) : null;
+    }
+
+    /// <summary>Returns a timer after a failed attempt. If it stayed first in line, no other would fire.</summary>
+    /// <param name="timer">The timer.</param>
+    /// <param name="error">The description of the failure.</param>
+    /// <param name="isOwnFault">False if it was refused, as by a full outbox, which ends without an operator's retry.</param>
+    /// <param name="nextRun">The time of a recurring timer's next run, if that is known.</param>
+    /// <param name="input">The transaction's input.</param>
+    public static PendingTimer BackOff(
+        PendingTimer timer, string error, bool isOwnFault, long? nextRun, in TransactionInput input)
+    {
+        var attempts = timer.Record.Attempts + 1;
+        var isExhausted = isOwnFault && attempts >= input.MaxTimerAttempts;
+        var isParked = isExhausted && timer.Recurrence is null;
+        var record = new AttemptRecord(timer.Record.Version + 1, attempts, Unfinished: 0, isParked, null).WithError(error);
+        var backoff = (long)Math.Min(MaxBackoff, MinBackoff * Math.Pow(2, attempts - 1));
+
+        // A run that keeps failing counts as missed once the next is near. The margin allows for a retry that is late.
+        if (isExhausted && timer.Recurrence?.Missed != MissedRuns.RunAll && nextRun <= input.Timestamp + (2 * backoff))
+        {
+            return timer.ScheduleAt(nextRun.Value) with { Record = record with { Attempts = 0 } };
+        }
+
+        return timer.PostponeTo(input.LogTime + backoff) with { Record = record };
+    }
+}

@@ -1,0 +1,35 @@
+using System.Runtime.InteropServices;
+using Raft.Actors.Typed.Rows;
+
+namespace Raft.Actors.Typed.Transactions;
+
+/// <summary>Passes the table rows that transactions write to watchers as they are stored, with their schemas' IDs.</summary>
+/// <param name="feed">The feed of the server or slot.</param>
+/// <param name="rows">The applied rows.</param>
+internal sealed class TableFeed(ChangeFeed feed, AppliedRows rows)
+{
+    private readonly List<StoredRow> _written = [];
+    private readonly List<KeyChange> _changes = [];
+
+    public void Add(StoredRow row)
+    {
+        if (RowKeys.KindOf(row.KeySpan) == RowKind.Table)
+        {
+            _written.Add(row);
+        }
+    }
+
+    /// <summary>Publishes the added rows together. Their transaction's schemas, which sort after them, must be applied.</summary>
+    public void Publish(long revision)
+    {
+        foreach (var row in _written)
+        {
+            var value = row.IsTombstone ? default(ReadOnlyMemory<byte>?) : row.Value;
+            _changes.Add(new KeyChange(revision, row.Key, value) { Schemas = rows.Schemas.FindHistory(row.KeySpan) });
+        }
+
+        feed.AppliedTogether(revision, CollectionsMarshal.AsSpan(_changes));
+        _written.Clear();
+        _changes.Clear();
+    }
+}

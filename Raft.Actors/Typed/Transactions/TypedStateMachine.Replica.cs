@@ -1,0 +1,290 @@
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Releases;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Schemas;
+using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Transactions;
+
+namespace Raft;
+
+/// <summary>The side that the library calls: it applies transactions, runs queries, and offers its rows for evaluation.</summary>
+public abstract partial class TypedStateMachine
+    : IStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule, IOperatorRule, ICommandFilter, ITypedSource,
+    ITransactionRouter, IContractSource
+{
+    private TableFeed? _feed;
+    private (SchemaCatalog? Catalog, string? Conflict) _lastComparison;
+    private volatile Transaction? _current;
+
+    RequestContract? IContractSource.Contract => Handlers.Contract;
+
+    int IVersionedStateMachine.SupportedVersion => Schema.Version;
+
+    ITimerQueue ITypedSource.Timers => Rows.Timers;
+
+    ICommandFilter ITypedSource.Filter => this;
+
+    bool ITransactionRouter.HasTransactions => true;
+
+    long ITransactionRouter.RowBytes => Rows.QuotaBytes + (Rows.Check?.Bytes ?? 0);
+
+    ITransactionObserver? ITransactionRouter.Observer => Observer;
+
+    IEnumerable<TransactionTarget> ITransactionRouter.Targets => [new(this)];
+
+    internal AppliedRows Rows { get; } = new();
+
+    /// <summary>Sees the transactions in a test; null in production.</summary>
+    internal ITransactionObserver? Observer { get; set; }
+
+    /// <summary>
+    /// Whether the initial state is stored only with the first command, and queries see this release's until then. A partition
+    /// would otherwise need a thousand transactions to open.
+    /// </summary>
+    internal bool IsInitializedLazily { get; set; }
+
+    /// <summary>The running transaction, or the last one, which refuses any use.</summary>
+    private protected Transaction Current => _current ?? throw new InvalidOperationException(
+        $"{GetType().Name} uses its state outside of a handler. To start with another state, pass it to the base constructor.");
+
+    /// <summary>
+    /// Whether the leader has yet to run the application's code that begins the state, or continues a rewound one.
+    /// </summary>
+    private bool IsEpochDue =>
+        (!Rows.Header.IsInitialized && !IsInitializedLazily) || (Rows.Header.DueEpoch is not null && _observesEpochs);
+
+    // What is never logged need not suit other servers.
+    private static SchemaLevel LocalLevel => new(int.MaxValue, string.Empty);
+
+    object? IStateMachine.Apply(in Command command)
+    {
+        if (command.Value is not TransactionRecord transaction)
+        {
+            throw new PayloadException(
+                $"{GetType().Name} applies only transactions, but this is a plain command of a low-level state machine; in a "
+                + "test, send commands through a RaftTestGroup");
+        }
+
+        Observer?.OnApplying(this, transaction);
+        foreach (var write in transaction.Writes)
+        {
+            if (Rows.Apply(write) is { } row && !transaction.IsBackfill)
+            {
+                _feed?.Add(row);
+            }
+        }
+
+        _feed?.Publish(command.Revision);
+        Rows.Check?.OnApplied(transaction, Rows.Stamp);
+        Observer?.OnApplied(this, transaction);
+        return transaction.Failure ?? CopyResult(transaction.Result);
+    }
+
+    object? IStateMachine.Query(object query)
+    {
+        if (EffectFormat.IsTablesQuery(query))
+        {
+            return EffectFormat.WriteTables(Schema.Tables.ConvertAll(static table => new TableListEntry(
+                table.Name, [.. table.Schemas.Declared.Entries.Select(static entry => (entry.Version, entry.Type.Id))])));
+        }
+
+        if (EffectFormat.ReadSchemaQuery(query) is { } id)
+        {
+            var declared = Schema.Catalog.Entries.FirstOrDefault(entry => entry.Type.Id == id)?.Type;
+            return (declared ?? SchemaRows.Find(Rows.Store, id))?.Bytes;
+        }
+
+        var handler = Handlers.FindQuery(query) ?? throw new InvalidOperationException(Handlers.DescribeMissing("query", query));
+        if (IsEpochDue)
+        {
+            throw new EpochDueException();
+        }
+
+        // The transaction stays open until the next one begins, because a lazy result reads rows when it is copied.
+        var transaction = BeginRead();
+        try
+        {
+            return handler(query);
+        }
+        finally
+        {
+            transaction.ThrowIfAborted();
+        }
+    }
+
+    IStateMachineSnapshot IStateMachine.TakeSnapshot() => new RowSnapshot(Rows.Store.TakeView());
+
+    IStateMachineRestore IStateMachine.BeginRestore() => Rows.BeginLoad();
+
+    void IRestoreObserver.OnEpochStarted(Epoch epoch) => Rows.StartEpoch(epoch);
+
+    // The last transaction would keep the replaced rows in memory.
+    void IRestoreObserver.OnRestored(long revision) => Begin(new Transaction(Rows.Store, LocalLevel)).End();
+
+    bool IDiskReserveRule.MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
+        command is not IRaftCommand typed || MayUseDiskReserve(typed);
+
+    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
+        EffectFormat.IsCommand(command);
+
+    string? ICommandFilter.GetRejection(object command, ReadOnlySpan<byte> extensions)
+    {
+        var isKnown = command is ReadOnlyMemory<byte> bytes
+            ? EffectFormat.IsCommand(bytes.Span)
+            : Handlers.FindCommand(command) is not null;
+        return isKnown ? null : Handlers.DescribeMissing("command", command);
+    }
+
+    CommandRoute ITransactionRouter.GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) => CommandRoute.Evaluate;
+
+    ReadOnlyMemory<byte> ITransactionRouter.GetExtensions(int slot) => default;
+
+    TransactionTarget? ITransactionRouter.FindTarget(ReadOnlySpan<byte> extensions) => new(this);
+
+    IEnumerable<Apply> ITransactionRouter.GetUpkeep(SchemaLevel level, bool mayBackfill)
+    {
+        Rows.AreSchemasRecorded = Rows.AreSchemasRecorded || !Schema.IsUnrecorded(Rows.Store);
+        if (IsEpochDue || (mayBackfill && !Rows.AreSchemasRecorded))
+        {
+            return [new Apply(EffectFormat.WriteUpkeep(isBackfill: false))];
+        }
+
+        return mayBackfill && IsBackfillDue(level) ? [new Apply(EffectFormat.WriteUpkeep(isBackfill: true))] : [];
+    }
+
+    string? ITransactionRouter.FindConflict(OutboxTarget? outbox)
+    {
+        if (Rows.Schemas.IsKnownCompatible)
+        {
+            return null;
+        }
+
+        if (!ReferenceEquals(_lastComparison.Catalog, Rows.Catalog))
+        {
+            _lastComparison = (Rows.Catalog, FindConflict(Rows.Catalog, outbox));
+        }
+
+        if (_lastComparison.Conflict is null)
+        {
+            Rows.Schemas.MarkCompatible();
+        }
+
+        return _lastComparison.Conflict;
+    }
+
+    /// <summary>Returns why this release cannot use data of a catalog's schemas; null if it can.</summary>
+    /// <param name="catalog">The schemas of this state, or of any others of the application.</param>
+    /// <param name="outbox">This release's handlers of messages; null to leave the messages out.</param>
+    internal string? FindConflict(SchemaCatalog catalog, OutboxTarget? outbox)
+    {
+        var effects = catalog.Entries.Select(entry => entry.Kind switch
+        {
+            RowKind.Timer => Handlers.FindConflict(entry.Type),
+            RowKind.Outbox => outbox?.FindConflict(entry.Type),
+            _ => null,
+        });
+        return Schema.FindConflict(catalog) ?? effects.FirstOrDefault(static conflict => conflict is not null);
+    }
+
+    /// <summary>Connects a typed state machine to the feed of its server or slot. Other state machines are left alone.</summary>
+    /// <param name="machine">A new state machine.</param>
+    /// <param name="feed">The feed; null if the group cannot be watched.</param>
+    internal static IStateMachine Attach(IStateMachine machine, ChangeFeed? feed)
+    {
+        if (machine is TypedStateMachine typed && feed is not null)
+        {
+            typed._feed = new TableFeed(feed, typed.Rows);
+        }
+
+        return machine;
+    }
+
+    /// <summary>
+    /// Refuses a state machine whose types or initial state cannot be stored, before it has accepted a command.
+    /// </summary>
+    /// <exception cref="RaftConfigurationException">It is refused.</exception>
+    internal TypedStateMachine Validate()
+    {
+        _ = GetInitialRows();
+        return this;
+    }
+
+    /// <inheritdoc cref="Validate" path="/exception"/>
+    internal StoredRow[] GetInitialRows() => Declare(() =>
+    {
+        Schema.Validate();
+        var transaction = new Transaction(new RowTree(), LocalLevel);
+        Schema.WriteInitialState(transaction);
+        return transaction.GetWrites();
+    });
+
+    /// <summary>Returns the check of the applied rows, and begins it if they are new.</summary>
+    /// <param name="build">See <see cref="SchemaLevel.Build"/>. It must be the same in each call.</param>
+    internal DataCheck GetCheck(string build) => Rows.Check ??= CreateCheck(build);
+
+    internal DataCheck CreateCheck(string build) => new(Rows.Store, Schema, Schema.IdentifyBuild($"{build} {GetType()}"));
+
+    internal Backfill GetBackfill(SchemaLevel level) => new(Schema, GetCheck(level.Build), level);
+
+    /// <summary>A state without rows is checked in a moment, and a partition may have a thousand, so it gets no stamp.</summary>
+    internal bool IsBackfillDue(SchemaLevel level) => Rows.Sizes.HasTableRows && GetBackfill(level).IsDue;
+
+    /// <summary>Makes a transaction the one that the state and its tables use.</summary>
+    internal Transaction Begin(Transaction transaction)
+    {
+        _current?.End();
+        _current = transaction;
+        return transaction;
+    }
+
+    /// <summary>Begins a read-only transaction on the applied rows.</summary>
+    internal Transaction BeginRead()
+    {
+        var transaction = Begin(new Transaction(Rows.Reader, LocalLevel) { LocalIndexes = Rows.Check });
+        if (!Rows.Header.IsInitialized)
+        {
+            Schema.WriteInitialState(transaction);
+        }
+
+        transaction.IsReadOnly = true;
+        return transaction;
+    }
+
+    /// <summary>Stores the initial state and calls <see cref="OnEpochStarted"/>, unless an earlier transaction has.</summary>
+    internal void RunDueEpoch(Transaction transaction, in TransactionInput input)
+    {
+        var header = StateHeader.Read(transaction);
+        if (header is { IsInitialized: true, DueEpoch: null })
+        {
+            return;
+        }
+
+        if (header.DueEpoch is not { } epoch)
+        {
+            epoch = new Epoch(EpochCause.Bootstrap, 0, input.LogTimestamp, input.LogTime);
+            epoch = epoch with { Revision = epoch.ContinueAfter(0) };
+        }
+
+        transaction.Write(new StateHeader(IsInitialized: true, Math.Max(header.LastNumber, epoch.Revision), null).ToRow());
+        if (!header.IsInitialized)
+        {
+            Schema.WriteInitialState(transaction);
+        }
+
+        if (EffectControl.Read(transaction) is { Origin: null } control)
+        {
+            transaction.Write((control with { Origin = $"{input.Outbox?.Group}-{epoch.Revision}" }).ToRow());
+        }
+
+        OnEpochStarted(epoch);
+    }
+
+    // The session retains the result, and a slice would keep the whole entry in memory.
+    private static object? CopyResult(EncodedPayload result) => result.Format switch
+    {
+        PayloadFormat.Null => null,
+        PayloadFormat.Bytes => result.Bytes,
+        _ => result with { Bytes = result.Bytes.ToArray() },
+    };
+}

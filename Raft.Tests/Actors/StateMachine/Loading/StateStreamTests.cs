@@ -1,0 +1,83 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Loading;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Sessions;
+using static Raft.Tests.Infrastructure.LogBuilder;
+
+namespace Raft.Tests.Actors.StateMachine.Loading;
+
+/// <summary>Tests the sender and the receiver of a state transfer, without actors.</summary>
+public sealed class StateStreamTests
+{
+    private static readonly PeerHeader Header = new(ProtocolVersion.Current, "g", Server1, Server2, 1);
+
+    [Fact]
+    public void State_of_any_length_is_transferred_despite_lost_duplicated_and_reordered_chunks()
+    {
+        for (var length = 0; length < 200; length++)
+        {
+            var (random, state) = (new Random(length), new byte[length]);
+            random.NextBytes(state);
+            byte[]? restored = null;
+            using var outgoing = Outgoing(state);
+            using var incoming = new IncomingState(
+                _ => StreamRestore.Of(stream => ((MemoryStream)stream).ToArray(), bytes => restored = bytes));
+            for (var round = 0; round < 1000 && !incoming.IsComplete; round++)
+            {
+                var sent = outgoing.ChunksFor(RequestFrom(incoming.Offset, isRepeated: round % 2 == 1)).ToArray();
+                Assert.InRange(sent.Length, 0, 4);
+                StateChunk[] arriving = [.. sent.SelectMany(chunk => Enumerable.Repeat(chunk, random.Next(3)))];
+                random.Shuffle(arriving);
+                foreach (var chunk in arriving.TakeWhile(_ => !incoming.IsComplete))
+                {
+                    incoming.Accept(chunk);
+                }
+            }
+
+            Assert.Equal(state, restored);
+            Assert.Equal([1, 2, 3], incoming.Bookmark.ToArray());
+        }
+    }
+
+    [Fact]
+    public void Chunk_from_a_different_snapshot_is_rejected()
+    {
+        using var one = Outgoing(new byte[40]);
+        using var other = Outgoing([1, .. new byte[39]]);
+        using var incoming = new IncomingState(_ => throw new InvalidOperationException("no block may reach the state machine"));
+        Assert.All(one.ChunksFor(RequestFrom(0)).Take(2), chunk => Assert.True(incoming.Accept(chunk)));
+
+        Assert.Throws<MalformedMessageException>(() => incoming.Accept(other.ChunksFor(RequestFrom(0)).ElementAt(2)));
+    }
+
+    [Fact]
+    public void State_transfer_sends_a_partial_chunk_when_reading_the_snapshot_is_slow()
+    {
+        var (now, view) = (TimeSpan.Zero, new StreamSnapshot(static stream => stream.WriteByte(1)));
+        using var outgoing = new OutgoingState(Header, 1, [1], view, chunkBytes: 1000, window: 1, () => now += Milliseconds(60));
+
+        var chunk = Assert.Single(outgoing.ChunksFor(RequestFrom(0)));
+
+        Assert.False(chunk.IsLast || chunk.Bytes.IsEmpty);
+    }
+
+    [Fact]
+    public void On_disk_state_bookmark_has_a_pinned_encoding_and_detects_corruption()
+    {
+        var bookmark = new Bookmark(new GroupIdentity(7), 300, 5, 2, 40);
+        var bytes = bookmark.Write(new SessionTable(new PayloadCodec([])));
+
+        Assert.Equal(
+            "0100000000000000000700000000000000AC0205022816000000040000000000000000000000000000000000000000003BD0F449",
+            Convert.ToHexString(bytes));
+        Assert.Equal(bookmark, Bookmark.Read(bytes, out _));
+        bytes[17] ^= 1;
+        Assert.Throws<MalformedMessageException>(() => Bookmark.Read(bytes, out _));
+    }
+
+    private static OutgoingState Outgoing(byte[] state) =>
+        new(Header, 1, [1, 2, 3], new StreamSnapshot(stream => stream.Write(state)), chunkBytes: 16, window: 4, () => default);
+
+    private static StateTransferRequest RequestFrom(long offset, bool isRepeated = false) =>
+        new(Header, 1, offset, isRepeated, default, default);
+}

@@ -1,0 +1,237 @@
+using Raft.Actors.Servers.Health;
+using Raft.Settings;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Actors.StateMachine.Verifying;
+
+/// <summary>Tests that a new build cannot change the outcome of acknowledged commands by replaying them.</summary>
+public sealed class ReplayCheckTests(ITestOutputHelper output) : IntegrityTest(output)
+{
+    private TimeSpan _commitTimeout = TimeSpan.FromMilliseconds(10);
+
+    private ServerId[] All => [.. Servers.Select(static server => server.Id)];
+
+    [Theory]
+    [InlineData(1, 1, true)]
+    [InlineData(1, 1, false)]
+    [InlineData(3, 1, true)]
+    [InlineData(3, 1, false)]
+    [InlineData(3, 2, false)]
+    [InlineData(3, 3, true)]
+    [InlineData(3, 3, false)]
+    public async Task Changed_build_serves_nothing_until_it_is_rolled_back(int size, int deployed, bool isGraceful)
+    {
+        StartGroup(size);
+        await Pay(awaitsCheck: !isGraceful);
+
+        await Deploy(fee: 3, isGraceful, All[..deployed]);
+
+        await ElapseTime(TimeSpan.FromSeconds(10));
+        foreach (var server in Servers[..deployed])
+        {
+            var status = await AwaitMismatch(server);
+            Assert.Contains("Replay differs", HealthRules.FindReadinessProblem(status), StringComparison.Ordinal);
+            Assert.IsAssignableFrom<RaftFailure>(await ReadStale(server));
+            Assert.IsType<SnapshotNotTaken>(await Ask<object>(server, new TakeSnapshot()));
+        }
+
+        await Deploy(fee: 0, isGraceful, All[..deployed]);
+        await AwaitBalance(100);
+    }
+
+    [Fact]
+    public async Task Mismatch_cannot_be_skipped_like_a_poison_command()
+    {
+        StartGroup(1);
+        await Pay(awaitsCheck: false);
+        await Deploy(fee: 3, isGraceful: true, All);
+        var failure = (await AwaitMismatch(this[1])).Failure!;
+
+        Assert.IsType<SkipRefused>(await Ask<object>(this[1], new SkipEntry(failure.Index, failure.Term)));
+    }
+
+    [Fact]
+    public async Task Replay_hashes_the_state_once_however_many_checks_the_log_has()
+    {
+        StartGroup(1);
+        for (var i = 0; i < 4; i++)
+        {
+            await Pay(awaitsCheck: true);
+        }
+
+        Integrity = Integrity with { CheckInterval = TimeSpan.FromHours(1) };
+        BuildOf(Id(1)).Snapshots = 0;
+        await Deploy(fee: 0, isGraceful: false, All);
+
+        await AwaitBalance(400);
+        Assert.Equal(1, BuildOf(Id(1)).Snapshots);
+    }
+
+    [Fact]
+    public async Task Intended_change_is_accepted_with_the_check_off_and_stays_accepted()
+    {
+        StartGroup(3);
+        await Pay(awaitsCheck: true);
+
+        Integrity = Integrity with { CheckReplay = false };
+        await Deploy(fee: 3, isGraceful: true, All);
+        await AwaitBalance(97);
+
+        Integrity = Integrity with { CheckReplay = true };
+        await Deploy(fee: 3, isGraceful: true, All);
+        await AwaitConsistent(97);
+    }
+
+    [Fact]
+    public async Task State_without_a_hash_is_saved_at_a_graceful_stop()
+    {
+        BuildOf(Id(1)).Format = null;
+        StartGroup(1);
+        await Pay(awaitsCheck: false);
+
+        await Deploy(fee: 3, isGraceful: true, All);
+
+        await AwaitBalance(100);
+    }
+
+    [Fact]
+    public async Task Later_check_of_the_others_overrules_the_hash_that_a_faulty_build_stored()
+    {
+        var (_, follower, _) = await StartThree();
+        await Pay(awaitsCheck: true);
+        BuildOf(follower.Id).Fee = 3;
+        await Pay(awaitsCheck: false);
+
+        await Deploy(fee: 0, isGraceful: true, follower.Id);
+
+        await AwaitMismatch(this[NumberOf(follower.Id)]);
+        await ElapseTime(TimeSpan.FromSeconds(5));
+        await Deploy(fee: 0, isGraceful: true, follower.Id);
+        await AwaitConsistent(200);
+    }
+
+    [Fact]
+    public async Task Later_check_of_the_others_does_not_overrule_what_a_leader_acknowledged()
+    {
+        var (leader, follower, other) = await StartThree();
+        await Pay(awaitsCheck: true);
+        await Ask<SnapshotTaken>(leader, new TakeSnapshot());
+        BuildOf(follower.Id).Fee = 3;
+        BuildOf(other.Id).Fee = 3;
+        var index = (await Apply(leader, "pay")).Index;
+        await Deploy(fee: 3, isGraceful: true, leader.Id);
+        await AwaitMismatch(this[NumberOf(leader.Id)]);
+        await Apply(await LeaderAmong(follower, other), "pay");
+        await AwaitStatus(follower, status => status.Integrity.LastCheck?.Index > index);
+        await ElapseTime(TimeSpan.FromSeconds(5));
+
+        await Deploy(fee: 3, isGraceful: true, leader.Id);
+
+        await AwaitMismatch(this[NumberOf(leader.Id)]);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(100)]
+    public async Task Stop_of_all_servers_right_after_a_write_covers_that_write_on_each(int followersDelayMilliseconds)
+    {
+        // The followers stop before or during the transfer's election, and before the commit index is due.
+        _commitTimeout = TimeSpan.FromMilliseconds(300);
+        var (leader, _, _) = await StartThree();
+        await ElapseTime(TimeSpan.FromSeconds(2));
+        Network.Drop(static message => message is VoteResponse);
+        await Apply(leader, "pay");
+        leader.Supervisor.Tell(new Shutdown(), ActorRefs.NoSender);
+        await ElapseTime(TimeSpan.FromMilliseconds(followersDelayMilliseconds));
+        Servers.Remove(leader).ToList().ForEach(static server => server.Supervisor.Tell(new Shutdown(), ActorRefs.NoSender));
+        await ElapseTime(TimeSpan.FromSeconds(5));
+        Network.Drop(static _ => false);
+
+        await Deploy(fee: 3, isGraceful: false, All);
+
+        foreach (var server in Servers)
+        {
+            await AwaitMismatch(server);
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Stop_with_a_backlog_records_what_was_applied(bool finishesBacklog)
+    {
+        Integrity = Integrity with { CheckInterval = TimeSpan.FromHours(1) };
+        var (leader, follower, _) = await StartThree();
+        await Pay(awaitsCheck: false);
+        var machine = MachineOf(follower);
+        machine.Suspend();
+        await Apply(leader, "pay");
+        await ElapseTime(follower.Settings.MaxLag + TimeSpan.FromSeconds(1));
+
+        var stop = Send(follower, string.Empty, new Shutdown());
+        await ElapseTime(follower.Settings.Journal.StallTimeout * (finishesBacklog ? 0.25 : 0.75));
+        BuildOf(follower.Id).BeforeApply = finishesBacklog ? null : machine.Suspend;
+        machine.Resume();
+        await ResponseTo(stop);
+        await Deploy(fee: 3, isGraceful: false, follower.Id);
+
+        await AwaitMismatch(this[NumberOf(follower.Id)]);
+    }
+
+    [Fact]
+    public async Task Fix_of_a_poison_command_cannot_change_earlier_commands()
+    {
+        Integrity = Integrity with { CheckInterval = TimeSpan.FromHours(1) };
+        BuildOf(Id(1)).ThrowsAt = 100;
+        StartGroup(1);
+        await Pay(awaitsCheck: false);
+        Send(this[1], "poison");
+        await AwaitStatus(this[1], static status => status.Failure is not null);
+
+        BuildOf(Id(1)).ThrowsAt = null;
+        await Deploy(fee: 3, isGraceful: true, All);
+
+        await AwaitMismatch(this[1]);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Deploy_during_a_dispute_leaves_the_right_replica_as_a_source(bool isGraceful)
+    {
+        var (right, follower, other) = await StartThree();
+        await Diverge(follower, other);
+        await AwaitStatus(right, static status => status.Integrity.LastCheck?.Outcome == CheckOutcome.NoMajority);
+        await ElapseTime(TimeSpan.FromSeconds(1));
+
+        await Deploy(fee: 3, isGraceful, All);
+        await ElapseTime(TimeSpan.FromSeconds(5));
+        await Ask<object>(await Leader(), new VerifyReplicas { Source = right.Id });
+
+        await AwaitBalance(100);
+    }
+
+    protected override RaftSettings SettingsOf(int number, int size) =>
+        base.SettingsOf(number, size) with { CommitTimeout = _commitTimeout };
+
+    private async Task Pay(bool awaitsCheck)
+    {
+        var index = (await Apply(await Leader(), "pay")).Index;
+        foreach (var server in Servers)
+        {
+            await AwaitStatus(server, status => (awaitsCheck ? status.Integrity.LastCheck?.Index : status.LastApplied) >= index);
+        }
+    }
+
+    private Task<RaftStatus> AwaitMismatch(TestServer server) =>
+        AwaitStatus(server, static status => status.Integrity.Problem?.Contains("replay of the log differs") == true);
+
+    private async Task AwaitBalance(long balance)
+    {
+        foreach (var server in Servers)
+        {
+            await AwaitStatus(server, static status => HealthRules.FindReadinessProblem(status) is null);
+            await Eventually(async () => Assert.Equal(balance, Assert.IsType<ReadResult>(await ReadStale(server)).Result));
+        }
+    }
+}

@@ -1,0 +1,384 @@
+using Raft.Actors.Servers.Health;
+using Raft.Actors.StateMachine.Replica.Workers;
+using Raft.Actors.Typed.Rows;
+using Raft.TestKit.Servers;
+using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Actors.Typed.Releases;
+
+/// <summary>Tests that a new build checks all data before it is ready, and that this never makes all servers unready.</summary>
+public sealed class DataCheckTests
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Unconvertible_row_stops_the_rollout_at_its_first_server_until_it_is_repaired(bool canQuiesce)
+    {
+        var group = Start(servers: 3, canQuiesce: canQuiesce);
+        group.Do(static (Registry old) => old.Register(50, Registry.Unconvertible));
+        var first = FollowersOf(group)[0];
+
+        Deploy(group, static () => new SplitRegistry(), first);
+        Assert.Contains("cannot read the row '50' of State: a name must have two parts", FindReadinessProblem(group, first));
+
+        group.Do(static (Registry old) => old.Register(50));
+        group.Advance(seconds: 1);
+        Assert.Null(FindReadinessProblem(group, first));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Release_on_all_servers_serves_the_other_rows_and_migrates_only_after_the_repair(int servers)
+    {
+        var group = Start(servers);
+        group.Do(static (Registry old) => Array.ForEach([50, 60], key => old.Register(key, Registry.Unconvertible)));
+
+        Deploy(group, static () => new SplitRegistry());
+
+        AssertAllReady(group);
+        Assert.EndsWith("(one of 2 findings)", group.Status.ReleaseConflict);
+        Assert.Equal(7, group.Get(static (SplitRegistry next) => next.ByEmail["7@shop.test"].Keys.Single()));
+        var incomplete = group.Fail(static (SplitRegistry next) => Record.Exception(() => next.ByLast.Contains("Lee")));
+        Assert.Contains("by-last lacks a row, because this release cannot read the row '50'", incomplete.Reason);
+        Assert.Contains("by-last lacks a row", group.Fail(static (SplitRegistry next) => next.Register(500)).Reason);
+
+        group.Do(static (SplitRegistry next) => next.Register(50));
+        group.Advance(seconds: 5);
+        Assert.Equal(0, group.Status.Configuration.StateMachineVersion);
+
+        group.Do(static (SplitRegistry next) => next.Data.Remove(60));
+        group.Advance(seconds: 5);
+        Assert.Equal((1, null), (group.Status.Configuration.StateMachineVersion, group.Status.ReleaseConflict));
+    }
+
+    [Fact]
+    public void Bad_row_of_the_last_old_leader_prevents_the_migration_but_leaves_all_servers_ready()
+    {
+        var group = Start(servers: 3);
+        var last = group.Leader;
+        Deploy(group, static () => new SplitRegistry(), FollowersOf(group));
+
+        group.Do(static (Registry old) => old.Register(50, Registry.Unconvertible));
+        group.Advance(seconds: 5);
+        AssertAllReady(group);
+        Assert.All(FollowersOf(group), server => Assert.Contains("'50'", StatusOf(group, server).ReleaseConflict));
+
+        Deploy(group, static () => new SplitRegistry(), last);
+        AssertAllReady(group);
+        Assert.Equal(0, group.Status.Configuration.StateMachineVersion);
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("Ann 7")]
+    public void Hotfix_is_refused_only_if_it_adds_findings(string? alsoRefused)
+    {
+        var group = Start(servers: 3);
+        group.Do(static (Registry old) => old.Register(50, Registry.Unconvertible));
+        Deploy(group, static () => new SplitRegistry());
+        var first = FollowersOf(group)[0];
+
+        Deploy(group, () => new Hotfix(alsoRefused), first);
+
+        Assert.Equal(alsoRefused is not null, StatusOf(group, first).IsReleaseRefused);
+    }
+
+    [Fact]
+    public void Rollback_is_ready_although_the_later_release_has_left_data_that_it_cannot_use()
+    {
+        var group = Start(servers: 3);
+        Deploy(group, static () => new Scripted<Table<int, Person>>());
+        group.Do(static (Scripted<Table<int, Person>> later) => later.Data[500] = new Person("Bob", "7@shop.test"));
+        var first = FollowersOf(group)[0];
+
+        Deploy(group, static () => new Registry(), first);
+
+        Assert.Null(FindReadinessProblem(group, first));
+        Assert.Contains("'7' and '500' of State both have", StatusOf(group, first).ReleaseConflict);
+    }
+
+    [Fact]
+    public void Rollback_is_ready_even_if_its_build_has_always_had_a_finding()
+    {
+        var group = Start(servers: 3);
+        group.Do(static (Registry old) => old.Register(1, "Ann 2"));
+        Deploy(group, static () => new IndexedRegistry());
+        Deploy(group, static () => new Registry());
+
+        Deploy(group, static () => new IndexedRegistry(), FollowersOf(group)[0]);
+
+        AssertAllReady(group);
+    }
+
+    [Fact]
+    public void Migration_that_exceeds_the_quota_waits_until_rows_are_removed_also_after_a_restart()
+    {
+        var group = Start(servers: 1);
+        group.Configure = ScriptedGroup.With(static all => all with { Transactions = all.Transactions with { Quota = 80_000 } });
+
+        Deploy(group, static () => new Padded(width: 1000));
+        Deploy(group, static () => new Padded(width: 1000));
+        Assert.Equal(0, group.Status.Configuration.StateMachineVersion);
+        Assert.Contains("migrations of this release", group.Status.ReleaseConflict);
+
+        group.Do(static (Padded next) => next.Data.From(40).Keys.ToList().ForEach(key => next.Data.Remove(key)));
+        group.Advance(seconds: 5);
+        Assert.Equal(1, group.Status.Configuration.StateMachineVersion);
+    }
+
+    [Theory]
+    [InlineData(300_000, 0)]
+    [InlineData(600_000, 1)]
+    public void Migrations_of_replicas_that_share_their_memory_must_fit_together(int limit, int version)
+    {
+        var group = Start(servers: 3);
+        var memory = new RowMemory(limit);
+        group.Configure = environment => environment with { RowMemory = memory };
+
+        Deploy(group, static () => new Padded(width: 1000));
+
+        Assert.Equal(version, group.Status.Configuration.StateMachineVersion);
+        Assert.InRange(memory.Used, 0, limit);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Refused_release_leaves_the_election_to_a_fit_one(int follower)
+    {
+        var group = Start(servers: 3);
+        group.Do(static (Registry old) => old.Register(50, Registry.Unconvertible));
+        var refused = FollowersOf(group)[follower];
+        Deploy(group, static () => new SplitRegistry(), refused);
+
+        for (var round = 0; round < 5; round++)
+        {
+            var leader = group.Leader;
+            group.Group.Kill(leader);
+            Assert.NotSame(refused, group.Leader);
+            group.Group.Start(leader);
+            group.Advance(seconds: 10);
+        }
+    }
+
+    [Fact]
+    public void Admitted_release_is_unproven_while_only_it_has_a_finding()
+    {
+        var group = Start(servers: 3);
+        var first = FollowersOf(group)[0];
+        Deploy(group, static () => new SplitRegistry(), first);
+        Assert.False(StatusOf(group, first).IsReleaseUnproven);
+
+        group.Do(static (Registry old) => old.Register(50, Registry.Unconvertible));
+        group.Advance(seconds: 1);
+
+        Assert.True(StatusOf(group, first) is { IsReleaseUnproven: true, IsReleaseRefused: false });
+    }
+
+    [Fact]
+    public void Row_that_grows_nearly_to_the_limit_is_migrated()
+    {
+        var group = Start(servers: 1, rows: 2);
+
+        Deploy(group, static () => new Padded(width: (1 << 20) - 64));
+
+        Assert.All(group.RowsOf(RowKind.Table), static row => Assert.InRange(row.Length, 1_000_000, int.MaxValue));
+    }
+
+    [Fact]
+    public void Row_that_the_backfill_has_skipped_is_visited_once_its_finding_is_gone()
+    {
+        var group = Start(servers: 1);
+
+        Deploy(group, static () => new IndexedRegistry(static person => Assert.NotEqual("Ann 7", person.Name)));
+        Deploy(group, static () => new IndexedRegistry());
+
+        Assert.Equal(200, group.RowsOf(RowKind.Index).Count);
+    }
+
+    [Fact]
+    public void Index_that_exceeds_the_quota_is_worse_than_any_finding_of_the_old_release()
+    {
+        var group = Start(servers: 3, rows: 1000);
+        Deploy(group, static () => new Scripted<Table<int, Person>>());
+        group.Do(static (Scripted<Table<int, Person>> plain) => plain.Data[-1] = new Person("Bob", "7@shop.test"));
+        Deploy(group, static () => new Registry());
+        var quota = group.Metrics.Quota!.UsedBytes + 10_000;
+        var first = FollowersOf(group)[0];
+        group.Configure = ScriptedGroup.With(all => all with { Transactions = all.Transactions with { Quota = quota } });
+
+        Deploy(group, static () => new IndexedRegistry(), first);
+
+        Assert.True(StatusOf(group, first).IsReleaseRefused);
+    }
+
+    [Fact]
+    public void Duplicates_in_a_new_unique_index_stop_the_rollout_until_the_last_is_changed()
+    {
+        var group = Start(servers: 3);
+        group.Do(static (Registry old) => Array.ForEach([1, 2, 3], key => old.Register(key, "Bob")));
+        var first = FollowersOf(group)[0];
+        Deploy(group, static () => new IndexedRegistry(), first);
+
+        group.Do(static (Registry old) => old.Data.Remove(2));
+        group.Advance(seconds: 1);
+        Assert.Contains("'1' and '3' of State both have 'Bob' in the unique index by-name", FindReadinessProblem(group, first));
+
+        group.Do(static (Registry old) => old.Register(3));
+        group.Advance(seconds: 1);
+        Assert.Null(FindReadinessProblem(group, first));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void New_build_computes_each_index_value_once_and_a_restart_computes_none(bool takesSnapshot)
+    {
+        var calls = 0;
+        var group = Start(servers: 1);
+
+        Deploy(group, () => new IndexedRegistry(_ => calls++));
+        group.Ask(takesSnapshot ? new TakeSnapshot() : new ApplyBarrier());
+        Deploy(group, () => new IndexedRegistry(_ => calls++));
+
+        AssertAllReady(group);
+        Assert.Equal((100, 200), (calls, group.RowsOf(RowKind.Index).Count));
+    }
+
+    [Fact]
+    public void Index_whose_text_has_changed_but_not_its_values_is_not_built_again()
+    {
+        var group = Start(servers: 1, rows: 3000);
+        var before = group.Status.LastLogIndex;
+
+        Deploy(group, static () => new Reworded());
+
+        // The new term's first entry, and the stamp.
+        Assert.Equal(before + 2, group.Status.LastLogIndex);
+    }
+
+    [Fact]
+    public void Status_shows_the_check_and_the_backfill_while_queries_wait_only_for_the_check()
+    {
+        var group = Start(servers: 1, rows: 3000);
+        group.Deploy(static () => new IndexedRegistry());
+        group.RunUntil(() => group.Group.Leader?.Observe() is { } node && node.LastApplied == node.Log.LastIndex);
+        var command = group.Try(static (IndexedRegistry next) => next.ByName.Contains("Ann 2999"));
+        var checking = group.Status;
+
+        Assert.True(group.Get(static (IndexedRegistry next) => next.ByName.Contains("Ann 2999")));
+
+        Assert.Contains("until this server has checked the rows", Assert.IsType<Unavailable>(command).Message);
+        Assert.Matches(@"checking the data \(\d+ of 3000 rows\)", HealthRules.FindReadinessProblem(checking));
+        Assert.Contains("In progress: checking the data", new ClusterHealth([GroupHealth.Of("test", [checking])]).Verdict);
+        group.Advance(seconds: 5);
+        Assert.Empty(group.Status.DataProgress);
+    }
+
+    [Fact]
+    public void New_leader_uses_its_index_at_once_and_reports_the_build()
+    {
+        var group = Start(servers: 3, rows: 3000);
+        var first = FollowersOf(group)[0];
+        Deploy(group, static () => new IndexedRegistry(), first);
+        group.Do(static (Registry old) => old.Register(2999, "Bob"));
+
+        group.Ask(new TransferLeadership(first.Id));
+        var duplicate = group.Fail(static (IndexedRegistry next) => next.Register(-1, "Bob"));
+
+        Assert.Contains("'-1' and '2999'", duplicate.Reason);
+        Assert.Equal(new(DataActivity.IndexBuild, "State", 0, 3000), Assert.Single(group.Status.DataProgress) with { Rows = 0 });
+    }
+
+    [Fact]
+    public void Index_that_exceeds_the_quota_is_a_finding()
+    {
+        var group = Start(servers: 3, rows: 1000);
+        var quota = group.Metrics.Quota!.UsedBytes + 10_000;
+        var first = FollowersOf(group)[0];
+        group.Configure = ScriptedGroup.With(all => all with { Transactions = all.Transactions with { Quota = quota } });
+
+        Deploy(group, static () => new IndexedRegistry(), first);
+        Assert.Contains("raise raft.transactions.quota", FindReadinessProblem(group, first));
+
+        group.Do(static (Registry old) => old.Data.From(100).Keys.ToList().ForEach(key => old.Data.Remove(key)));
+        group.Advance(seconds: 5);
+        Assert.Null(FindReadinessProblem(group, first));
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public void Row_on_which_the_code_hangs_is_a_finding_and_can_be_removed()
+    {
+        var release = new TaskCompletionSource();
+        var group = Start(servers: 1);
+        group.Configure = static environment => environment with { RunHandlers = HandlerThread.TryRun };
+
+        Deploy(group, () => new IndexedRegistry(person => release.Task.Wait(person.Name == "Ann 7" ? Timeout.Infinite : 0)));
+        Assert.Contains("cannot check the row '7' of State, because its code did not return", group.Status.ReleaseConflict);
+
+        group.Do(static (IndexedRegistry next) => next.Data.Remove(7));
+        release.SetResult();
+        Assert.Equal(99, group.Get(static (IndexedRegistry next) => next.ByName.Keys.Count()));
+    }
+
+    [Fact]
+    public void Finding_beyond_the_first_ones_gets_its_cause_once_those_are_repaired()
+    {
+        var group = Start(servers: 1);
+        group.Do(static (Registry old) => old.Data.Keys.ToList().ForEach(key => old.Register(key, Registry.Unconvertible)));
+        Deploy(group, static () => new SplitRegistry());
+
+        group.Do(static (SplitRegistry next) => next.Data.Before(99).Keys.ToList().ForEach(key => next.Data.Remove(key)));
+        group.Advance(seconds: 1);
+
+        Assert.Contains("'99' of State: a name must have two parts", group.Status.ReleaseConflict);
+    }
+
+    private static ScriptedGroup Start(int servers, int rows = 100, bool canQuiesce = false)
+    {
+        var group = new ScriptedGroup(servers, static () => new Registry(), canQuiesce: canQuiesce);
+        group.Do((Registry old) => Enumerable.Range(0, rows).ToList().ForEach(key => old.Register(key)));
+        return group;
+    }
+
+    private static void Deploy(ScriptedGroup group, Func<TypedStateMachine> release, params SimulatedServer[] servers)
+    {
+        group.Deploy(release, servers);
+        group.Advance(seconds: 15);
+    }
+
+    private static SimulatedServer[] FollowersOf(ScriptedGroup group) => [.. group.Group.Servers.Except([group.Leader])];
+
+    private static RaftStatus StatusOf(ScriptedGroup group, SimulatedServer server)
+    {
+        RaftStatus? status = null;
+        group.Group.Ask(server, new GetStatus(), response => status = (RaftStatus)response);
+        group.RunUntil(() => status is not null);
+        return status!;
+    }
+
+    private static string? FindReadinessProblem(ScriptedGroup group, SimulatedServer server) =>
+        HealthRules.FindReadinessProblem(StatusOf(group, server));
+
+    private static void AssertAllReady(ScriptedGroup group) =>
+        Assert.All(group.Group.Servers, server => Assert.Null(FindReadinessProblem(group, server)));
+
+    private sealed class Hotfix(string? alsoRefused) : SplitRegistry(alsoRefused);
+
+    private sealed class Padded : Scripted<Table<int, Person>>
+    {
+        public Padded(int width) => Migrate(
+            static all => all,
+            version: 1,
+            up: (Person old) => old with { Name = old.Name.PadRight(width) },
+            down: static person => person with { Name = person.Name.TrimEnd() });
+    }
+
+    private sealed class Reworded : Scripted<Table<int, Person>>
+    {
+        public Reworded() => Index(static all => all, "by-email", static person => person.Email.Trim(), unique: true);
+    }
+}

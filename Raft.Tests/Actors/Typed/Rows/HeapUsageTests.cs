@@ -1,0 +1,143 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Timers;
+using Raft.Actors.Typed.Transactions;
+using Raft.Collections;
+using Raft.Collections.StateMachine;
+using Raft.Locks;
+using Raft.Locks.Messages;
+using Raft.Tests.Actors.Typed.Outbox;
+using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Actors.Typed.Rows;
+
+/// <summary>Compares the memory that is counted for each kind of stored thing with the real heap.</summary>
+[Collection(NonParallelTests.Name)]
+[Trait("Category", LongTest.Category)]
+public sealed class HeapUsageTests
+{
+    private const long FillBytes = 24 << 20;
+
+    private static readonly EncodedPayload Payload = TypedPayloads.Encode(new Letter("text"));
+    private static readonly AttemptRecord Failed = new(1, 1, 0, IsParked: false, new string('e', 500));
+
+    private static readonly Dictionary<string, Func<int, StoredRow[]>> Kinds = new()
+    {
+        ["small rows"] = static number => [RowOf(number, bytes: 1)],
+        ["rows of many sizes"] = static number => [RowOf(number, bytes: number % 4000)],
+        ["index entries"] = static number => [StoredRow.Of([(byte)RowKind.Index, .. BitConverter.GetBytes(number)], [])],
+        ["timers"] = static number => [EffectRows.ToRow(TimerOf(number))],
+        ["timers with long names"] = static number => [EffectRows.ToRow(TimerOf(number) with { Name = $"{number,1000}" })],
+        ["failing timers"] = static number => [EffectRows.ToRow(TimerOf(number) with { Record = Failed })],
+        ["traced recurring timers"] = static number =>
+        [
+            EffectRows.ToRow(TimerOf(number) with
+            {
+                Recurrence = new Recurrence("30 2 * * *", "Europe/Berlin", MissedRuns.RunOnce),
+                TraceParent = new string('0', 55),
+            }),
+        ],
+        ["messages"] = static number => [EffectRows.ToRow(MessageOf(number))],
+        ["messages with long keys"] = static number => [EffectRows.ToRow(MessageOf(number) with { Key = $"{number,1000}" })],
+        ["failing messages"] = static number =>
+            [EffectRows.ToRow(MessageOf(number)), EffectRows.ToRow(MessageOf(number).Id, Failed)],
+    };
+
+    public static TheoryData<string> KindNames => [.. Kinds.Keys];
+
+    [Theory]
+    [MemberData(nameof(KindNames))]
+    public void Counted_memory_covers_the_heap(string kind)
+    {
+        var rows = new AppliedRows();
+        var before = GC.GetTotalMemory(forceFullCollection: true);
+        var count = 0;
+        while (Count(rows) < FillBytes)
+        {
+            Array.ForEach(Kinds[kind](count++), row => rows.Apply(row.ToWrite()));
+        }
+
+        Assert.InRange((double)(GC.GetTotalMemory(forceFullCollection: true) - before) / Count(rows), 0.5, 1.15);
+
+        for (var number = 0; number < count; number++)
+        {
+            Array.ForEach(Kinds[kind](number), row => rows.Apply(new RowWrite(row.Key, null)));
+        }
+
+        Assert.Equal(0, Count(rows));
+    }
+
+    [Theory]
+    [InlineData("keys")]
+    [InlineData("counters")]
+    [InlineData("locks")]
+    public void Quota_of_a_built_in_state_machine_covers_the_heap(string kind)
+    {
+        IStateMachine machine = kind == "keys" ? new KeyValueStateMachine() : new Coordinator();
+        var before = GC.GetTotalMemory(forceFullCollection: true);
+
+        for (var index = 1; index <= 40_000; index++)
+        {
+            var owner = $"owner {(index - 1) / 100}";
+            ReadOnlyMemory<byte> command = kind switch
+            {
+                "keys" => KeyValueCommandCodec.Encode(KeyValueCommand.Put(BitConverter.GetBytes(index), new byte[1])),
+                "counters" => CoordinationJson.Write(new Add($"{index}", 1)),
+                _ when index % 100 == 1 => CoordinationJson.Write(new Enter(owner, 5000, null)),
+                _ => CoordinationJson.Write(new Acquire($"{index}", owner, 0, false, 1)),
+            };
+            machine.Apply(new Command(index, 1, command, null, default, 0));
+        }
+
+        var heap = GC.GetTotalMemory(forceFullCollection: true) - before;
+        Assert.InRange((double)heap / ((IQuotaReporter)machine).Quota!.UsedBytes, 0.3, 1.15);
+    }
+
+    [Fact]
+    public void Quota_refuses_timers_by_their_memory()
+    {
+        var configure = ScriptedGroup.With(static settings => settings with { Transactions = new() { Quota = 100_000 } });
+        var group = new ScriptedGroup(1, static () => new Scripted<int>(), configure);
+        var command = PostOffice.Command(static _ => { });
+
+        var response = group.Try((object _, CommandContext context) =>
+            Enumerable.Range(0, 400).ToList().ForEach(number => context.Schedule($"{number}", TimeSpan.FromDays(1), command)));
+
+        Assert.IsType<QuotaExceeded>(response);
+    }
+
+    [Fact]
+    public void Oldest_views_expire_when_their_undo_logs_exceed_the_budget()
+    {
+        const int Rows = 40_000;
+        var store = new MemoryRowStore(new UndoBudget(FillBytes));
+        var views = new List<IStoreView>();
+        Fill(bytes: 100);
+        var before = GC.GetTotalMemory(forceFullCollection: true);
+
+        for (var round = 1; round <= 8; round++)
+        {
+            views.Add(store.TakeView());
+            Fill(bytes: 100 + round);
+        }
+
+        Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, 0, FillBytes * 1.15);
+        Assert.Throws<IOException>(() => views[0].Read().Count());
+        Assert.Equal(Rows, views[^2].Read().Count(static row => row.Value.Length == 106));
+
+        void Fill(int bytes) => Enumerable.Range(0, Rows).ToList().ForEach(number => store.Put(RowOf(number, bytes)));
+    }
+
+    private static long Count(AppliedRows rows) =>
+        rows.QuotaBytes + rows.Outbox.UsageByType.Values.Sum(static usage => usage.MemoryBytes);
+
+    private static StoredRow RowOf(int number, int bytes) =>
+        StoredRow.Of([.. RowKeys.TablePrefix("t"), .. BitConverter.GetBytes(number)], new byte[bytes]);
+
+    private static PendingTimer TimerOf(int number) => new(new TimerId(number, 0), $"hold/{number}", number, false, Payload);
+
+    private static PendingMessage MessageOf(int number) => new(new OutboxId(number, 0, 0), "shop", $"{number}", Payload);
+}

@@ -1,0 +1,181 @@
+using Raft.Partitions;
+using Raft.Partitions.Planning;
+using Raft.TestKit;
+using Raft.Tests.Actors.Client;
+using Raft.Tests.Actors.Typed.Transactions;
+
+namespace Raft.Tests.Actors.Typed.Tables;
+
+/// <summary>Tests that a server whose release cannot read the rows does no harm until it is rolled back.</summary>
+public sealed class RefusedReleaseTests
+{
+    [Fact]
+    public void Refused_release_writes_no_rows_to_an_empty_slot()
+    {
+        Func<IStateMachine> release = static () => new Release<int>();
+        var group = new RaftTestPartitionedGroup(servers: 1, partitions: 1, () => release());
+        group.Apply("used", Store(5));
+
+        release = static () => new Release<string>();
+        Restart(group, "n1");
+        var refused = Assert.Throws<RaftRequestException>(() => group.Apply("empty", Store("B5")));
+
+        Assert.Contains("is stored as int", refused.Message, StringComparison.Ordinal);
+        release = static () => new Release<int>();
+        Restart(group, "n1");
+        Assert.Equal("6", group.Apply("empty", Store(6)));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Refused_release_is_no_target_of_a_leadership_transfer(int position)
+    {
+        var group = Start();
+        var leader = group.Leader;
+        var deployed = group.Group.Servers.Where(server => server != leader).ElementAt(position);
+        group.Configure = ScriptedGroup.With(static settings => settings with { LeaderPriority = 9 });
+        group.Deploy(static () => new Release<string>(), deployed);
+        group.Advance(seconds: 30);
+
+        Assert.Same(leader, group.Leader);
+        var refused = Assert.IsType<LeadershipTransferFailed>(group.Ask(new TransferLeadership(deployed.Id)));
+        Assert.Contains("roll it back", refused.Message, StringComparison.Ordinal);
+        Assert.NotEqual(deployed.Id, Assert.IsType<LeadershipTransferred>(group.Ask(new TransferLeadership())).LeaderId);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Leader_with_a_refused_release_stays_only_until_a_voter_is_rolled_back(bool canQuiesce)
+    {
+        var group = Start(canQuiesce);
+        group.Deploy(static () => new Release<string>());
+        var term = group.Status.Term;
+        group.Advance(seconds: 30);
+        Assert.Equal(term, group.Status.Term);
+
+        var leader = group.Leader;
+        var rolledBack = group.Group.Servers.First(server => server != leader);
+        group.Deploy(static () => new Release<int>(), rolledBack);
+        group.Advance(seconds: 10);
+
+        Assert.Same(rolledBack, group.Leader);
+        Assert.IsType<Applied>(group.Ask(new Apply(Store(6))));
+    }
+
+    [Theory]
+    [InlineData(false, "")]
+    [InlineData(true, "2 to n1")]
+    public void Refused_release_also_loses_the_partitions_that_it_can_read(bool isRefused, string transfers)
+    {
+        Server[] servers = [new(new("n1"), "akka.tcp://raft@n1:1"), new(new("n2"), "akka.tcp://raft@n2:1")];
+        var first = new Partition(1) { Replicas = ["n1", "n2"], Wanted = ["n1", "n2"] };
+        var map = new PartitionMap
+        {
+            Servers = [.. servers.Select(static server => new PartitionServer(server.Id.Value, server.Address))],
+            Partitions = [first, first with { Id = 2 }],
+            Owners = [1, 2],
+        };
+        var survey = new Survey(TimeSpan.Zero);
+        survey.Record(Partition.MapId, Statuses.Of("n1", RaftRole.Leader, 2, servers));
+        survey.Record(Partition.MapId, Statuses.Of("n2", RaftRole.Follower, 2, servers));
+        survey.Record(1, Statuses.Of("n1", RaftRole.Leader, 2, servers));
+        survey.Record(1, Statuses.Of("n2", RaftRole.Follower, 2, servers) with { IsReleaseRefused = isRefused });
+        survey.Record(2, Statuses.Of("n1", RaftRole.Follower, 3, servers));
+        survey.Record(2, Statuses.Of("n2", RaftRole.Leader, 3, servers));
+        survey.EndRound(map, TimeSpan.FromSeconds(1));
+
+        var plan = LeaderPlan.Of(map, survey, minLeadership: TimeSpan.FromMinutes(1));
+
+        Assert.Equal(transfers, string.Join(", ", plan.Select(static step => $"{step.Partition} to {step.To}")));
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    public void Refused_release_on_all_servers_begins_no_migration(int servers, bool canQuiesce)
+    {
+        var group = new ScriptedGroup(servers, static () => new Reminding(), canQuiesce: canQuiesce);
+        group.Do<Reminding>(static release => release.Data.Rows[0] = new Row<int>(5));
+
+        group.Deploy(static () => new Migrating<string>());
+        group.Advance(seconds: 30);
+
+        Assert.Equal(0, group.Status.Configuration.StateMachineVersion);
+        group.Deploy(static () => new Reminding());
+        Assert.Equal(5, group.Get(static (Reminding release) => release.Data.Rows[0].Value));
+        group.Deploy(static () => new Migrating<int>());
+        group.Advance(seconds: 30);
+        Assert.Equal(1, group.Status.Configuration.StateMachineVersion);
+    }
+
+    [Fact]
+    public void Migration_waits_for_a_timer_of_the_last_old_leader()
+    {
+        var group = new ScriptedGroup(3, static () => new Reminding());
+        var last = group.Leader;
+        var others = group.Group.Servers.Where(server => server != last).ToArray();
+        group.Deploy(static () => new Migrating<int>(), others);
+        group.MakeLeader(last);
+        group.Do<Reminding>(static (_, context) => context.Schedule("late", TimeSpan.FromDays(1), new Reminder()));
+
+        group.Deploy(static () => new Migrating<int>(), last);
+        group.Advance(seconds: 30);
+
+        Assert.Equal(0, group.Status.Configuration.StateMachineVersion);
+        var early = new Apply(Scripts.Command<Migrating<int>>(static (_, _) => "")) { MinimumVersion = 1 };
+        var refused = Assert.IsType<CommandNotSupported>(group.Ask(early));
+        Assert.Contains("has found that its release can read", refused.Message, StringComparison.Ordinal);
+        group.Do<Migrating<int>>(static (_, context) => context.Cancel("late"));
+        group.Advance(seconds: 5);
+        Assert.Equal(1, group.Status.Configuration.StateMachineVersion);
+    }
+
+    private static ScriptedGroup Start(bool canQuiesce = false)
+    {
+        var group = new ScriptedGroup(3, static () => new Release<int>(), canQuiesce: canQuiesce);
+        Assert.IsType<Applied>(group.Ask(new Apply(Store(5))));
+        return group;
+    }
+
+    private static void Restart(RaftTestPartitionedGroup group, string server)
+    {
+        group.Kill(server);
+        group.Start(server);
+    }
+
+    private static RunScript Store<T>(T value) => Scripts.Command<Scripted<Table<int, Row<T>>>>((release, _) =>
+    {
+        release.Data[0] = new Row<T>(value);
+        return $"{value}";
+    });
+
+    private sealed record Row<T>(T Value);
+
+    private sealed class Release<T> : Scripted<Table<int, Row<T>>>;
+
+    private sealed record Reminder : IRaftCommand<int>;
+
+    private sealed class TwoTables<T>
+    {
+        public Table<int, Row<T>> Rows { get; } = new();
+
+        public Table<int, Row<int>> Migrated { get; } = new();
+    }
+
+    private sealed class Reminding : Scripted<TwoTables<int>>
+    {
+        public Reminding() => Command<Reminder, int>(static _ => 0);
+    }
+
+    private sealed class Migrating<T> : Scripted<TwoTables<T>>
+    {
+        public Migrating() => Migrate(
+            static tables => tables.Migrated,
+            version: 1,
+            up: static (Row<int> old) => new Row<int>(-old.Value),
+            down: static row => new Row<int>(-row.Value));
+    }
+}

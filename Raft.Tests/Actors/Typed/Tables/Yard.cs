@@ -1,0 +1,47 @@
+using Raft.Actors.Typed.Rows;
+using Raft.Tests.Actors.Typed.Transactions;
+
+namespace Raft.Tests.Actors.Typed.Tables;
+
+internal sealed record Bin
+{
+    public int Load { get; set; }
+}
+
+/// <summary>A row that can change in place at several depths.</summary>
+internal sealed class Crate
+{
+    public int? Rank { get; set; }
+
+    public List<Bin> Bins { get; init; } = [new()];
+
+    public Dictionary<string, decimal> Extras { get; init; } = [];
+
+    public int Weight => Bins.Sum(static bin => bin.Load) + (int)Extras.Values.Sum();
+
+    public Crate Copy() => new() { Rank = Rank, Bins = Bins.ConvertAll(static bin => bin with { }), Extras = new(Extras) };
+
+    public override string ToString() => $"{Rank} {string.Join(',', Bins)} {string.Join(',', Extras)}";
+}
+
+internal sealed class Yard : Scripted<Table<int, Crate>>
+{
+    /// <param name="rankOf">Stands for code that an index's function calls, and that a release may change.</param>
+    public Yard(Func<Crate, int?>? rankOf = null)
+    {
+        ByRank = Index(static crates => crates, "by-rank", rankOf ?? (static crate => crate.Rank));
+        ByWeight = Index(static crates => crates, "by-weight", static crate => crate.Weight);
+    }
+
+    public TableIndex<int?, int, Crate> ByRank { get; }
+
+    public TableIndex<int, int, Crate> ByWeight { get; }
+
+    public void Commit(IEnumerable<StoredRow> writes)
+    {
+        foreach (var write in writes)
+        {
+            _ = write.IsTombstone ? Rows.Store.Delete(write.KeySpan) : Rows.Store.Put(write);
+        }
+    }
+}
