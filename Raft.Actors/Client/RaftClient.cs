@@ -287,7 +287,7 @@ public sealed partial class RaftClient
 
         if (request.Request is Apply command && OutboxScope.IsActive)
         {
-            request = request with { Request = command with { IsFromOutbox = true } };
+            request = request with { Request = command with { IsFromEffect = true } };
         }
 
         object response;

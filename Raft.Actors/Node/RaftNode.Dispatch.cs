@@ -97,7 +97,7 @@ internal sealed partial class RaftNode
     /// </summary>
     private static bool IsStale(object message) => message
         is PreVoteResponse or VoteResponse or RequestReadIndex or NodeTick or IFollowerReport or LaterTermSeen or CommandDue
-        or ProposalsEvaluated or DrainOutbox;
+        or ProposalsEvaluated or DrainEffects;
 
     /// <summary>Offers a message to the components that are active in every role.</summary>
     private bool DispatchToComponents(object message) =>

@@ -45,12 +45,12 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private readonly RestorePreparation _preparation;
     private readonly StateEraser _eraser;
     private readonly HandlerFaults _handlerFaults;
-    private readonly Evaluator _evaluator;
-    private readonly Upkeep _upkeep;
+    private readonly TransactionChain _chain;
+    private readonly BackfillScheduler _upkeep;
     private readonly EntryApplier _applier;
     private readonly LogReader _logReader;
     private readonly HeldMessages _held;
-    private DrainOutbox? _awaitedDrain;
+    private DrainEffects? _awaitedDrain;
 
     public StateMachineActor(ReplicaEnvironment environment)
     {
@@ -79,9 +79,9 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _held = new(_replica);
         _logReader = new(environment.Settings, Context.Parent, Context.ActorOf);
         _handlerFaults = new(_replica);
-        _evaluator = new(_replica, _condition, _state, _handlerFaults, _dataChecker);
+        _chain = new(_replica, _condition, _state, _handlerFaults, _dataChecker);
         _upkeep = new(_replica, _condition, _state, _handlerFaults, _dataChecker);
-        _applier = new(_replica, _condition, _state, _timedCommands, _checks, _replayHashes, _witnesses, _logReader, _evaluator);
+        _applier = new(_replica, _condition, _state, _timedCommands, _checks, _replayHashes, _witnesses, _logReader, _chain);
     }
 
     /// <inheritdoc />
@@ -256,7 +256,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         var hasChecked = _dataChecker.Run();
         _queries.OnOtherWork();
         _upkeep.Run(hasChecked);
-        _evaluator.Run();
+        _chain.Run();
     }
 
     private void EndDrain()
@@ -365,7 +365,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 _state.LeaderTerm = changed.Term;
                 _state.WasElectedByTransfer = changed.IsTransfer;
                 EndDrain();
-                _evaluator.EndRound();
+                _chain.EndRound();
                 _timedCommands.Schedule();
                 break;
             case RelayMessage relayed:
@@ -382,23 +382,23 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         switch (message)
         {
             case EvaluateProposals proposals:
-                _evaluator.OnProposals(proposals);
+                _chain.OnProposals(proposals);
                 return true;
             case ReplicaTick.Evaluate:
-                _evaluator.OnTick();
+                _chain.OnTick();
                 return true;
             case DrainUpTo drain:
-                _evaluator.OnDrainIndex(drain);
+                _chain.OnDrainIndex(drain);
                 return true;
             case RoundEnded:
-                _evaluator.EndRound();
+                _chain.EndRound();
                 return true;
-            case DrainOutbox drain:
+            case DrainEffects drain:
                 _awaitedDrain = drain;
                 _relay.BeginDrain();
                 _timedCommands.BeginDrain();
                 return true;
-            case ResumeOutbox:
+            case ResumeEffects:
                 EndDrain();
                 return true;
             case BeginDataCheck:
@@ -414,7 +414,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             case ReplicaTick.RefreshFitness:
                 _dataChecker.Refresh();
                 return true;
-            case ThrottleBackfill throttle:
+            case ThrottleBackgroundWork throttle:
                 _upkeep.IsThrottled = throttle.IsThrottled;
                 return true;
             case UpkeepEnded ended:

@@ -78,7 +78,7 @@ public sealed record Apply(object Command) : IRaftRequest
     internal bool IsRestricted { get; init; }
 
     /// <summary>Whether an outbox handler sends the command, which a full outbox must admit or it would never drain.</summary>
-    internal bool IsFromOutbox { get; init; }
+    internal bool IsFromEffect { get; init; }
 
     /// <summary>Sets the command without copying it, for bytes that nobody will change.</summary>
     internal object OwnedCommand

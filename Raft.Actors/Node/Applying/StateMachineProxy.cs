@@ -23,7 +23,7 @@ internal sealed class StateMachineProxy(
     private string? _loadFailure;
     private bool _hasQueriedVersion;
     private bool _hasBegunDataCheck;
-    private bool _isBackfillThrottled;
+    private bool _isBackgroundWorkThrottled;
     private bool _hasReportedAdmission;
     private TimeSpan _loadStartedAt;
 
@@ -511,13 +511,13 @@ internal sealed class StateMachineProxy(
         }
     }
 
-    /// <inheritdoc cref="ThrottleBackfill"/>
-    public void SetBackfillThrottled(bool isThrottled)
+    /// <inheritdoc cref="ThrottleBackgroundWork"/>
+    public void SetBackgroundWorkThrottled(bool isThrottled)
     {
-        if (isThrottled != _isBackfillThrottled)
+        if (isThrottled != _isBackgroundWorkThrottled)
         {
-            _isBackfillThrottled = isThrottled;
-            Tell(new ThrottleBackfill(isThrottled));
+            _isBackgroundWorkThrottled = isThrottled;
+            Tell(new ThrottleBackgroundWork(isThrottled));
         }
     }
 

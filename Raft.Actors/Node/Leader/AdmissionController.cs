@@ -65,7 +65,7 @@ internal sealed class AdmissionController(
                 DiskReserveAccess = apply.Decoded?.Value is { } command ? disks.Classify(command, apply.Extensions) : null,
                 Session = apply.Session,
                 IsTimed = isTimed,
-                IsFromOutbox = apply.IsFromOutbox,
+                IsFromEffect = apply.IsFromEffect,
                 MinimumVersion = apply.MinimumVersion,
                 TraceParent = Traces.FilterTraceParent(apply.TraceParent),
             };

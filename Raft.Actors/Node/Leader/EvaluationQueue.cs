@@ -25,7 +25,7 @@ internal sealed class EvaluationQueue(NodeState state, StateMachineProxy machine
         {
             AdmittedAt = state.Now,
             TraceParent = proposal.TraceParent,
-            IsFromOutbox = proposal.IsFromOutbox,
+            IsFromEffect = proposal.IsFromEffect,
         });
     }
 

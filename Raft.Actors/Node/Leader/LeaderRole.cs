@@ -61,7 +61,7 @@ internal sealed class LeaderRole
         _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);
         Monitor = new FollowerMonitor(state, effects, machine, _leadership, Followers, observations);
         Clocks = new ClockComparison(state, effects, Followers, machine.GroupClock);
-        Drain = new OutboxDrain(state, effects, machine, leadershipTransfer);
+        Drain = new EffectDrain(state, effects, machine, leadershipTransfer);
         TransferInitiator = new LeadershipTransferInitiator(
             state, effects, machine, _leadership, Followers, Monitor, leadershipTransfer, proposals, Drain);
         var skips = new SkipRequests(state, effects, machine, _leadership, Followers, Admission);
@@ -103,7 +103,7 @@ internal sealed class LeaderRole
     public FollowerMonitor Monitor { get; }
 
     /// <summary>Finishes the running deliveries before a planned end of the leadership.</summary>
-    public OutboxDrain Drain { get; }
+    public EffectDrain Drain { get; }
 
     /// <summary>Compares the servers' wall clocks.</summary>
     public ClockComparison Clocks { get; }
@@ -156,7 +156,7 @@ internal sealed class LeaderRole
             case ProposalsEvaluated evaluated:
                 Admission.OnEvaluated(evaluated);
                 return true;
-            case DrainOutbox drained:
+            case DrainEffects drained:
                 Drain.OnDrained(drained);
                 return true;
             case LaterTermSeen seen:
@@ -429,7 +429,7 @@ internal sealed class LeaderRole
         var fewest = Monitor.FindFewestFindings();
         Followers.AnnounceFewestFindings(fewest);
         _machine.Release.CompareWith(fewest);
-        _machine.SetBackfillThrottled(Monitor.IsAnyChecking);
+        _machine.SetBackgroundWorkThrottled(Monitor.IsAnyChecking);
     }
 
     private void MaintainMembership()

@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class LeadershipTransferInitiator(
     NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
-    FollowerMonitor monitor, LeadershipTransferTracker leadershipTransfer, ProposalQueue proposals, OutboxDrain drain)
+    FollowerMonitor monitor, LeadershipTransferTracker leadershipTransfer, ProposalQueue proposals, EffectDrain drain)
 {
     // A leader that is still serving waits this many election timeouts between automatic leadership transfers, because each
     // transfer blocks commands.

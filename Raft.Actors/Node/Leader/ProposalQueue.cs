@@ -25,8 +25,8 @@ internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMem
     /// <summary>Decided while the command's object is at hand; null for bytes, which wait until a disk is low.</summary>
     public DiskReserveAccess? DiskReserveAccess { get; init; }
 
-    /// <inheritdoc cref="Apply.IsFromOutbox"/>
-    public bool IsFromOutbox { get; init; }
+    /// <inheritdoc cref="Apply.IsFromEffect"/>
+    public bool IsFromEffect { get; init; }
 
     public int Size => Data.Length + Extensions.Length + LogEntry.Overhead;
 }

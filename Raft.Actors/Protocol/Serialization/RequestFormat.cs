@@ -35,7 +35,7 @@ internal static class RequestFormat
             writer.Duration(message.EnqueueTimeout);
             SessionFormat.WriteOptional(ref writer, message.Session);
             writer.OptionalText(message.TraceParent);
-            writer.Bool(message.IsFromOutbox);
+            writer.Bool(message.IsFromEffect);
         }
     }
 
@@ -59,7 +59,7 @@ internal static class RequestFormat
             MinimumVersion = minimumVersion,
             IsRestricted = isRestricted,
             TraceParent = reader.TraceParent(),
-            IsFromOutbox = reader.Bool(),
+            IsFromEffect = reader.Bool(),
         };
     }
 

@@ -19,7 +19,7 @@ namespace Raft.Actors.StateMachine.Applying;
 /// </summary>
 internal sealed class EntryApplier(
     ReplicaContext replica, StateCondition condition, AppliedState state, TimedCommands timedCommands, ReplicaChecks checks,
-    ReplayHashes replayHashes, StateWitnesses witnesses, LogReader reader, Evaluator evaluator)
+    ReplayHashes replayHashes, StateWitnesses witnesses, LogReader reader, TransactionChain chain)
 {
     private static readonly Unavailable Outdated = new("the state changed between the command's evaluation and its commit");
 
@@ -270,7 +270,7 @@ internal sealed class EntryApplier(
         else if (verdict.Kind == SessionVerdictKind.Respond && transaction is not null)
         {
             state.Router!.Observer?.OnRejected(transaction, verdict.Response!);
-            evaluator.Drain();
+            chain.Drain();
         }
 
         response = verdict.Response;

@@ -137,7 +137,7 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
 
     public void EndDrain() => _isDraining = false;
 
-    private TimerClaims CreateClaims(ITransactionRouter router)
+    private TimerClaims CreateClaims(ITypedSlots router)
     {
         var claims = new TimerClaims(replica, router, state.LastAppliedTerm);
         if (!state.WasElectedByTransfer)

@@ -55,7 +55,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     public EffectUsage Effects { get; } = new(replica);
 
     /// <summary>The state machine, if its commands are transactions.</summary>
-    public ITransactionRouter? Router => ITransactionRouter.Of(Machine);
+    public ITypedSlots? Router => ITypedSlots.Of(Machine);
 
     public RowQuota Quota { get; } = new(replica.Settings.Transactions.Quota, replica.RowMemory);
 

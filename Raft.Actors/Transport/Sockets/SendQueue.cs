@@ -26,11 +26,11 @@ internal sealed class SendQueue(long maxBytes, bool littleEndian, ResultBudget? 
     private bool _isClosed;
     private bool _isSending;
 
-    /// <summary>Whether the outbox is closed and all its frames have been sent.</summary>
+    /// <summary>Whether the queue is closed and all its frames have been sent.</summary>
     public bool IsDrained { get; private set; }
 
     /// <summary>
-    /// Enqueues a copy of a payload that is given in two parts. Returns false if the queue is full or the outbox is closed.
+    /// Enqueues a copy of a payload that is given in two parts. Returns false if the queue is full or closed.
     /// </summary>
     public bool Post(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail, FrameKind kind = FrameKind.Ordinary)
     {
@@ -64,7 +64,7 @@ internal sealed class SendQueue(long maxBytes, bool littleEndian, ResultBudget? 
         }
     }
 
-    /// <summary>Stops accepting payloads. The outbox is drained once a sender has found it empty.</summary>
+    /// <summary>Stops accepting payloads. The queue is drained once a sender has found it empty.</summary>
     public void Close()
     {
         lock (_gate)
@@ -113,7 +113,7 @@ internal sealed class SendQueue(long maxBytes, bool littleEndian, ResultBudget? 
             bytes = _inFlight;
             if (bytes.IsEmpty)
             {
-                // Once the outbox is closed and drained, it stays marked as sending so that no thread starts sending again.
+                // Once the queue is closed and drained, it stays marked as sending so that no thread starts sending again.
                 IsDrained = _isClosed;
                 _isSending = _isClosed;
             }

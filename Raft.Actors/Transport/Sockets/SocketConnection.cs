@@ -262,7 +262,7 @@ internal sealed partial class SocketConnection : AssociationHandle, IThreadPoolW
     /// </summary>
     private async Task HalfCloseAsync()
     {
-        // Both the last sender and the closing thread may see that the outbox is drained.
+        // Both the last sender and the closing thread may see that the queue is drained.
         if (Interlocked.Exchange(ref _isHalfClosed, 1) != 0)
         {
             return;

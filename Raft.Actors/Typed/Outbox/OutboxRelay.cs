@@ -58,7 +58,7 @@ internal sealed class OutboxRelay
     /// <param name="router">The state; null unless it is trusted, and this server leads and has applied earlier terms.</param>
     /// <param name="lastApplied">The state's index.</param>
     /// <exception cref="StateDamagedException">A message that is due is damaged.</exception>
-    public void Run(ITransactionRouter? router, long lastApplied)
+    public void Run(ITypedSlots? router, long lastApplied)
     {
         if (router is null)
         {
@@ -131,7 +131,7 @@ internal sealed class OutboxRelay
 
     private List<DeliveryAttempt> GetRunning() => [.. _attempts.Values.Where(static one => one.State == AttemptState.Running)];
 
-    private void Follow(ITransactionRouter router, long lastApplied)
+    private void Follow(ITypedSlots router, long lastApplied)
     {
         if (_seenIndex != lastApplied)
         {
@@ -196,7 +196,7 @@ internal sealed class OutboxRelay
 
         var record = message.Record;
         var attempt = new DeliveryAttempt(key, message, GetBulkhead(message, key.Slot));
-        if (record is { IsParked: false, Unfinished: > 0 } && _outboxes.IsNewcomer(key.Slot))
+        if (record is { IsParked: false, Unfinished: > 0 } && _outboxes.WasMovedHere(key.Slot))
         {
             // The move has interrupted the attempt, and the frozen slot could not record that.
             _outcomes.AddRecord(attempt, record with { Unfinished = 0 });

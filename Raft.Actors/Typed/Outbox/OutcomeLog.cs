@@ -74,7 +74,7 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
     }
 
     /// <summary>Proposes the outcomes. One batch is in flight at a time; after a refusal, its timeout allows the next.</summary>
-    public void Propose(ITransactionRouter router)
+    public void Propose(ITypedSlots router)
     {
         if (IsEmpty || replica.Timers.IsTimerActive(TimedOut))
         {

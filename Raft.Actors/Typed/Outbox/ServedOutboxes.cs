@@ -27,7 +27,7 @@ internal sealed class ServedOutboxes
             if (!_bySlot.TryGetValue(target.Slot, out var served) || served.Table != rows.Outbox || served.IsPaused != isPaused)
             {
                 hasLostSlot |= served is not null;
-                served = Watch(target.Slot, rows, isPaused, isNewcomer: served?.IsNewcomer ?? !isFirst);
+                served = Watch(target.Slot, rows, isPaused, wasMovedHere: served?.WasMovedHere ?? !isFirst);
             }
 
             served.SeenAt = _refreshes;
@@ -57,17 +57,17 @@ internal sealed class ServedOutboxes
         _bySlot.GetValueOrDefault(key.Slot) is { IsPaused: false } served ? served.Table.WithKey(key.Name) : [];
 
     /// <summary>Returns whether a slot was created or moved here under this leader, so that it has lost no leader.</summary>
-    public bool IsNewcomer(int slot) => _bySlot[slot].IsNewcomer;
+    public bool WasMovedHere(int slot) => _bySlot[slot].WasMovedHere;
 
     /// <summary>Returns whether a leader may have been lost while it delivered a message.</summary>
-    public bool IsInherited(OutboxId id) => !IsNewcomer(id.Slot) && id.Number <= _bySlot[id.Slot].InheritedUpTo;
+    public bool IsInherited(OutboxId id) => !WasMovedHere(id.Slot) && id.Number <= _bySlot[id.Slot].InheritedUpTo;
 
     /// <exception cref="StateDamagedException">The row is damaged.</exception>
     public PendingMessage Read(OutboxId id) => _bySlot[id.Slot].Rows.Seek(EffectRows.MessageKey(id), SeekMode.At) is { } row
         ? EffectRows.ReadMessage(row, _bySlot[id.Slot].Rows)
         : throw new StateDamagedException("the row of an outbox message is missing");
 
-    private Served Watch(int slot, AppliedRows rows, bool isPaused, bool isNewcomer)
+    private Served Watch(int slot, AppliedRows rows, bool isPaused, bool wasMovedHere)
     {
         rows.Outbox.OnChanged = key => _changed.Enqueue(new OrderingKey(slot, key));
         foreach (var head in rows.Outbox.Heads)
@@ -75,10 +75,10 @@ internal sealed class ServedOutboxes
             rows.Outbox.OnChanged(head.Key);
         }
 
-        return _bySlot[slot] = new Served(rows.Store, rows.Outbox, isPaused, isNewcomer, rows.Header.LastNumber);
+        return _bySlot[slot] = new Served(rows.Store, rows.Outbox, isPaused, wasMovedHere, rows.Header.LastNumber);
     }
 
-    private sealed record Served(IRowReader Rows, OutboxTable Table, bool IsPaused, bool IsNewcomer, long InheritedUpTo)
+    private sealed record Served(IRowReader Rows, OutboxTable Table, bool IsPaused, bool WasMovedHere, long InheritedUpTo)
     {
         public long SeenAt { get; set; }
     }

@@ -65,7 +65,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         _reportedFor = null;
         if (replica.Approval is not null && state.Router is { } router && condition is { Fault: null, IsUnavailable: false })
         {
-            _reporter.SchemaDigest = ITransactionRouter.GetSchemaDigest(router);
+            _reporter.SchemaDigest = ITypedSlots.GetSchemaDigest(router);
         }
     }
 
@@ -146,7 +146,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     {
         if (replica.Approval?.Schemas is { } schemas && !schemas.Equals(_map.Schemas))
         {
-            var blank = ITransactionRouter.Of(((IStateMachineWrapper)state.Machine).Inner)!.Targets.Single().Machine;
+            var blank = ITypedSlots.Of(((IStateMachineWrapper)state.Machine).Inner)!.Targets.Single().Machine;
             _map = (schemas, blank.FindConflict(schemas, replica.Outbox));
         }
 
@@ -161,7 +161,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         }
     }
 
-    private bool AreChecksUnchanged(ITransactionRouter router)
+    private bool AreChecksUnchanged(ITypedSlots router)
     {
         var count = 0;
         foreach (var target in router.Targets)
@@ -178,7 +178,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         return count == _reportedChecks.Count;
     }
 
-    private void FindIncomplete(ITransactionRouter router)
+    private void FindIncomplete(ITypedSlots router)
     {
         _incomplete.Clear();
         _reportedChecks.Clear();
@@ -193,7 +193,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         }
     }
 
-    private string? FindShortage(ITransactionRouter router)
+    private string? FindShortage(ITypedSlots router)
     {
         if (!_incomplete.Any(static one => one.Check.IsScanning))
         {
@@ -211,7 +211,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     /// Once a migration has begun, a full quota could neither be avoided nor be rolled back. Partitions begin together, and the
     /// one that ends its check last sees the growth of all.
     /// </summary>
-    private string? FindMigrationShortage(ITransactionRouter router)
+    private string? FindMigrationShortage(ITypedSlots router)
     {
         if (state.Version >= state.SupportedVersion || _incomplete.Any(static one => one.Check.IsScanning))
         {
@@ -230,7 +230,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
             : null;
     }
 
-    private void Advance(ITransactionRouter router)
+    private void Advance(ITypedSlots router)
     {
         if (_incomplete.Count > 0)
         {

@@ -19,7 +19,7 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
     /// <param name="router">The states, each of which has its check.</param>
     /// <param name="schemaConflict">See <see cref="DataChecker.SchemaConflict"/>.</param>
     /// <param name="shortage">Describes what does not fit into the quota; null if all does.</param>
-    public void Report(ITransactionRouter router, string? schemaConflict, string? shortage)
+    public void Report(ITypedSlots router, string? schemaConflict, string? shortage)
     {
         var result = AddUp(router);
         if (schemaConflict is not null)
@@ -49,7 +49,7 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
         }
     }
 
-    private DataChecked AddUp(ITransactionRouter router)
+    private DataChecked AddUp(ITypedSlots router)
     {
         var checkedTerm = state.LastAppliedTerm;
         var findings = 0L;
@@ -82,7 +82,7 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
         };
     }
 
-    private ImmutableArray<DataProgress> GetProgress(ITransactionRouter router, long checkedTerm)
+    private ImmutableArray<DataProgress> GetProgress(ITypedSlots router, long checkedTerm)
     {
         var now = replica.Clock.HighResMonotonicClock;
         if (now < _progressDueAt && checkedTerm == _reported.Fitness.CheckedTerm)

@@ -13,7 +13,7 @@ namespace Raft.Actors.Typed.Timers;
 /// <remarks>
 /// Only a leader that succeeds a lost one parks a timer. A transfer, a slot move or a restore is no evidence of a crash.
 /// </remarks>
-internal sealed class TimerClaims(ReplicaContext replica, ITransactionRouter router, long term)
+internal sealed class TimerClaims(ReplicaContext replica, ITypedSlots router, long term)
 {
     private const int ClaimsPerTerm = 256;
     private const int MaxBackoffMinutes = 60;

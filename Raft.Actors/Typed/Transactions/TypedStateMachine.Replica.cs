@@ -11,7 +11,7 @@ namespace Raft;
 /// <summary>The side that the library calls: it applies transactions, runs queries, and offers its rows for evaluation.</summary>
 public abstract partial class TypedStateMachine
     : IStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule, IOperatorRule, ICommandFilter, ITypedSource,
-    ITransactionRouter, IContractSource
+    ITypedSlots, IContractSource
 {
     private TableFeed? _feed;
     private (SchemaCatalog? Catalog, string? Conflict) _lastComparison;
@@ -25,13 +25,13 @@ public abstract partial class TypedStateMachine
 
     ICommandFilter ITypedSource.Filter => this;
 
-    bool ITransactionRouter.HasTransactions => true;
+    bool ITypedSlots.HasTransactions => true;
 
-    long ITransactionRouter.RowBytes => Rows.QuotaBytes + (Rows.Check?.Bytes ?? 0);
+    long ITypedSlots.RowBytes => Rows.QuotaBytes + (Rows.Check?.Bytes ?? 0);
 
-    ITransactionObserver? ITransactionRouter.Observer => Observer;
+    ITransactionObserver? ITypedSlots.Observer => Observer;
 
-    IEnumerable<TransactionTarget> ITransactionRouter.Targets => [new(this)];
+    IEnumerable<TransactionTarget> ITypedSlots.Targets => [new(this)];
 
     internal AppliedRows Rows { get; } = new();
 
@@ -136,13 +136,13 @@ public abstract partial class TypedStateMachine
         return isKnown ? null : Handlers.DescribeMissing("command", command);
     }
 
-    CommandRoute ITransactionRouter.GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) => CommandRoute.Evaluate;
+    CommandRoute ITypedSlots.GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) => CommandRoute.Evaluate;
 
-    ReadOnlyMemory<byte> ITransactionRouter.GetExtensions(int slot) => default;
+    ReadOnlyMemory<byte> ITypedSlots.GetExtensions(int slot) => default;
 
-    TransactionTarget? ITransactionRouter.FindTarget(ReadOnlySpan<byte> extensions) => new(this);
+    TransactionTarget? ITypedSlots.FindTarget(ReadOnlySpan<byte> extensions) => new(this);
 
-    IEnumerable<Apply> ITransactionRouter.GetUpkeep(SchemaLevel level, bool mayBackfill)
+    IEnumerable<Apply> ITypedSlots.GetUpkeep(SchemaLevel level, bool mayBackfill)
     {
         Rows.AreSchemasRecorded = Rows.AreSchemasRecorded || !Schema.IsUnrecorded(Rows.Store);
         if (IsEpochDue || (mayBackfill && !Rows.AreSchemasRecorded))
@@ -153,7 +153,7 @@ public abstract partial class TypedStateMachine
         return mayBackfill && IsBackfillDue(level) ? [new Apply(EffectFormat.WriteUpkeep(isBackfill: true))] : [];
     }
 
-    string? ITransactionRouter.FindConflict(OutboxTarget? outbox)
+    string? ITypedSlots.FindConflict(OutboxTarget? outbox)
     {
         if (Rows.Schemas.IsKnownCompatible)
         {

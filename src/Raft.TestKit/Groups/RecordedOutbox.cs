@@ -22,7 +22,7 @@ internal sealed class RecordedOutbox(TestRunner runner)
     /// <summary>Returns whether a leader has applied its whole log, and each message is parked or waits behind one.</summary>
     public static bool IsSettledOn(SimulatedServer leader) =>
         leader.Observe() is { } node && node.LastApplied == node.Log.LastIndex
-        && (ITransactionRouter.Of(leader.StateMachine)?.Targets ?? [])
+        && (ITypedSlots.Of(leader.StateMachine)?.Targets ?? [])
             .SelectMany(static target => target.Machine.Rows.Outbox.Heads)
             .All(static message => message.Record.IsParked);
 

@@ -8,7 +8,7 @@ namespace Raft.TestKit.Histories;
 /// Wraps the state machine under test on one server, and records each applied command in the <see cref="AppliedLog"/>.
 /// </summary>
 internal sealed class RecordedMachine(string server, IStateMachine machine, AppliedLog log)
-    : IStateMachine, IVersionedStateMachine, ITypedSource, IConfigurationObserver, IRestoreObserver, ITransactionRouter
+    : IStateMachine, IVersionedStateMachine, ITypedSource, IConfigurationObserver, IRestoreObserver, ITypedSlots
 {
     /// <summary>The wrapped state machine.</summary>
     public IStateMachine Machine => machine;
@@ -37,7 +37,7 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
 
     public ITransactionObserver? Observer => Router.Observer;
 
-    private ITransactionRouter Router => (ITransactionRouter)machine;
+    private ITypedSlots Router => (ITypedSlots)machine;
 
     public CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
         Router.GetRoute(command, extensions);

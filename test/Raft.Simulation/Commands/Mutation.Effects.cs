@@ -17,7 +17,7 @@ internal sealed partial record Mutation
             "if (failure is null)", "if ((failure ??= attempt.HasTimedOut ? new TimeoutException() : null) is null)"),
         ForTyped("outbox: a key does not wait for a timed-out attempt", Relay,
             "_runner.OnTimedOut(attempt);", "_runner.OnTimedOut(attempt); _attempts.Remove(attempt.Key);"),
-        ForTyped("outbox: a handler's command is refused when it is full", Evaluator, "proposal.IsFromOutbox", "false"),
+        ForTyped("outbox: a handler's command is refused when it is full", Chain, "proposal.IsFromEffect", "false"),
         ForTyped("outbox: omitted from snapshots", "Typed/Transactions/AppliedRows.cs", "Outbox = loaded.Outbox;", string.Empty),
         ForTyped("outbox: a message overtakes one that is retried", Relay,
             "FirstOrDefault(message => ", "FirstOrDefault(message => message.Record.LastError is null && "),

@@ -5,7 +5,7 @@ namespace Raft.Simulation.Commands;
 /// <summary>The bugs in transactions and their rows (docs/internals/architecture.md, Transactions).</summary>
 internal sealed partial record Mutation
 {
-    private const string Evaluator = "StateMachine/Proposing/Evaluator.cs";
+    private const string Chain = "StateMachine/Proposing/TransactionChain.cs";
     private const string Applier = "StateMachine/Applying/EntryApplier.cs";
 
     private static IEnumerable<Mutation> TransactionProtocol =>
@@ -15,11 +15,11 @@ internal sealed partial record Mutation
             needs: "burst"),
         ForTransactions("a duplicate is evaluated", "StateMachine/Sessions/SessionForecast.cs",
             "isDuplicate || ", string.Empty, needs: "burst"),
-        ForTransactions("a handler misses the pending writes", Evaluator,
+        ForTransactions("a handler misses the pending writes", Chain,
             "_pending.GetRows(target)", "target.Machine.Rows.Store"),
         ForTransactions("a failure is not logged", "Typed/Transactions/CommandRun.cs",
             "Exception = cause, Failure = failure", "Exception = cause, Refusal = failure"),
-        ForTransactions("IDs are reused after a drain", Evaluator,
+        ForTransactions("IDs are reused after a drain", Chain,
             "_drainIndex = null;", "_drainIndex = null; _lastCounter = 0;", needs: "burst"),
         ForTransactions("the predecessor is not checked", Applier,
             "transaction?.Predecessor == state.Sessions.Head", "transaction is not null", needs: "burst"),
@@ -27,11 +27,11 @@ internal sealed partial record Mutation
             "Head = TransactionId.OfEntry(entry.Index);", string.Empty, needs: "backup,restore"),
         ForTransactions("a slot move keeps the head", Applier,
             "state.Sessions.Head = TransactionId.OfEntry(entry.Index);", string.Empty, needs: "split,merge"),
-        ForTransactions("no drain at a term's start", Evaluator,
+        ForTransactions("no drain at a term's start", Chain,
             "_drainIndex = request.Round.After;", "_drainIndex = null;", needs: "burst,transfer"),
-        ForTransactions("no drain after a restore or a slot move", Evaluator,
+        ForTransactions("no drain after a restore or a slot move", Chain,
             "_mustDrain = route == CommandRoute.AppendAndDrain;", string.Empty, needs: "split,merge"),
-        ForTransactions("no drain after a rejection", Applier, "evaluator.Drain();", string.Empty, needs: "burst"),
+        ForTransactions("no drain after a rejection", Applier, "chain.Drain();", string.Empty, needs: "burst"),
         ForTransactions("late output is appended after a transfer has begun", "Node/Leader/ProposalQueue.cs",
             "Round++;", string.Empty, needs: "burst"),
         ForTransactions("a leader with a blocked evaluator keeps leading", "Node/Leader/LeaderRole.cs",

@@ -68,7 +68,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
 
     /// <summary>Returns the state machine with a key's rows; null if the replica does not serve the key.</summary>
     public TypedStateMachine? FindMachine(Replica replica, KeyHistory key) =>
-        ITransactionRouter.Of(replica.Server.StateMachine)?.FindTarget(ExtensionsOf(key).Span)?.Machine;
+        ITypedSlots.Of(replica.Server.StateMachine)?.FindTarget(ExtensionsOf(key).Span)?.Machine;
 
     public override long[] Peek(Replica replica, KeyHistory key) => [.. ReadFolder(FindMachine(replica, key), key).Writes];
 
@@ -232,7 +232,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     protected override long[] Decode(object result) => (long[])result;
 
     private static IEnumerable<TransactionTarget> TargetsOf(Replica replica) =>
-        ITransactionRouter.Of(replica.Server.StateMachine)?.Targets ?? [];
+        ITypedSlots.Of(replica.Server.StateMachine)?.Targets ?? [];
 
     private static int DrawFirstRelease(SimulatedCluster cluster) =>
         SeededRandom.Stream(cluster.World.Seed, "first release").Pick(0, 0, 1, 2);

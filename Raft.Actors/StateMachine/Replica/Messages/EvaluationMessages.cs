@@ -28,8 +28,8 @@ internal sealed record AdmittedProposal(
     /// <inheritdoc cref="Apply.TraceParent"/>
     public string? TraceParent { get; init; }
 
-    /// <inheritdoc cref="Apply.IsFromOutbox"/>
-    public bool IsFromOutbox { get; init; }
+    /// <inheritdoc cref="Apply.IsFromEffect"/>
+    public bool IsFromEffect { get; init; }
 }
 
 /// <summary>What the node does with an <see cref="AdmittedProposal"/>. By default, it appends the proposal as it is.</summary>

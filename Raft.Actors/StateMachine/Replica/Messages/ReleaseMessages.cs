@@ -6,7 +6,7 @@ namespace Raft.Actors.StateMachine.Replica.Messages;
 internal sealed record BeginDataCheck : IDeadLetterSuppression;
 
 /// <summary>From a leader's node: whether a follower is checking its data, which a backfill at full speed would delay.</summary>
-internal sealed record ThrottleBackfill(bool IsThrottled) : IDeadLetterSuppression;
+internal sealed record ThrottleBackgroundWork(bool IsThrottled) : IDeadLetterSuppression;
 
 /// <summary>From the node: the check has let this server become ready.</summary>
 internal sealed record ReleaseAdmitted : IDeadLetterSuppression;

@@ -288,7 +288,7 @@ public sealed class OutboxRelayTests
         Assert.Equal(["other"], office.Delivered);
         Assert.Equal("waits", Assert.Single(office.Rows.Timers.ToArray()).Name);
         Assert.IsType<OutboxFull>(office.Group.Ask(new Apply(post)));
-        var responses = Enumerable.Range(0, 5).Select(_ => office.Group.Ask(new Apply(post) { IsFromOutbox = true })).ToList();
+        var responses = Enumerable.Range(0, 5).Select(_ => office.Group.Ask(new Apply(post) { IsFromEffect = true })).ToList();
         Assert.IsType<Applied>(responses[0]);
         Assert.IsType<OutboxFull>(responses[^1]);
     }

@@ -96,7 +96,7 @@ public sealed class GeneratedDeployTests
         private readonly Queue<(TransactionRecord Record, ImmutableSortedDictionary<int, int> Model)> _log = new();
         private ImmutableSortedDictionary<int, int> _applied = ImmutableSortedDictionary<int, int>.Empty;
         private ImmutableSortedDictionary<int, int> _latest = ImmutableSortedDictionary<int, int>.Empty;
-        private PendingTransactions _pending = new();
+        private PendingWrites _pending = new();
         private int _leader;
         private long _counter;
 
@@ -231,7 +231,7 @@ public sealed class GeneratedDeployTests
         {
             _leader = server;
             _log.Clear();
-            _pending = new PendingTransactions();
+            _pending = new PendingWrites();
             _latest = _applied;
         }
 

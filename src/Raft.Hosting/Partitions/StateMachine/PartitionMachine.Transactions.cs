@@ -11,13 +11,13 @@ namespace Raft.Partitions.StateMachine;
 /// Routes transactions to the slots of a typed state machine. All slots share the partition's chain, and every command that may
 /// change their owner ends it, so a transaction is applied to the slot on which it was evaluated.
 /// </summary>
-internal sealed partial class PartitionMachine : ITransactionRouter
+internal sealed partial class PartitionMachine : ITypedSlots
 {
-    public bool HasTransactions => ITransactionRouter.Of(_blank) is not null;
+    public bool HasTransactions => ITypedSlots.Of(_blank) is not null;
 
-    public long RowBytes => _slots.Sum(static slot => ((ITransactionRouter?)slot?.Machine)?.RowBytes ?? 0);
+    public long RowBytes => _slots.Sum(static slot => ((ITypedSlots?)slot?.Machine)?.RowBytes ?? 0);
 
-    public ITransactionObserver? Observer => ITransactionRouter.Of(_blank)?.Observer;
+    public ITransactionObserver? Observer => ITypedSlots.Of(_blank)?.Observer;
 
     public IEnumerable<TransactionTarget> Targets
     {
@@ -61,7 +61,7 @@ internal sealed partial class PartitionMachine : ITransactionRouter
     {
         for (var number = 0; number < _slots.Length; number++)
         {
-            if (_slots[number]?.Machine is not ITransactionRouter slot)
+            if (_slots[number]?.Machine is not ITypedSlots slot)
             {
                 continue;
             }
@@ -77,9 +77,9 @@ internal sealed partial class PartitionMachine : ITransactionRouter
     }
 
     public string? FindConflict(OutboxTarget? outbox) =>
-        _slots.Select(slot => ((ITransactionRouter?)slot?.Machine)?.FindConflict(outbox)).OfType<string>().FirstOrDefault();
+        _slots.Select(slot => ((ITypedSlots?)slot?.Machine)?.FindConflict(outbox)).OfType<string>().FirstOrDefault();
 
-    private static TypedStateMachine? FindTyped(IStateMachine machine) => ITransactionRouter.Of(machine)?.FindTarget([])?.Machine;
+    private static TypedStateMachine? FindTyped(IStateMachine machine) => ITypedSlots.Of(machine)?.FindTarget([])?.Machine;
 
     private static IStateMachine InitializeLazily(IStateMachine machine)
     {
@@ -90,7 +90,7 @@ internal sealed partial class PartitionMachine : ITransactionRouter
     private PartitionSchemas GetSchemas()
     {
         var schemas = SchemaCatalog.Merge(Targets.Select(static target => target.Machine.Rows.Catalog));
-        return new PartitionSchemas(ITransactionRouter.GetSchemaDigest(this), PackedSchemas.Pack(schemas));
+        return new PartitionSchemas(ITypedSlots.GetSchemaDigest(this), PackedSchemas.Pack(schemas));
     }
 
     private bool HasVaryingInitialState() =>

@@ -9,7 +9,7 @@ namespace Raft.Actors.Typed.Serving;
 /// The transactions that the leader has evaluated but not applied. The next handler sees their writes, so it need not wait for
 /// their commit. Queries never see them.
 /// </summary>
-internal sealed class PendingTransactions
+internal sealed class PendingWrites
 {
     private const int MessageOverhead = 1024;
 

@@ -13,7 +13,7 @@ namespace Raft.Actors.StateMachine.Proposing;
 /// applied rows and the pending writes, and its transaction names its predecessor. Replicas apply only an unbroken chain, so a
 /// wrong guess here costs retries, but never a wrong state.
 /// </summary>
-internal sealed class Evaluator(
+internal sealed class TransactionChain(
     ReplicaContext replica, StateCondition condition, AppliedState state, HandlerFaults faults, DataChecker checker)
 {
     // Committed entries and queries get their turn between two batches.
@@ -29,7 +29,7 @@ internal sealed class Evaluator(
     private readonly Queue<AdmittedProposal> _queue = new();
     private readonly List<EvaluatedProposal> _output = [];
     private readonly List<Evaluation> _failures = [];
-    private PendingTransactions _pending = new();
+    private PendingWrites _pending = new();
     private EvaluationRound? _round;
     private long _lastCounter;
     private long _lastTimestamp;
@@ -78,7 +78,7 @@ internal sealed class Evaluator(
         _lastTimestamp = 0;
         _mustDrain = false;
         _queue.Clear();
-        _pending = new PendingTransactions();
+        _pending = new PendingWrites();
     }
 
     /// <summary>Discards the pending transactions, because one of them was rejected, or the state was replaced.</summary>
@@ -138,7 +138,7 @@ internal sealed class Evaluator(
         if (state.LastApplied >= _drainIndex)
         {
             _drainIndex = null;
-            _pending = new PendingTransactions();
+            _pending = new PendingWrites();
         }
 
         _pending.RemoveUpTo(state.Sessions.Head);
@@ -289,7 +289,7 @@ internal sealed class Evaluator(
             ReachedTime = wall.IsConfirmed ? wall.Reached : null,
             Outbox = replica.Outbox,
             FullTypes = state.Effects.FullTypes,
-            MaxOutboxBytes = proposal.IsFromOutbox ? state.Effects.MaxBytesForHandlers : 0,
+            MaxOutboxBytes = proposal.IsFromEffect ? state.Effects.MaxBytesForHandlers : 0,
             MaxTimerAttempts = settings.Timers.MaxAttempts,
             TraceParent = proposal.TraceParent,
             SchemaConflict = checker.SchemaConflict,

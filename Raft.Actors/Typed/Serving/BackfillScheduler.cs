@@ -13,7 +13,7 @@ internal sealed record UpkeepEnded(string Step, long Attempt, object Response) :
 /// Proposes the transactions that no client asks for, while this server leads: the start of an epoch, and the backfill of indexes
 /// and migrations. One runs at a time, so the clients' commands keep their share.
 /// </summary>
-internal sealed class Upkeep(
+internal sealed class BackfillScheduler(
     ReplicaContext replica, StateCondition condition, AppliedState state, HandlerFaults faults, DataChecker checker)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
@@ -27,7 +27,7 @@ internal sealed class Upkeep(
     private bool _isBackfilling;
     private long? _checkedIndex;
 
-    /// <inheritdoc cref="ThrottleBackfill"/>
+    /// <inheritdoc cref="ThrottleBackgroundWork"/>
     public bool IsThrottled { get; set; }
 
     /// <summary>Proposes the next step, if one is due. Called after each message.</summary>

@@ -10,13 +10,13 @@ namespace Raft.Actors.Node.Leader;
 /// Delays a planned end of the leadership until the running deliveries have finished, so that the next leader repeats none. The
 /// leader keeps serving meanwhile, because a handler may need it to record its result.
 /// </summary>
-internal sealed class OutboxDrain(
+internal sealed class EffectDrain(
     NodeState state, NodeEffects effects, StateMachineProxy machine, LeadershipTransferTracker leadershipTransfer)
 {
     private const int MaxHeldRequests = 16;
 
     private readonly List<(IRaftRequest Request, IActorRef Client)> _held = [];
-    private DrainOutbox? _current;
+    private DrainEffects? _current;
     private TimeSpan? _finishedAt;
 
     public bool IsActive => _current is not null;
@@ -31,7 +31,7 @@ internal sealed class OutboxDrain(
 
         if (_current is null)
         {
-            _current = new DrainOutbox(state.Term, state.Now);
+            _current = new DrainEffects(state.Term, state.Now);
             machine.Tell(_current);
         }
 
@@ -50,7 +50,7 @@ internal sealed class OutboxDrain(
         return true;
     }
 
-    public void OnDrained(DrainOutbox drained)
+    public void OnDrained(DrainEffects drained)
     {
         if (drained == _current)
         {
@@ -78,7 +78,7 @@ internal sealed class OutboxDrain(
             // The request was refused, or the transfer has failed.
             _current = null;
             _finishedAt = null;
-            machine.Tell(new ResumeOutbox());
+            machine.Tell(new ResumeEffects());
         }
     }
 

@@ -26,7 +26,7 @@ internal enum CommandRoute
 internal readonly record struct TransactionTarget(TypedStateMachine Machine, int Slot = 0, long TimeOffset = 0);
 
 /// <summary>A typed state machine, or a wrapper that may contain some, such as a partition.</summary>
-internal interface ITransactionRouter
+internal interface ITypedSlots
 {
     /// <summary>Whether the application's state machine is typed. If not, no other member is used.</summary>
     bool HasTransactions { get; }
@@ -59,11 +59,11 @@ internal interface ITransactionRouter
     string? FindConflict(OutboxTarget? outbox);
 
     /// <inheritdoc cref="RaftStatus.SchemaDigest"/>
-    static ulong GetSchemaDigest(ITransactionRouter router) =>
+    static ulong GetSchemaDigest(ITypedSlots router) =>
         router.Targets.Select(static one => one.Machine.Rows.Catalog.Id).Distinct().Aggregate(1UL, static (sum, id) => sum + id);
 
-    static ITransactionRouter? Of(IStateMachine? machine) =>
-        machine is ITransactionRouter { HasTransactions: true } router ? router : null;
+    static ITypedSlots? Of(IStateMachine? machine) =>
+        machine is ITypedSlots { HasTransactions: true } router ? router : null;
 }
 
 /// <summary>Lets a test compare what a transaction has read with the rows to which it is applied.</summary>
