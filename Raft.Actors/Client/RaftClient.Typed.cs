@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.Client;
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Transactions;
 
 namespace Raft;
@@ -79,7 +80,7 @@ public sealed partial class RaftClient : IRaftGroup
         var tables = await ReadAsync(EffectFormat.TablesQuery, cancellationToken: cancellationToken).ConfigureAwait(false);
         _ = EffectFormat.ReadTables(tables.Result) ?? throw new RaftRequestException(
             new InvalidRequest($"group '{Settings.Group}' has no outbox, because it has no TypedStateMachine<TState>"));
-        var removal = EffectChangeFormat.WriteChanges([new(EffectRows.MessageKey(message), EffectAction.Remove)]);
+        var removal = EffectChangeFormat.WriteChanges([new(MessageRows.MessageKey(message), EffectAction.Remove)]);
         var applied = await ApplyAsync(removal, timeout: null, cancellationToken).ConfigureAwait(false);
         return applied.Result is > 0;
     }

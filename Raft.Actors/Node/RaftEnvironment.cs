@@ -10,9 +10,6 @@ using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Actors.Transport.Peers;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
 using Raft.Settings;
 
 namespace Raft.Actors.Node;
@@ -36,11 +33,8 @@ internal sealed record RaftEnvironment(
     /// <summary>The state machine's change feed for watchers; null if it publishes no changes.</summary>
     public ChangeFeed? Changes { get; init; }
 
-    /// <summary>Where the state machine's outbox is delivered. By default every attempt fails for lack of a handler.</summary>
-    public OutboxTarget Outbox { get; init; } = OutboxHandlers.NoneFor(Settings.Group);
-
-    /// <summary>What the partition map allows this server's release; null outside of a partition.</summary>
-    public ReleaseApproval? Approval { get; init; }
+    /// <summary>Creates the layer above the replica; null if only low-level state machines run.</summary>
+    public IReplicaLayerFactory? Layer { get; init; }
 
     /// <summary>
     /// Whether the list of servers may be that of an existing group, so that an empty server first listens for its survivors. A
@@ -102,9 +96,6 @@ internal sealed record RaftEnvironment(
 
     /// <summary>Runs the handlers of commands. By default they have no time limit, because a simulation has no threads.</summary>
     public HandlerRunner RunHandlers { get; init; } = HandlerThread.RunInline;
-
-    /// <summary>The memory that the rows of this process share. By default it is unlimited.</summary>
-    public RowMemory RowMemory { get; init; } = new(long.MaxValue);
 
     /// <summary>The replica's faults and repairs, as recorded before the node's last restart.</summary>
     public IntegrityHistory IntegrityHistory { get; init; } = IntegrityHistory.Empty;

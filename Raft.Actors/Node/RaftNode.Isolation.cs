@@ -29,7 +29,7 @@ internal sealed partial class RaftNode
                 if (created.HasTransactions)
                 {
                     _machine.Release.RequireCheck();
-                    _machine.Approval = _environment.Approval;
+                    _machine.Layer = _environment.Layer;
                 }
 
                 break;

@@ -13,7 +13,6 @@ using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Segments;
-using Raft.Actors.Typed.Rows;
 using Raft.Settings;
 
 namespace Raft.Actors.Node;
@@ -164,12 +163,10 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var replica = new ReplicaEnvironment(
             _environment.StateMachine, _environment.Codec, _state.Settings, source, _environment.StateDirectory,
             _environment.PreviousFailure, _environment.Metrics, _environment.Files, _environment.FixedBuild,
-            _environment.RestoreResources, space, _environment.Changes, _machine.Busy, _environment.Outbox,
+            _environment.RestoreResources, space, _environment.Changes, _machine.Busy, _environment.Layer,
             _environment.ApplyClock)
         {
             RunHandlers = _environment.RunHandlers,
-            RowMemory = _environment.RowMemory,
-            Approval = _environment.Approval,
             GroupClock = _machine.GroupClock,
             DeliveryLease = _machine.DeliveryLease,
             Queries = _machine.Queries,

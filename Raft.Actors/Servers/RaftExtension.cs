@@ -16,6 +16,7 @@ using Raft.Actors.Transport;
 using Raft.Actors.Transport.FastPath;
 using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Peers;
+using Raft.Actors.Typed;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 using Raft.Settings;
@@ -129,13 +130,12 @@ public sealed class RaftExtension : IExtension
         var environment = new RaftEnvironment(settings, CreatePeerResolver(settings.Group), CreateStateMachine, _codec, NewSeed())
         {
             Changes = changes,
-            Outbox = outbox,
+            Layer = new TypedLayer { Outbox = outbox, RowMemory = RowMemory.OfProcess },
             HeartbeatCoalescer = GetHeartbeatCoalescer(settings),
             StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
             ArePeersAuthenticated = ArePeersAuthenticated(),
             HasGauges = true,
             RunHandlers = HandlerThread.TryRun,
-            RowMemory = RowMemory.OfProcess,
             MeasureDisk = new DiskSampler(() => Disks.Measure(directory)).Read,
             UsesDatabase = RaftStorage.UsesDatabase(_system.Settings.Config, settings.Group),
             RestoreResources = RestoreResources.In(Path.Combine(directory, settings.ServerId.Value)),

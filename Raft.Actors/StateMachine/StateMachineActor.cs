@@ -11,8 +11,6 @@ using Raft.Actors.StateMachine.Sessions;
 using Raft.Actors.StateMachine.Verifying;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Serving;
 
 namespace Raft.Actors.StateMachine;
 
@@ -27,8 +25,6 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private readonly AppliedState _state;
     private readonly StoredMarks _marks;
     private readonly TimedCommands _timedCommands;
-    private readonly OutboxRelay _relay;
-    private readonly DataChecker _dataChecker;
     private readonly BackgroundReaders _readers;
     private readonly StateScrubs _scrubs;
     private readonly StateQuarantine _quarantine;
@@ -44,29 +40,25 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private readonly StateLoader _loader;
     private readonly RestorePreparation _preparation;
     private readonly StateEraser _eraser;
-    private readonly HandlerFaults _handlerFaults;
     private readonly TransactionChain _chain;
-    private readonly BackfillScheduler _upkeep;
     private readonly EntryApplier _applier;
     private readonly LogReader _logReader;
     private readonly HeldMessages _held;
-    private DrainEffects? _awaitedDrain;
 
     public StateMachineActor(ReplicaEnvironment environment)
     {
         _replica = new ReplicaContext(environment, Context, Timers, this);
         _condition = new();
         _state = new(_replica, _condition);
+        _state.OpenLayer();
         _marks = new(_replica);
         _timedCommands = new(_replica, _condition, _state);
-        _relay = new(_replica, _state);
-        _dataChecker = new(_replica, _condition, _state);
         _readers = new(_replica, _state);
         _scrubs = new(_replica, _condition, _state, _readers);
         _quarantine = new(_replica, _condition, _state, _marks, _readers);
         _checks = new(_replica, _condition, _state, _marks, _readers, _scrubs, _quarantine);
         _replayHashes = new(_replica, _condition, _state, _marks, _readers);
-        _queries = new(_replica, _condition, _state, _dataChecker);
+        _queries = new(_replica, _condition, _state);
         _exports = new(_replica, _condition, _state, _readers);
         _witnesses = new(_replica, _condition, _state, _marks, _readers, _exports);
         _senders = new(_replica, _state);
@@ -78,9 +70,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         _eraser = new(_replica, _condition, _state, _quarantine);
         _held = new(_replica);
         _logReader = new(environment.Settings, Context.Parent, Context.ActorOf);
-        _handlerFaults = new(_replica);
-        _chain = new(_replica, _condition, _state, _handlerFaults, _dataChecker);
-        _upkeep = new(_replica, _condition, _state, _handlerFaults, _dataChecker);
+        _chain = new(_replica, _condition, _state);
         _applier = new(_replica, _condition, _state, _timedCommands, _checks, _replayHashes, _witnesses, _logReader, _chain);
     }
 
@@ -162,9 +152,9 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         }
 
         var filter = (_state.Machine as ITypedSource)?.Filter;
-        Context.Parent.Tell(new StateMachineCreated(build, _state.Machine as IOperatorRule, filter, _state.Router is not null)
+        Context.Parent.Tell(new StateMachineCreated(build, _state.Machine as IOperatorRule, filter, _state.Layer is not null)
         {
-            ReplaysCommands = _state.Router is null && _state.Machine is not IDurableStateMachine,
+            ReplaysCommands = _state.Layer is null && _state.Machine is not IDurableStateMachine,
             LastStop = _marks.Current.LastStop,
             Contract = IContractSource.Of(_state.Machine),
         });
@@ -181,14 +171,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         // Their clients get the same responses as for the messages that are still in the mailbox.
         _held.TakeAll().ForEach(message =>
             Context.System.EventStream.Publish(new Akka.Event.DeadLetter(message, Context.Parent, Self)));
-        _relay.Stop();
+        _state.Layer?.Dispose();
         _queries.RefuseWaiting();
-        _state.Quota.SetUsed(0);
-        _state.Effects.SetMemoryUsed(0);
-        _state.Quota.SetPlanned(0);
-        _replica.Metrics.HandlerProblem = null;
-        _replica.Metrics.ReleaseConflict = null;
-        _replica.Metrics.Effects = null;
         using (_state.Disk)
         {
             _preloader.Cancel();
@@ -236,7 +220,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         }
         catch (StateDamagedException damage)
         {
-            // The relay then stops, and the evaluator refuses its commands, which their clients retry on the next leader.
+            // The layer then stops, and the chain refuses its commands, which their clients retry on the next leader.
             IsolateDamaged(damage.Message);
             FollowUp();
         }
@@ -245,25 +229,9 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     /// <summary>Starts the work that any message may have made due.</summary>
     private void FollowUp()
     {
-        var isTrusted = _condition is { Fault: null, IsUnavailable: false };
-        _relay.Run(isTrusted && _state.IsLeader ? _state.Router : null, _state.LastApplied);
-        if (_awaitedDrain is not null && _relay.IsIdle && !_timedCommands.IsWithdrawingClaims)
-        {
-            Context.Parent.Tell(_awaitedDrain);
-            _awaitedDrain = null;
-        }
-
-        var hasChecked = _dataChecker.Run();
+        _state.Layer?.FollowUp();
         _queries.OnOtherWork();
-        _upkeep.Run(hasChecked);
         _chain.Run();
-    }
-
-    private void EndDrain()
-    {
-        _awaitedDrain = null;
-        _relay.EndDrain();
-        _timedCommands.EndDrain();
     }
 
     private void OnEntriesRead(EntriesRead read)
@@ -310,6 +278,9 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 break;
             case ReplicaTick.ContinueQueries:
                 _queries.OnContinue();
+                break;
+            case ReplicaTick.RetryQueries:
+                _queries.RetryWaiting();
                 break;
             case ReplicaTick.ExpireQueries:
                 _held.ExpireQueries();
@@ -364,20 +335,17 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             case LeadershipChanged changed:
                 _state.LeaderTerm = changed.Term;
                 _state.WasElectedByTransfer = changed.IsTransfer;
-                EndDrain();
+                _state.Layer?.Receive(new ResumeEffects());
                 _chain.EndRound();
                 _timedCommands.Schedule();
                 break;
-            case RelayMessage relayed:
-                _relay.Handle(relayed);
-                break;
-            case var _ when !OnTransactionMessage(message) && !OnIntegrityMessage(message):
+            case var _ when !OnChainMessage(message) && !OnIntegrityMessage(message) && _state.Layer?.Receive(message) != true:
                 OnDiskMessage(message);
                 break;
         }
     }
 
-    private bool OnTransactionMessage(object message)
+    private bool OnChainMessage(object message)
     {
         switch (message)
         {
@@ -392,42 +360,6 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
                 return true;
             case RoundEnded:
                 _chain.EndRound();
-                return true;
-            case DrainEffects drain:
-                _awaitedDrain = drain;
-                _relay.BeginDrain();
-                _timedCommands.BeginDrain();
-                return true;
-            case ResumeEffects:
-                EndDrain();
-                return true;
-            case BeginDataCheck:
-                _dataChecker.Begin();
-                return true;
-            case ReleaseAdmitted:
-                _state.IsAdmitted = true;
-                _dataChecker.Refresh();
-                return true;
-            case ReplicaTick.CheckData:
-                _dataChecker.OnTick();
-                return true;
-            case ReplicaTick.RefreshFitness:
-                _dataChecker.Refresh();
-                return true;
-            case ThrottleBackgroundWork throttle:
-                _upkeep.IsThrottled = throttle.IsThrottled;
-                return true;
-            case UpkeepEnded ended:
-                _upkeep.OnEnded(ended);
-                return true;
-            case ReplicaTick.Upkeep:
-                _upkeep.OnTick();
-                return true;
-            case ReplicaTick.CheckHandlers:
-                _handlerFaults.CheckHanging();
-                return true;
-            case ReplicaTick.RetryQueries:
-                _queries.RetryWaiting();
                 return true;
             default:
                 return false;
@@ -522,7 +454,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
 
     private void OnStateMachineCreated()
     {
-        var hasQuota = _state.Router is not null || (_state.Machine as IQuotaReporter)?.Quota is not null;
+        var hasQuota = _state.Layer is not null || (_state.Machine as IQuotaReporter)?.Quota is not null;
         _replica.Metrics.Quota = hasQuota ? QuotaLevel.Unknown : null;
         if (_state.Machine is IDiskReserveRule rule)
         {

@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Text.RegularExpressions;
 
 namespace Raft.Tests.Architecture;
 
@@ -20,7 +21,8 @@ public sealed class LayerTests
     public static TheoryData<string> Projects => [.. Libraries, "Raft.Commands", "Raft.Host", "Raft.Simulation", "Raft.Fuzz"];
 
     [Theory]
-    [InlineData("Raft.Actors", "Api Common Protocol Storage Transport StateMachine Replication Node Client Servers")]
+    [InlineData(
+        "Raft.Actors", "Api Serialization Common Protocol Storage Transport StateMachine Replication Node Typed Client Servers")]
     [InlineData("Raft.Hosting", "Configuration Logging Partitions Collections Locks Backups (root)")]
     public void Layer_depends_only_on_the_layers_before_it(string project, string order)
     {
@@ -33,6 +35,30 @@ public sealed class LayerTests
         Assert.Equal(layers.Order(), SourceFiles.FoldersOfTypes(project).Values.Select(LayerOf).Distinct().Order());
         Assert.Empty(upward);
     }
+
+    // The order of the layers misses constants, and the public settings and failures that Api has for the typed model.
+    [Fact]
+    public void Core_names_no_table_and_no_outbox()
+    {
+        string[] core = ["Storage", "Transport", "StateMachine", "Replication", "Node"];
+
+        var mentions =
+            from file in SourceFiles.Of("Raft.Actors")
+            where core.Contains(LayerOf(file.Path))
+            from line in file.Lines
+            where NamesTypedModel(line)
+            select $"{file.Path}: {line.Trim()}";
+
+        Assert.Empty(mentions);
+    }
+
+    [Theory]
+    [InlineData("var timeout = state.Settings.Outbox.DrainTimeout;", true)]
+    [InlineData("private Table<int, string>? _rows;", true)]
+    [InlineData("using Raft.Actors.Typed.Rows;", true)]
+    [InlineData("private SessionTable _sessions; // Outbox", false)]
+    public void Mention_of_the_typed_model_is_detected(string line, bool isMention) =>
+        Assert.Equal(isMention, NamesTypedModel(line));
 
     [Theory]
     [MemberData(nameof(Projects))]
@@ -86,6 +112,9 @@ public sealed class LayerTests
 
         Assert.Empty(duplicates);
     }
+
+    private static bool NamesTypedModel(string line) =>
+        Regex.IsMatch(Regex.Replace(line, "//.*|\".*\"", string.Empty), @"Outbox|Backfill|\bTable(Index)?<|\bTyped(\.|State)");
 
     private static string LayerOf(string folder) => folder.Length == 0 ? "(root)" : folder.Split('/')[0];
 }

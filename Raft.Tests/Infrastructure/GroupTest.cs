@@ -4,6 +4,7 @@ using System.Text;
 using Akka.Event;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed;
 using Raft.Settings;
 
 namespace Raft.Tests.Infrastructure;
@@ -123,6 +124,7 @@ public abstract class GroupTest : IDisposable
             settings.ServerId.GetHashCode())
         {
             Changes = ChangesOf(settings.ServerId),
+            Layer = new TypedLayer(),
             ArePeersAuthenticated = ArePeersAuthenticated,
         };
         var supervisor = Sys.ActorOf(RaftSupervisor.Props(_time.Adapt(Customize(environment))).WithMailbox(SupervisorMailbox));

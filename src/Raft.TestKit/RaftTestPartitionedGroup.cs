@@ -4,6 +4,7 @@ using Raft.Actors.Client;
 using Raft.Actors.Common;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed;
 using Raft.Partitions;
 using Raft.Partitions.Client;
 using Raft.Partitions.Hosting;
@@ -94,7 +95,8 @@ public sealed class RaftTestPartitionedGroup
             var serial = _serialByPartition[partition];
             var (machine, signals) = PartitionedServer.CreateSlottedReplica(
                 _ => serial.Attach(factory()), isWatched: true, environment.Settings, environment.Codec, directory: null);
-            return environment with { StateMachine = machine, Changes = signals, Outbox = _outbox.Target };
+            var layer = TypedLayer.Of(environment) with { Outbox = _outbox.Target };
+            return environment with { StateMachine = machine, Changes = signals, Layer = layer };
         }
     }
 

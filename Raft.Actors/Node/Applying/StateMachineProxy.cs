@@ -3,10 +3,10 @@ using Raft.Actors.Common;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Actors.Typed.Schemas;
 
 namespace Raft.Actors.Node.Applying;
 
@@ -48,8 +48,8 @@ internal sealed class StateMachineProxy(
     /// <summary>Tracks whether this server's release can use the data.</summary>
     public ReleaseReadiness Release { get; } = new();
 
-    /// <summary>What the partition map allows that release; null outside of a partition.</summary>
-    public ReleaseApproval? Approval { get; set; }
+    /// <summary>The layer that evaluates commands; null unless <see cref="HasTransactions"/>.</summary>
+    public IReplicaLayerFactory? Layer { get; set; }
 
     /// <summary>Serializes commands and queries.</summary>
     public PayloadCodec Codec => codec;

@@ -26,7 +26,7 @@ internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, S
     public Configuration? NextConfiguration()
     {
         var configuration = state.Configuration;
-        var next = Math.Min(ConfirmedVersion, machine.Approval?.Version ?? int.MaxValue);
+        var next = Math.Min(ConfirmedVersion, machine.Layer?.ApprovedVersion ?? int.MaxValue);
         if (next <= configuration.StateMachineVersion)
         {
             return null;
@@ -61,7 +61,7 @@ internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, S
                 + "check that server's readiness";
         }
 
-        if (ConfirmedVersion >= required && machine.Approval?.Version < required)
+        if (ConfirmedVersion >= required && machine.Layer?.ApprovedVersion < required)
         {
             return $"the command requires state machine version {required}, but the partition stays at "
                 + $"{configuration.StateMachineVersion} until all others have passed the data check too; see 'raftctl status'";

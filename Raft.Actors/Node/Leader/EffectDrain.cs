@@ -65,7 +65,7 @@ internal sealed class EffectDrain(
             return;
         }
 
-        var timeout = state.Settings.Outbox.DrainTimeout;
+        var timeout = machine.Layer!.GetDrainTimeout(state.Settings);
         if (_finishedAt is null && (state.Now - _current.StartedAt >= timeout || machine.IsBlockedAlone(state.Settings.MaxLag)))
         {
             effects.Logger.Warning(

@@ -8,8 +8,6 @@ using Raft.Actors.StateMachine.Sessions;
 using Raft.Actors.StateMachine.Verifying;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Restore;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.StateMachine.Applying;
 
@@ -70,7 +68,7 @@ internal sealed class EntryApplier(
             replayHashes.RecordIfStopIsOverdue(committed);
             state.ScheduleCommit();
             replica.Metrics.RecordApplied(elapsed, commands);
-            if (state.Router is null)
+            if (state.Layer is null)
             {
                 replica.Busy.Commands.Record(elapsed, commands, replica.Clock.HighResMonotonicClock);
             }
@@ -237,7 +235,7 @@ internal sealed class EntryApplier(
         var verdict = Decide(entry);
         if (verdict.Kind == SessionVerdictKind.Apply)
         {
-            if (state.Router?.GetRoute(entry.Data.Bytes.Span, entry.Extensions.Span) == CommandRoute.AppendAndDrain)
+            if (state.Layer?.GetRoute(entry.Data.Bytes.Span, entry.Extensions.Span) == CommandRoute.AppendAndDrain)
             {
                 state.Sessions.Head = TransactionId.OfEntry(entry.Index);
             }
@@ -256,7 +254,7 @@ internal sealed class EntryApplier(
     private bool TryCollectTransaction(LogEntry entry, bool hasClient, out IRaftReply? response)
     {
         response = null;
-        if (!TryDecodeTransaction(entry, out var transaction))
+        if (!TryReadLink(entry, out var transaction))
         {
             return false;
         }
@@ -269,7 +267,7 @@ internal sealed class EntryApplier(
         }
         else if (verdict.Kind == SessionVerdictKind.Respond && transaction is not null)
         {
-            state.Router!.Observer?.OnRejected(transaction, verdict.Response!);
+            state.Layer!.Receive(new TransactionRejected(transaction, verdict.Response!));
             chain.Drain();
         }
 
@@ -287,13 +285,13 @@ internal sealed class EntryApplier(
         return isNext ? state.Sessions.Decide(entry) : state.Sessions.Reject(entry.Session, Outdated);
     }
 
-    private bool TryDecodeTransaction(LogEntry entry, out TransactionRecord? transaction)
+    private bool TryReadLink(LogEntry entry, out TransactionLink? transaction)
     {
         try
         {
-            transaction = state.Router is null
+            transaction = state.Layer is null
                 ? throw new MalformedMessageException("it is a transaction, but this server has no TypedStateMachine<TState>")
-                : TransactionFormat.Decode(entry.Data);
+                : LinkFormat.Decode(entry.Data);
             return true;
         }
         catch (MalformedMessageException malformed)

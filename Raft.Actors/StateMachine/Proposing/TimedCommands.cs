@@ -4,8 +4,6 @@ using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Workers;
-using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.StateMachine.Proposing;
 
@@ -17,8 +15,8 @@ internal sealed record TimedCommandEnded(Apply Command, object Response) : IDead
 /// <summary>Proposes the commands that the state machine has scheduled for itself, while this server leads.</summary>
 internal sealed class TimedCommands(ReplicaContext replica, StateCondition condition, AppliedState state)
 {
-    // Timers that are due together share journal writes, but must leave room for the clients' commands.
-    private const int MaxInFlight = 128;
+    /// <summary>Timers that are due together share journal writes, but must leave room for the clients' commands.</summary>
+    public const int MaxInFlight = 128;
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
@@ -26,35 +24,15 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
 
     // The last proposal, until it has taken effect or the retry interval has passed. Nothing else is proposed meanwhile.
     private (Apply Command, long Due, bool WasOverdue)? _proposed;
-    private TimerClaims? _claims;
-    private bool _isDraining;
-
-    /// <summary>Whether a planned end of the leadership must wait, because it would look like a timer's crash.</summary>
-    public bool IsWithdrawingClaims => _isDraining && _claims is { HasOpenClaims: true };
 
     private WallTime WallTime => replica.GroupClock.Read(replica.Clock, replica.Settings.MaxClockSkew);
 
     private long ClockOffset => WallTime.Reached - state.Sessions.Time;
 
-    // The setting is for the application's timers. Locks must expire regardless.
-    private ITimerQueue? Timers => state.IsLeader && condition is { Fault: null, IsFetching: false, Isolation: null }
-        && !(replica.Settings.Timers.Paused && state.Router is not null)
-            ? ITimerQueue.Of(state.Machine)
-            : null;
-
     /// <summary>Proposes the timed commands that are overdue, or else waits for the next one.</summary>
     public void Schedule()
     {
-        if (!state.IsLeader || condition.IsUnavailable)
-        {
-            _claims = null;
-        }
-        else if (state.Router is { } router)
-        {
-            _claims ??= CreateClaims(router);
-        }
-
-        if (Timers is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
+        if (FindTimers() is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
         {
             _proposed = null;
             replica.Metrics.TimerFailure = null;
@@ -87,7 +65,7 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
     public void OnCommandDue()
     {
         _proposed = null;
-        if (Timers is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
+        if (FindTimers() is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
         {
             return;
         }
@@ -114,11 +92,11 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
             case RaftFailure { IsPermanent: true } failure:
                 ReportFailure(failure.Message);
                 break;
-            case Applied when state.Router is not null && !WallTime.IsConfirmed:
+            case Applied when state.Layer is not null && !WallTime.IsConfirmed:
                 // A timer for a time of day fires only once the followers have reported their clocks.
                 Wait(replica.Settings.HeartbeatInterval);
                 break;
-            case Applied when wasOverdue && state.Router is null && IsNext(command, due):
+            case Applied when wasOverdue && state.Layer is null && IsNext(command, due):
                 ReportFailure("it was applied, but is still the next one; handle it in Apply, and then change Next");
                 break;
             case Applied:
@@ -129,28 +107,15 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
         }
     }
 
-    public void BeginDrain()
+    private ITimerQueue? FindTimers()
     {
-        _isDraining = true;
-        CommandDue.SendAll(replica.Node, _claims?.Withdraw() ?? [], ActorRefs.Nobody);
-    }
-
-    public void EndDrain() => _isDraining = false;
-
-    private TimerClaims CreateClaims(ITypedSlots router)
-    {
-        var claims = new TimerClaims(replica, router, state.LastAppliedTerm);
-        if (!state.WasElectedByTransfer)
-        {
-            claims.Inherit();
-        }
-
-        return claims;
+        var timers = state.Layer is null ? ITimerQueue.Of(state.Machine) : state.Layer.RefreshTimers();
+        return state.IsLeader && condition is { Fault: null, IsFetching: false, Isolation: null } ? timers : null;
     }
 
     private bool IsNext(Apply command, long due)
     {
-        if (Timers is not { } timers || timers.GetNextDue(ClockOffset) != due)
+        if (FindTimers() is not { } timers || timers.GetNextDue(ClockOffset) != due)
         {
             return false;
         }
@@ -177,11 +142,6 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
     private void Propose(ITimerQueue timers, long due)
     {
         var commands = timers.GetDue(Math.Max(due, state.Sessions.Time), ClockOffset).Take(MaxInFlight).ToList();
-        if (state.Router is { } router)
-        {
-            _claims ??= CreateClaims(router);
-            commands = _claims.Plan(commands, state.Sessions.Time, mayClaim: !_isDraining);
-        }
 
         if (commands is [.., var last] && TryEncode(commands))
         {

@@ -2,48 +2,37 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Serving;
-using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.StateMachine.Proposing;
 
 /// <summary>
-/// Turns the leader's admitted commands into transactions (docs/internals/architecture.md, Transactions). Each handler sees the
-/// applied rows and the pending writes, and its transaction names its predecessor. Replicas apply only an unbroken chain, so a
-/// wrong guess here costs retries, but never a wrong state.
+/// Orders the leader's admitted commands for their evaluation (docs/internals/architecture.md, The seam). Each transaction names
+/// its predecessor, and replicas apply only an unbroken chain, so a wrong guess here costs retries, but never a wrong state.
 /// </summary>
-internal sealed class TransactionChain(
-    ReplicaContext replica, StateCondition condition, AppliedState state, HandlerFaults faults, DataChecker checker)
+internal sealed class TransactionChain(ReplicaContext replica, StateCondition condition, AppliedState state) : ITransactionChain
 {
     // Committed entries and queries get their turn between two batches.
     private const int MaxBatchSize = 256;
     private const long UnknownIndex = long.MaxValue;
-
-    // The outbox's limits see only applied messages, so a burst exceeds them by this much.
-    private const long MaxPendingMessageBytes = 8 * 1024 * 1024;
 
     private static readonly TimeSpan MaxBatchDuration = TimeSpan.FromMilliseconds(2);
 
     private readonly IScheduler _clock = replica.Clock;
     private readonly Queue<AdmittedProposal> _queue = new();
     private readonly List<EvaluatedProposal> _output = [];
-    private readonly List<Evaluation> _failures = [];
-    private PendingWrites _pending = new();
+    private readonly PendingTransactions _pending = new();
     private EvaluationRound? _round;
     private long _lastCounter;
     private long _lastTimestamp;
     private bool _isScheduled;
+    private TimeSpan? _batchEnd;
 
     // The index that must be applied before anything else is evaluated; null unless the evaluator drains.
     private long? _drainIndex;
     private bool _mustDrain;
 
-    // The run of the first proposal in the queue.
-    private (CommandRun Run, int Slot)? _running;
-
     private bool CanEvaluate => _queue.Count > 0 && _drainIndex is null && !_mustDrain
-        && _pending.Bytes < replica.Settings.Admission.MaxBytesInFlight && _pending.MessageBytes < MaxPendingMessageBytes;
+        && _pending.Bytes < replica.Settings.Admission.MaxBytesInFlight && state.Layer!.CanEvaluate;
 
     private WallTime WallTime => replica.GroupClock.Read(_clock, replica.Settings.MaxClockSkew);
 
@@ -78,7 +67,7 @@ internal sealed class TransactionChain(
         _lastTimestamp = 0;
         _mustDrain = false;
         _queue.Clear();
-        _pending = new PendingWrites();
+        _pending.Clear();
     }
 
     /// <summary>Discards the pending transactions, because one of them was rejected, or the state was replaced.</summary>
@@ -87,10 +76,10 @@ internal sealed class TransactionChain(
     public void OnTick() => _isScheduled = false;
 
     /// <summary>Evaluates the next batch, if there is one. Called after each message.</summary>
-    /// <exception cref="StateDamagedException">A handler has read a damaged row. Its command is not decided.</exception>
+    /// <exception cref="StateDamagedException">The state is damaged. The current command is not decided.</exception>
     public void Run()
     {
-        if (_round is null || _isScheduled || checker.DelaysCommands)
+        if (_round is null || _isScheduled)
         {
             return;
         }
@@ -120,6 +109,27 @@ internal sealed class TransactionChain(
         }
     }
 
+    public ChainedCommand? TakeNext()
+    {
+        while (CanEvaluate && !HasBatchEnded())
+        {
+            if (Link(_queue.Peek()) is { } command)
+            {
+                return command;
+            }
+        }
+
+        return null;
+    }
+
+    public void Append(EncodedPayload data, int resultBytes, IDisposable pendingWrites)
+    {
+        _pending.Add(new PendingTransaction(CurrentId, _queue.Peek().Session, resultBytes, data.Length, pendingWrites));
+        Complete(new EvaluatedProposal(data));
+    }
+
+    public void Refuse(RaftFailure refusal) => Complete(new EvaluatedProposal(Refusal: refusal));
+
     private void Advance()
     {
         if ((condition.Fault?.Cause.Message ?? condition.Isolation?.Reason) is { } reason)
@@ -138,58 +148,34 @@ internal sealed class TransactionChain(
         if (state.LastApplied >= _drainIndex)
         {
             _drainIndex = null;
-            _pending = new PendingWrites();
+            _pending.Clear();
         }
 
         _pending.RemoveUpTo(state.Sessions.Head);
         if (CanEvaluate)
         {
-            RunBatch();
+            _batchEnd = null;
+            replica.Busy.IsEvaluating = true;
+            state.Layer!.Evaluate(this);
         }
     }
 
-    private void RunBatch()
+    private bool HasBatchEnded()
     {
-        state.Effects.UpdateFullTypes();
-        var watch = new HandlerWatch();
-        var limit = replica.Settings.Transactions.Timeout;
-        replica.Busy.IsEvaluating = true;
-        if (replica.RunHandlers(() => EvaluateBatch(watch), watch, limit))
-        {
-            return;
-        }
-
-        var (run, slot) = _running!.Value;
-        faults.OnAbandoned(run, slot, watch);
-        var cause = new TimeoutException(
-            $"the handler did not return within {limit.TotalSeconds:0.###} s (raft.transactions.timeout); let it wait for "
-            + "nothing, and split long work into several commands");
-        Complete(slot, run.Abandon(cause, hasHung: true));
+        var now = _clock.HighResMonotonicClock;
+        _batchEnd ??= now + MaxBatchDuration;
+        return now >= _batchEnd || _output.Count >= MaxBatchSize;
     }
 
-    /// <summary>Runs on the handlers' thread, so it must not use the actor's context.</summary>
-    private void EvaluateBatch(HandlerWatch watch)
+    /// <summary>Gives a proposal its position in the chain, or completes it and returns null if it needs no evaluation.</summary>
+    private ChainedCommand? Link(AdmittedProposal proposal)
     {
-        var end = _clock.HighResMonotonicClock + MaxBatchDuration;
-        while (TryEvaluateNext(watch) && CanEvaluate && _output.Count < MaxBatchSize)
-        {
-            if (_clock.HighResMonotonicClock >= end)
-            {
-                break;
-            }
-        }
-    }
-
-    /// <summary>Returns false if the handler was abandoned.</summary>
-    private bool TryEvaluateNext(HandlerWatch watch)
-    {
-        var proposal = _queue.Peek();
         var route = GetRoute(proposal);
         if (route != CommandRoute.Evaluate)
         {
             _mustDrain = route == CommandRoute.AppendAndDrain;
             Complete(default);
-            return true;
+            return null;
         }
 
         var sessions = state.Sessions;
@@ -199,19 +185,11 @@ internal sealed class TransactionChain(
         {
             // The session table responds to the empty entry, for example with the result of the command's first attempt.
             Complete(new EvaluatedProposal(EncodedPayload.None));
-            return true;
+            return null;
         }
 
         _lastCounter++;
-        if (state.Router!.FindTarget(proposal.Extensions.Span) is not { } target)
-        {
-            // The partition's refusal is a logged result, because the router keeps a sender's order by it.
-            Complete(slot: 0, new Evaluation(string.Empty, [], Evaluation.NoResult));
-            return true;
-        }
-
-        var run = new CommandRun(target.Machine, CreateInput(proposal, target, timestamp, logTime));
-        return TryRun(run, target.Slot, watch);
+        return new ChainedCommand(proposal, CurrentId, _pending.Last ?? sessions.Head, timestamp, logTime);
     }
 
     /// <summary>A command may have waited behind a slow handler, and its delays must not count that time.</summary>
@@ -222,102 +200,15 @@ internal sealed class TransactionChain(
         return _lastTimestamp;
     }
 
-    private bool TryRun(CommandRun run, int slot, HandlerWatch watch)
-    {
-        if (faults.FindObstacle(run, slot) is { } obstacle)
-        {
-            var cause = new TimeoutException($"the handler was not run, because {obstacle}; fix it, and restart the server");
-            Complete(slot, run.Abandon(cause, hasHung: false));
-            return true;
-        }
-
-        _running = (run, slot);
-        var startedAt = _clock.HighResMonotonicClock;
-        var simulatedStart = replica.ApplyClock?.Invoke();
-        var handler = watch.Enter();
-        Evaluation evaluation;
-        bool isInTime;
-        try
-        {
-            evaluation = run.Evaluate();
-        }
-        finally
-        {
-            isInTime = watch.TryExit(handler);
-        }
-
-        replica.Metrics.RecordCommand(run.Name, startedAt);
-        if (isInTime)
-        {
-            var now = _clock.HighResMonotonicClock;
-            var elapsed = (replica.ApplyClock?.Invoke() - simulatedStart) ?? (now - startedAt);
-            replica.Busy.Commands.Record(elapsed, commands: 1, now);
-            Complete(slot, evaluation);
-        }
-
-        return isInTime;
-    }
-
     private CommandRoute GetRoute(AdmittedProposal proposal) => proposal.Kind switch
     {
-        EntryKind.Command => state.Router!.GetRoute(proposal.Data.Bytes.Span, proposal.Extensions.Span),
+        EntryKind.Command => state.Layer!.GetRoute(proposal.Data.Bytes.Span, proposal.Extensions.Span),
         EntryKind.CompleteRestore => CommandRoute.AppendAndDrain,
         _ => CommandRoute.Append,
     };
 
-    private TransactionInput CreateInput(AdmittedProposal proposal, TransactionTarget target, long timestamp, long logTime)
-    {
-        var fitting = replica.MaxEntryBytes - TransactionFormat.MaxOverhead - proposal.Extensions.Length;
-        var isBookkeeping = proposal.Data is { Format: PayloadFormat.Bytes, Bytes.Span: [EffectChangeFormat.ChangeTag, ..] };
-        var settings = replica.Settings;
-
-        // A row of the maximum size must fit into a step of the backfill, beside earlier rows and its new index entries.
-        var isBackfill = proposal.Data.Format == PayloadFormat.Bytes && EffectFormat.ReadUpkeep(proposal.Data.Bytes) == true;
-        var limit = (isBackfill ? 2L : 1L) * settings.Transactions.MaxBytes;
-        var maxBytes = (int)Math.Min(isBookkeeping ? int.MaxValue : limit, fitting);
-        var rows = _pending.GetRows(target);
-
-        // An earlier leader's clock may have been slightly ahead, and time should not go back for that.
-        var wall = WallTime;
-        var now = timestamp - wall.Now <= settings.MaxClockSkew.TotalMilliseconds ? Math.Max(timestamp, wall.Now) : wall.Now;
-        return new(CurrentId, proposal.Data, rows, now, logTime + target.TimeOffset, state.Level, replica.Codec, maxBytes)
-        {
-            Decoded = proposal.Decoded,
-            Clock = _clock,
-            Quota = state.Quota.GetLevel(_pending.Growth),
-            LogTimestamp = timestamp,
-            ReachedTime = wall.IsConfirmed ? wall.Reached : null,
-            Outbox = replica.Outbox,
-            FullTypes = state.Effects.FullTypes,
-            MaxOutboxBytes = proposal.IsFromEffect ? state.Effects.MaxBytesForHandlers : 0,
-            MaxTimerAttempts = settings.Timers.MaxAttempts,
-            TraceParent = proposal.TraceParent,
-            SchemaConflict = checker.SchemaConflict,
-        };
-    }
-
-    private void Complete(int slot, Evaluation evaluation)
-    {
-        if (evaluation.Refusal is not null)
-        {
-            Complete(new EvaluatedProposal(Refusal: evaluation.Refusal));
-            return;
-        }
-
-        if (evaluation.Exception is not null)
-        {
-            _failures.Add(evaluation);
-        }
-
-        // A failure and a result without writes join the chain too, because they depend on what the handler has read.
-        var data = TransactionFormat.Encode(evaluation.ToRecord(CurrentId, _pending.Last ?? state.Sessions.Head));
-        _pending.Add(CurrentId, slot, _queue.Peek().Session, evaluation, data.Length);
-        Complete(new EvaluatedProposal(data));
-    }
-
     private void Complete(EvaluatedProposal outcome)
     {
-        _running = null;
         _queue.Dequeue();
         _output.Add(outcome);
     }
@@ -329,9 +220,7 @@ internal sealed class TransactionChain(
             return;
         }
 
-        _failures.ForEach(faults.OnFailed);
         var evaluated = new ProposalsEvaluated(_round!, [.. _output], _mustDrain);
-        _failures.Clear();
         _output.Clear();
         if (_mustDrain)
         {

@@ -7,11 +7,6 @@ using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Log;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
-using Raft.Actors.Typed.Serving;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.StateMachine.Querying;
 
@@ -19,12 +14,11 @@ namespace Raft.Actors.StateMachine.Querying;
 /// Runs queries, each after the entries that were committed before it; a disk worker may complete it. Queries yield after a
 /// time slice, and commands may then take as long as the slice did, so that neither can starve the other.
 /// </summary>
-internal sealed class QueryRunner(ReplicaContext replica, StateCondition condition, AppliedState state, DataChecker checker)
+internal sealed class QueryRunner(ReplicaContext replica, StateCondition condition, AppliedState state)
 {
     private static readonly TimeSpan TimeSlice = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan NotableDelay = TimeSpan.FromMilliseconds(20);
 
-    private readonly DataInspector _inspector = new(replica, state);
     private readonly QueryQueue _queue = new();
     private readonly LogRateLimiter _logLimiter = new();
     private readonly List<DiskWork> _startedQueries = [];
@@ -129,7 +123,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
 
     // An unavailable state has not applied the query's entries. A new watch and an operator's query refer to the present log.
     private bool MayWait(ClientQuery request) => !condition.IsUnavailable && request.Query is not null
-        && !(state.Router is not null && DataFormat.IsQuery(request.Query));
+        && !(state.Layer is not null && OperatorQuery.Is(request.Query));
 
     private void Enqueue(QueuedQuery query)
     {
@@ -281,9 +275,9 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
 
         try
         {
-            if (state.Router is not null && DataFormat.ReadQuery(request.Query) is { } data)
+            if (state.Layer is { } layer && layer.TryBeginQuery(request, ResponseTo(request, group), log, out var reply))
             {
-                return _inspector.Run(data, log!, ResponseTo(request, group), request.Client);
+                return reply;
             }
 
             if (state.Disk?.BeginQuery(query) is { } work)
@@ -292,10 +286,8 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
                 return null;
             }
 
-            checker.PrepareQuery();
-
             // A lazy result still uses indexes when it is copied.
-            using var culture = state.Router is null ? default : InvariantCultureScope.Enter();
+            using var culture = state.Layer is null ? default : InvariantCultureScope.Enter();
             var result = state.Machine.Query(query);
             var response = ResponseTo(request, group);
             if ((state.Machine as IRevisionSource)?.GetRevision(query) is { } revision)
@@ -308,10 +300,6 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         catch (CommandRefusedException refused)
         {
             return TryWait(queued) ? null : refused.Refusal;
-        }
-        catch (EpochDueException due)
-        {
-            return TryWait(queued) ? null : new Unavailable(due.Message);
         }
         catch (Exception exception)
         {

@@ -2,10 +2,6 @@ using Akka.Event;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Sessions;
 using Raft.Actors.Storage.Restore;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Serving;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.StateMachine.Replica;
 
@@ -18,9 +14,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     private long _lastSkip;
     private long _loads;
     private TimeSpan _applyTime;
-    private string? _build;
 
-    public IStateMachine Machine { get; private set; } = NewMachine(replica);
+    public IStateMachine Machine { get; private set; } = replica.Factory();
 
     /// <summary>The state machine, if it keeps its state on disk.</summary>
     public IDurableStateMachine? Disk { get; private set; }
@@ -52,17 +47,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     /// <summary>Whether this server leads, and has applied everything that earlier leaders have committed.</summary>
     public bool IsLeader => LeaderTerm == LastAppliedTerm;
 
-    public EffectUsage Effects { get; } = new(replica);
-
-    /// <summary>The state machine, if its commands are transactions.</summary>
-    public ITypedSlots? Router => ITypedSlots.Of(Machine);
-
-    public RowQuota Quota { get; } = new(replica.Settings.Transactions.Quota, replica.RowMemory);
-
-    public SchemaLevel Level => new(Version, _build ??= replica.FixedBuild ?? DescribeBuild()) { IsAdmitted = IsAdmitted };
-
-    /// <inheritdoc cref="SchemaLevel.IsAdmitted"/>
-    public bool IsAdmitted { get; set; }
+    /// <summary>The layer that turns commands into transactions; null if the state machine applies commands itself.</summary>
+    public IReplicaLayer? Layer { get; private set; }
 
     /// <summary>Changes whenever the state does. A load may replace it without changing the index.</summary>
     public (long Index, long Loads) Position => (LastApplied, _loads);
@@ -127,6 +113,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         Group = group;
     }
 
+    public void OpenLayer() => Layer = replica.Layer?.Create(replica, condition, this);
+
     public void UseDisk(IDurableStateMachine disk) => Disk = disk;
 
     public void CloseDisk()
@@ -135,7 +123,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         Disk = null;
     }
 
-    public void RecreateMachine() => Machine = NewMachine(replica);
+    public void RecreateMachine() => Machine = replica.Factory();
 
     /// <summary>
     /// Schedules a commit of the on-disk state. One delayed commit covers many commands, because most of its cost is
@@ -196,18 +184,17 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         }
     }
 
-    /// <summary>Measures how much of its quota and of its outbox the state uses.</summary>
+    /// <summary>Updates what health checks and limits know about the state.</summary>
     public void MeasureUsage()
     {
-        if (Router is not { } router)
+        if (Layer is null)
         {
             replica.Metrics.Quota = (Machine as IQuotaReporter)?.Quota;
-            return;
         }
-
-        Quota.SetUsed(router.RowBytes);
-        replica.Metrics.Quota = Quota.GetLevel();
-        replica.Metrics.Effects = Effects.Measure(router.Targets);
+        else
+        {
+            Layer.OnApplied();
+        }
     }
 
     /// <summary>Reports that the state was replaced. The change feed has then missed the commands up to its revision.</summary>
@@ -228,10 +215,4 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     }
 
     public void PublishDispute() => replica.Node.Tell(new DisputeChanged(Sessions.Dispute?.Check, Sessions.ConfirmedBuild));
-
-    // Another version of .NET may compute other index values, for example with newer Unicode data.
-    private string DescribeBuild() => $"{ServerBuilds.Describe(Machine, string.Empty).Build} {Environment.Version.Major}";
-
-    private static IStateMachine NewMachine(ReplicaContext replica) =>
-        TypedStateMachine.Attach(replica.Factory(), replica.Changes);
 }

@@ -4,9 +4,6 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Restore;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
 using Raft.Settings;
 
 namespace Raft.Actors.StateMachine.Replica;
@@ -27,12 +24,12 @@ namespace Raft.Actors.StateMachine.Replica;
 /// <param name="Space">Limits the disk space of repairs and state transfers.</param>
 /// <param name="Changes">The feed in which the state machine publishes its changes, or null.</param>
 /// <param name="Busy">Lets the node notice that the actor is blocked.</param>
-/// <param name="Outbox">Where the state machine's outbox is delivered.</param>
+/// <param name="Layer">Creates the layer above the replica, or is null.</param>
 /// <param name="ApplyClock">The clock that times commands; null for the scheduler's.</param>
 internal record ReplicaEnvironment(
     Func<IStateMachine> Factory, PayloadCodec Codec, RaftSettings Settings, SnapshotSource Snapshots, Func<string> Directory,
     FailedEntries? Failed, ServerMetrics Metrics, IReplicaFiles Files, string? FixedBuild, RestoreResources Resources,
-    RepairSpace Space, ChangeFeed? Changes, BusyMarker Busy, OutboxTarget Outbox, Func<TimeSpan>? ApplyClock)
+    RepairSpace Space, ChangeFeed? Changes, BusyMarker Busy, IReplicaLayerFactory? Layer, Func<TimeSpan>? ApplyClock)
 {
     /// <summary>Runs the handlers of commands, and times them.</summary>
     public HandlerRunner RunHandlers { get; init; } = HandlerThread.RunInline;
@@ -46,14 +43,8 @@ internal record ReplicaEnvironment(
     /// <summary>The queries that the node has sent.</summary>
     public QueryBacklog Queries { get; init; } = new();
 
-    /// <summary>The memory that the rows of this process share.</summary>
-    public RowMemory RowMemory { get; init; } = new(long.MaxValue);
-
     /// <summary>The size of the largest entry that can be replicated, in bytes.</summary>
     public long MaxEntryBytes { get; init; } = long.MaxValue;
-
-    /// <summary>What the partition map allows this server's release; null outside of a partition.</summary>
-    public ReleaseApproval? Approval { get; init; }
 }
 
 /// <summary>The environment and the actor's services, which all components of a <see cref="StateMachineActor"/> use.</summary>
@@ -125,8 +116,4 @@ internal enum ReplicaTick
     RetryQueries,
     ContinueQueries,
     Evaluate,
-    Upkeep,
-    CheckHandlers,
-    CheckData,
-    RefreshFitness,
 }

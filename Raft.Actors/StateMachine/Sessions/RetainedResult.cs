@@ -1,5 +1,4 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Formats;
 
 namespace Raft.Actors.StateMachine.Sessions;
 
@@ -34,12 +33,12 @@ internal sealed record RetainedResult(long Index, long Term, EncodedPayload? Res
             writer.Payload(result);
         }
 
-        TransactionFormat.Write(ref writer, Failure);
+        LinkFormat.Write(ref writer, Failure);
     }
 
     public static RetainedResult Read(ref WireReader reader) =>
         new(reader.Index(), reader.Index(), reader.Bool() ? reader.Payload() : null)
         {
-            Failure = TransactionFormat.ReadFailure(ref reader),
+            Failure = LinkFormat.ReadFailure(ref reader),
         };
 }

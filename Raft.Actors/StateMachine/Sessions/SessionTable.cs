@@ -1,5 +1,4 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Formats;
 
 namespace Raft.Actors.StateMachine.Sessions;
 
@@ -207,7 +206,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         writer.Signed(_timestamp);
         writer.Index(_time);
         writer.Index(RevisionOffset);
-        TransactionFormat.Write(ref writer, Head);
+        LinkFormat.Write(ref writer, Head);
         _limits.Write(ref writer);
         writer.Hash(ConfirmedBuild);
         writer.Bool(Dispute is not null);
@@ -233,7 +232,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         var writer = new WireWriter(1024);
         writer.Index(_time);
         writer.Index(RevisionOffset);
-        TransactionFormat.Write(ref writer, Head);
+        LinkFormat.Write(ref writer, Head);
         writer.Index(_sessions.Count);
         foreach (var session in _sessions.Values.OrderBy(static session => session.Id))
         {
@@ -268,7 +267,7 @@ internal sealed class SessionTable(PayloadCodec codec)
             _timestamp = reader.Signed(),
             _time = reader.Index(),
             RevisionOffset = reader.Index(),
-            Head = TransactionFormat.ReadId(ref reader),
+            Head = LinkFormat.ReadId(ref reader),
             _limits = SessionLimits.Read(ref reader),
             ConfirmedBuild = reader.Hash(),
             Dispute = reader.Bool() ? new Dispute(reader.Index(), IntegrityFormat.ReadCheck(ref reader)) : null,

@@ -105,7 +105,7 @@ internal sealed class ReplayHashes(
 
     private bool TryRecordNow(JournalIdentity journal, bool isAcknowledged)
     {
-        if (state is not { Disk: null, Router: null } || !replica.Settings.AreChecksEnabled || HashNow() is not { } hash)
+        if (state is not { Disk: null, Layer: null } || !replica.Settings.AreChecksEnabled || HashNow() is not { } hash)
         {
             return false;
         }

@@ -1,6 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.Identity;
-using Raft.Actors.Typed.Formats;
 
 namespace Raft.Actors.Transport.Filtering;
 
@@ -98,9 +97,9 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
         }
 
         var request = MessageTable.ByManifest.GetValueOrDefault(MessageTable.DecodeManifest(manifest))?.Type;
-        if (request == typeof(Read) && DataFormat.MayHoldQuery(message))
+        if (request == typeof(Read) && OperatorQuery.MayBeIn(message))
         {
-            request = typeof(DataQuery);
+            request = typeof(OperatorQuery);
         }
 
         var needed = SenderRules.RoleFor(request);

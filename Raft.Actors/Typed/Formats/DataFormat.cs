@@ -16,23 +16,14 @@ internal static class DataFormat
         MaxDepth = 128,
     };
 
-    // It is not valid UTF-8, so no text in an application's query contains it.
-    private static readonly byte[] Signature = [0xE3, .. "raft-data-query"u8];
+    public static byte[] WriteQuery(DataQuery query) => [.. OperatorQuery.Signature, .. Write(query)];
 
-    public static byte[] WriteQuery(DataQuery query) => [.. Signature, .. Write(query)];
-
-    /// <summary>
-    /// Returns whether a serialized request may hold a data query. It parses nothing, so it cannot be misled into disagreeing
-    /// with <see cref="ReadQuery"/>.
-    /// </summary>
-    public static bool MayHoldQuery(ReadOnlySpan<byte> request) => request.IndexOf(Signature) >= 0;
-
-    public static bool IsQuery(object query) => BytesOf(query).StartsWith(Signature);
+    public static bool IsQuery(object query) => BytesOf(query).StartsWith(OperatorQuery.Signature);
 
     /// <summary>Reads a query that has not been decoded; null if it is the application's.</summary>
     /// <exception cref="JsonException">The query is malformed.</exception>
     public static DataQuery? ReadQuery(object query) => IsQuery(query)
-        ? JsonSerializer.Deserialize<DataQuery>(BytesOf(query)[Signature.Length..], Options)
+        ? JsonSerializer.Deserialize<DataQuery>(BytesOf(query)[OperatorQuery.Signature.Length..], Options)
         : null;
 
     public static byte[] Write(object value) => JsonSerializer.SerializeToUtf8Bytes(value, Options);

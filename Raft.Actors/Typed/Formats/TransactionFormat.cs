@@ -14,17 +14,13 @@ internal static class TransactionFormat
     /// <summary>An upper bound on the size of all but the writes and the result, in bytes.</summary>
     public const int MaxOverhead = 80 + (3 * (MaxNameLength + MaxNameLength + MaxReasonLength));
 
-    private const byte Version = 3;
-
     // One byte each for the key's length and the value's presence.
     private const int MinimumWriteSize = 2;
 
     public static EncodedPayload Encode(TransactionRecord transaction)
     {
         var writer = new WireWriter(1024);
-        writer.Byte(Version);
-        Write(ref writer, transaction.Id);
-        Write(ref writer, transaction.Predecessor);
+        LinkFormat.WriteHeader(ref writer, transaction.Id, transaction.Predecessor);
         writer.Text(transaction.Name);
         writer.Index(transaction.Writes.Length);
         foreach (var (key, value) in transaction.Writes)
@@ -38,7 +34,7 @@ internal static class TransactionFormat
         }
 
         writer.Payload(transaction.Result);
-        Write(ref writer, transaction.Failure);
+        LinkFormat.Write(ref writer, transaction.Failure);
         writer.Bool(transaction.IsBackfill);
         writer.Signed(transaction.Timestamp);
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
@@ -54,37 +50,16 @@ internal static class TransactionFormat
         }
 
         var reader = new WireReader(data.Bytes);
-        JournalFormat.CheckVersion(reader.Byte(), Version, "a transaction");
-        var transaction = new TransactionRecord(
-            ReadId(ref reader), ReadId(ref reader), reader.Text(), ReadWrites(ref reader), reader.Payload())
+        var (id, predecessor) = LinkFormat.ReadHeader(ref reader);
+        var transaction = new TransactionRecord(id, predecessor, reader.Text(), ReadWrites(ref reader), reader.Payload())
         {
-            Failure = ReadFailure(ref reader),
+            Failure = LinkFormat.ReadFailure(ref reader),
             IsBackfill = reader.Bool(),
             Timestamp = reader.Signed(),
         };
         reader.End();
         return transaction;
     }
-
-    public static void Write(ref WireWriter writer, TransactionId id)
-    {
-        writer.Index(id.Term);
-        writer.Index(id.Counter);
-    }
-
-    public static TransactionId ReadId(ref WireReader reader) => new(reader.Index(), reader.Index());
-
-    public static void Write(ref WireWriter writer, CommandFailed? failure)
-    {
-        writer.Bool(failure is not null);
-        if (failure is not null)
-        {
-            writer.Text(failure.ExceptionType);
-            writer.Text(failure.Reason);
-        }
-    }
-
-    public static CommandFailed? ReadFailure(ref WireReader reader) => reader.Bool() ? new(reader.Text(), reader.Text()) : null;
 
     private static RowWrite[] ReadWrites(ref WireReader reader)
     {

@@ -1,14 +1,5 @@
 namespace Raft.Actors.Typed.Formats;
 
-/// <summary>Identifies a link in a group's chain of transactions (docs/internals/architecture.md, Transactions).</summary>
-/// <param name="Term">The term of the leader that evaluated the transaction.</param>
-/// <param name="Counter">A number that this leader never uses again, also if the transaction is discarded.</param>
-internal readonly record struct TransactionId(long Term, long Counter)
-{
-    /// <summary>Returns the head after an entry that changes rows outside of a transaction. No leader has term 0.</summary>
-    public static TransactionId OfEntry(long index) => new(0, index);
-}
-
 /// <summary>A row that a transaction has written.</summary>
 /// <param name="Key">The row's key.</param>
 /// <param name="Value">The new value; null if the row is deleted.</param>

@@ -2,11 +2,12 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.Typed.Inspection;
 
 /// <summary>Serves the operators' data queries. Commands wait meanwhile, so each query does a limited amount of work.</summary>
-internal sealed class DataInspector(ReplicaContext replica, AppliedState state)
+internal sealed class DataInspector(ReplicaContext replica, AppliedState state, ITypedSlots served)
 {
     private const int MaxPageBytes = 256 * 1024;
     private const int MaxScannedRows = 4096;
@@ -30,8 +31,8 @@ internal sealed class DataInspector(ReplicaContext replica, AppliedState state)
         var slots = new List<SlotData>();
         for (var slot = query.FirstSlot; slot <= query.LastSlot; slot++)
         {
-            var extensions = state.Router!.GetExtensions(slot);
-            if (state.Router.FindTarget(extensions.Span) is not { } target)
+            var extensions = served.GetExtensions(slot);
+            if (served.FindTarget(extensions.Span) is not { } target)
             {
                 // A list that omitted the slot would look complete.
                 return new Unavailable($"slot {slot} is moving or not yet served; see 'raftctl partition', and try again");

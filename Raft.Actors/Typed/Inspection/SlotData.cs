@@ -1,6 +1,8 @@
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Keys;
+using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Timers;
 using Raft.Actors.Typed.Transactions;
 using Raft.Settings;
 
@@ -75,8 +77,8 @@ internal sealed class SlotData(TransactionTarget target, ReadOnlyMemory<byte> ex
     /// <summary>Returns the start of the selected keys, or the whole key of a single row; null if there can be none.</summary>
     private byte[]? FindPrefix() => query switch
     {
-        { Subject: DataSubject.Timers } => EffectRows.TimerKey(query.Id ?? query.Prefix ?? string.Empty),
-        { Subject: DataSubject.Outbox, Id: { } text } => OutboxId.Parse(text) is { } id ? EffectRows.MessageKey(id) : null,
+        { Subject: DataSubject.Timers } => TimerRows.TimerKey(query.Id ?? query.Prefix ?? string.Empty),
+        { Subject: DataSubject.Outbox, Id: { } text } => OutboxId.Parse(text) is { } id ? MessageRows.MessageKey(id) : null,
         { Subject: DataSubject.Outbox } => [(byte)RowKind.Outbox],
         _ when Table == RowKeys.RootTable => [.. RowKeys.Root],
         { Id: null } => RowKeys.TablePrefix(Table),
@@ -96,7 +98,7 @@ internal sealed class SlotData(TransactionTarget target, ReadOnlyMemory<byte> ex
 
     private EffectView? DescribeTimer(StoredRow row, long clockOffset)
     {
-        var timer = EffectRows.ReadTimer(row);
+        var timer = TimerRows.ReadTimer(row);
         if (Select(timer.Name, timer.Type, timer.Record, timer.Command) is not { } view)
         {
             return null;
@@ -113,7 +115,7 @@ internal sealed class SlotData(TransactionTarget target, ReadOnlyMemory<byte> ex
 
     private EffectView? DescribeMessage(StoredRow row)
     {
-        var message = EffectRows.ReadMessage(row);
+        var message = MessageRows.ReadMessage(row);
         var queued = Rows.Outbox.Find(message.Id)!;
         if ((query.OrderingKey is { } key && key != message.Key)
             || Select(message.FormatId(Slot), queued.Type, queued.Record, message.Payload) is not { } view)

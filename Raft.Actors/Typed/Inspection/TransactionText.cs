@@ -1,7 +1,9 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Timers;
 using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.Typed.Inspection;
@@ -40,7 +42,7 @@ internal static class TransactionText
         {
             RowKind.Root => StateSchema.WholeState,
             RowKind.Table => $"{RowKeys.TableOf(key)}[{rows.KeyOf(key)}]",
-            RowKind.Timer => $"timer[{EffectRows.TimerNameOf(key)}]",
+            RowKind.Timer => $"timer[{TimerRows.TimerNameOf(key)}]",
             RowKind.Outbox => $"message[{NumberOf(key)}]",
             RowKind.Attempts => $"attempts[{NumberOf(key)}]",
             RowKind.EffectControl => "paused",
@@ -52,7 +54,7 @@ internal static class TransactionText
     /// <summary>Returns the end of a message's ID. Its row's key has neither the group nor the slot.</summary>
     private static string NumberOf(ReadOnlySpan<byte> key)
     {
-        var id = EffectRows.MessageIdOf(key);
+        var id = MessageRows.MessageIdOf(key);
         return $"{id.Number}-{id.Position}";
     }
 
@@ -61,13 +63,13 @@ internal static class TransactionText
         switch (RowKeys.KindOf(row.KeySpan))
         {
             case RowKind.Timer:
-                var timer = EffectRows.ReadTimer(row);
+                var timer = TimerRows.ReadTimer(row);
                 return $"{PayloadText.Of(timer.Command)} due {RowText.TimeOf(timer.ScheduledAt):u}";
             case RowKind.Outbox:
-                var message = EffectRows.ReadMessage(row);
+                var message = MessageRows.ReadMessage(row);
                 return $"{PayloadText.Of(message.Payload) ?? RowText.BodyOf(message.Payload).Text} for key '{message.Key}'";
             case RowKind.Attempts:
-                var record = EffectRows.ReadRecord(row);
+                var record = MessageRows.ReadRecord(row);
                 return $"{record.Attempts}{(record.IsParked ? ", parked" : null)} ({record.LastError ?? "no error"})";
             case RowKind.EffectControl:
                 return EffectControl.Decode(row).Paused.ToString();

@@ -12,7 +12,7 @@ internal sealed record AttemptTimedOut(DeliveryAttempt Attempt) : RelayMessage;
 internal sealed record CoolDownEnded(Bulkhead Bulkhead) : RelayMessage;
 
 /// <summary>Calls the application's handlers, times them, and decides what each outcome means for its message.</summary>
-internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes)
+internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes, OutboxTarget target)
 {
     private static readonly TimeSpan CoolDown = TimeSpan.FromMilliseconds(100);
 
@@ -63,7 +63,7 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes)
         replica.Timers.StartSingleTimer(attempt, new AttemptTimedOut(attempt), delivery.Timeout);
 
         var self = replica.Self;
-        _ = replica.Outbox.DeliverAsync(delivery, attempt.Cancellation.Token).ContinueWith(
+        _ = target.DeliverAsync(delivery, attempt.Cancellation.Token).ContinueWith(
             call => self.Tell(new AttemptEnded(attempt, FailureOf(call)), ActorRefs.NoSender),
             CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }

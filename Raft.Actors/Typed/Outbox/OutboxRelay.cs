@@ -2,6 +2,7 @@ using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.Typed.Outbox;
@@ -24,6 +25,8 @@ internal sealed class OutboxRelay
 
     private readonly ReplicaContext _replica;
     private readonly AppliedState _state;
+    private readonly IOutboxSlots _slots;
+    private readonly OutboxTarget _target;
     private readonly ServedOutboxes _outboxes = new();
     private readonly OutcomeLog _outcomes;
     private readonly AttemptRunner _runner;
@@ -39,37 +42,33 @@ internal sealed class OutboxRelay
     private DeliveryAttempt? _suspect;
     private bool _isDraining;
 
-    public OutboxRelay(ReplicaContext replica, AppliedState state)
+    public OutboxRelay(ReplicaContext replica, AppliedState state, IOutboxSlots slots, OutboxTarget target, SharedMemory memory)
     {
         _replica = replica;
         _state = state;
-        _outcomes = new OutcomeLog(replica, _outboxes);
-        _runner = new AttemptRunner(replica, _outcomes);
+        _slots = slots;
+        _target = target;
+        _outcomes = new OutcomeLog(replica, _outboxes, memory);
+        _runner = new AttemptRunner(replica, _outcomes, target);
     }
 
     /// <summary>Whether the relay is stopped, or all its attempts have ended and their outcomes are applied.</summary>
     public bool IsIdle => _seenIndex is null || (_outcomes.IsEmpty && _bulkheads.Values.All(static one => one.Running == 0));
 
-    private bool MayStart => !_isDraining && !_replica.Settings.Outbox.Paused && _replica.Outbox.IsRunning();
+    private bool MayStart => !_isDraining && !_replica.Settings.Outbox.Paused && _target.IsRunning();
 
     private bool HasLease => _replica.DeliveryLease.IsHeld(_state.LastAppliedTerm, _replica.Clock);
 
-    /// <summary>Starts the attempts and proposals that are due. Called after each message.</summary>
-    /// <param name="router">The state; null unless it is trusted, and this server leads and has applied earlier terms.</param>
-    /// <param name="lastApplied">The state's index.</param>
+    /// <summary>
+    /// Starts the attempts and proposals that are due. Called after each message, while the state is trusted, and this server
+    /// leads and has applied the earlier terms.
+    /// </summary>
     /// <exception cref="StateDamagedException">A message that is due is damaged.</exception>
-    public void Run(ITypedSlots? router, long lastApplied)
+    public void Run()
     {
-        if (router is null)
-        {
-            Stop();
-        }
-        else
-        {
-            Follow(router, lastApplied);
-            StartAttempts();
-            _outcomes.Propose(router);
-        }
+        Follow(_state.LastApplied);
+        StartAttempts();
+        _outcomes.Propose(_slots);
     }
 
     /// <summary>Records the end of an attempt, a pause or a proposal. <see cref="Run"/> must follow.</summary>
@@ -131,13 +130,13 @@ internal sealed class OutboxRelay
 
     private List<DeliveryAttempt> GetRunning() => [.. _attempts.Values.Where(static one => one.State == AttemptState.Running)];
 
-    private void Follow(ITypedSlots router, long lastApplied)
+    private void Follow(long lastApplied)
     {
         if (_seenIndex != lastApplied)
         {
             var isFirst = _seenIndex is null;
             _seenIndex = lastApplied;
-            if (_outboxes.Refresh(router.Targets, isFirst))
+            if (_outboxes.Refresh(_slots.Outboxes, isFirst))
             {
                 VisitAll();
             }
@@ -281,7 +280,7 @@ internal sealed class OutboxRelay
 
     private Bulkhead GetBulkhead(QueuedMessage message, int slot)
     {
-        var route = _replica.Outbox.FindRoute(_outboxes.Read(message.Id with { Slot = slot }).Payload);
+        var route = _target.FindRoute(_outboxes.Read(message.Id with { Slot = slot }).Payload);
         var name = route?.Name ?? $"unhandled {message.Type}";
         if (!_bulkheads.TryGetValue(name, out var bulkhead))
         {

@@ -2,6 +2,7 @@ using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.Typed.Outbox;
@@ -16,7 +17,7 @@ internal sealed record OutcomesProposed(long Batch, bool IsApplied) : RelayMessa
 /// Writes the outcomes of attempts to the log, and keeps each until the applied rows show it. They outlast the leadership, so a
 /// late success counts if this server leads again.
 /// </summary>
-internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes)
+internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes, SharedMemory memory)
 {
     private const int MaxRemovalsPerCommand = 256;
     private const int MaxRecordsPerCommand = 16;
@@ -37,7 +38,7 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
 
     public void AddRecord(DeliveryAttempt attempt, AttemptRecord record)
     {
-        if (replica.RowMemory.Outbox.Free < 0)
+        if (memory.Free < 0)
         {
             record = record.Abbreviate();
         }
@@ -74,7 +75,7 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
     }
 
     /// <summary>Proposes the outcomes. One batch is in flight at a time; after a refusal, its timeout allows the next.</summary>
-    public void Propose(ITypedSlots router)
+    public void Propose(IOutboxSlots slots)
     {
         if (IsEmpty || replica.Timers.IsTimerActive(TimedOut))
         {
@@ -85,7 +86,7 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
             from pending in _pending
             group pending.Value.Change by (pending.Key.Slot, pending.Value.Change.Action) into alike
             from changes in alike.Chunk(alike.Key.Action == EffectAction.Remove ? MaxRemovalsPerCommand : MaxRecordsPerCommand)
-            select new Apply(EffectChangeFormat.WriteChanges(changes)) { Extensions = router.GetExtensions(alike.Key.Slot) };
+            select new Apply(EffectChangeFormat.WriteChanges(changes)) { Extensions = slots.GetExtensions(alike.Key.Slot) };
         var batch = ++_batches;
         var replyTo = new WrappingRef(replica.Self, "outbox", response => new OutcomesProposed(batch, response is Applied));
         CommandDue.SendAll(replica.Node, [.. commands], replyTo);
@@ -112,7 +113,7 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
             earlier.Attempt.Bulkhead.Unconfirmed--;
         }
 
-        var change = new EffectChange(EffectRows.MessageKey(attempt.Id), action) { Record = attempt.Record };
+        var change = new EffectChange(MessageRows.MessageKey(attempt.Id), action) { Record = attempt.Record };
         _pending[attempt.Id] = (attempt, change);
         attempt.Bulkhead.Unconfirmed++;
     }

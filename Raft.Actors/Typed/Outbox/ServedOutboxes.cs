@@ -14,20 +14,18 @@ internal sealed class ServedOutboxes
     private long _refreshes;
 
     /// <summary>Follows the slots as they are now. Returns whether one has left, or was restored, paused or resumed.</summary>
-    /// <param name="targets">The slots.</param>
+    /// <param name="slots">The slots.</param>
     /// <param name="isFirst">Whether the leader has just begun to serve them.</param>
-    public bool Refresh(IEnumerable<TransactionTarget> targets, bool isFirst)
+    public bool Refresh(IEnumerable<SlotOutbox> slots, bool isFirst)
     {
         var hasLostSlot = false;
         _refreshes++;
-        foreach (var target in targets)
+        foreach (var one in slots)
         {
-            var rows = target.Machine.Rows;
-            var isPaused = rows.Control.Paused.HasFlag(EffectKinds.Outbox);
-            if (!_bySlot.TryGetValue(target.Slot, out var served) || served.Table != rows.Outbox || served.IsPaused != isPaused)
+            if (!_bySlot.TryGetValue(one.Slot, out var served) || served.Table != one.Table || served.IsPaused != one.IsPaused)
             {
                 hasLostSlot |= served is not null;
-                served = Watch(target.Slot, rows, isPaused, wasMovedHere: served?.WasMovedHere ?? !isFirst);
+                served = Watch(one, wasMovedHere: served?.WasMovedHere ?? !isFirst);
             }
 
             served.SeenAt = _refreshes;
@@ -63,19 +61,20 @@ internal sealed class ServedOutboxes
     public bool IsInherited(OutboxId id) => !WasMovedHere(id.Slot) && id.Number <= _bySlot[id.Slot].InheritedUpTo;
 
     /// <exception cref="StateDamagedException">The row is damaged.</exception>
-    public PendingMessage Read(OutboxId id) => _bySlot[id.Slot].Rows.Seek(EffectRows.MessageKey(id), SeekMode.At) is { } row
-        ? EffectRows.ReadMessage(row, _bySlot[id.Slot].Rows)
+    public PendingMessage Read(OutboxId id) => _bySlot[id.Slot].Rows.Seek(MessageRows.MessageKey(id), SeekMode.At) is { } row
+        ? MessageRows.ReadMessage(row, _bySlot[id.Slot].Rows)
         : throw new StateDamagedException("the row of an outbox message is missing");
 
-    private Served Watch(int slot, AppliedRows rows, bool isPaused, bool wasMovedHere)
+    private Served Watch(SlotOutbox outbox, bool wasMovedHere)
     {
-        rows.Outbox.OnChanged = key => _changed.Enqueue(new OrderingKey(slot, key));
-        foreach (var head in rows.Outbox.Heads)
+        var (slot, table, rows, isPaused, lastNumber) = outbox;
+        table.OnChanged = key => _changed.Enqueue(new OrderingKey(slot, key));
+        foreach (var head in table.Heads)
         {
-            rows.Outbox.OnChanged(head.Key);
+            table.OnChanged(head.Key);
         }
 
-        return _bySlot[slot] = new Served(rows.Store, rows.Outbox, isPaused, wasMovedHere, rows.Header.LastNumber);
+        return _bySlot[slot] = new Served(rows, table, isPaused, wasMovedHere, lastNumber);
     }
 
     private sealed record Served(IRowReader Rows, OutboxTable Table, bool IsPaused, bool WasMovedHere, long InheritedUpTo)

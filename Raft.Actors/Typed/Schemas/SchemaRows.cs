@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.Typed.Rows;
 
@@ -47,6 +48,15 @@ internal static class SchemaRows
         else
         {
             _ = SchemaHistory.Decode(row.Value);
+        }
+    }
+
+    public static void WriteId(ref WireWriter writer, ulong? id)
+    {
+        writer.Bool(id is not null);
+        if (id is not null)
+        {
+            writer.Hash(id.Value);
         }
     }
 

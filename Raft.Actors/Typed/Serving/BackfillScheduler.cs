@@ -14,7 +14,8 @@ internal sealed record UpkeepEnded(string Step, long Attempt, object Response) :
 /// and migrations. One runs at a time, so the clients' commands keep their share.
 /// </summary>
 internal sealed class BackfillScheduler(
-    ReplicaContext replica, StateCondition condition, AppliedState state, HandlerFaults faults, DataChecker checker)
+    ReplicaContext replica, StateCondition condition, AppliedState state, TypedState typed, HandlerFaults faults,
+    DataChecker checker)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ThrottledInterval = TimeSpan.FromMilliseconds(250);
@@ -34,11 +35,6 @@ internal sealed class BackfillScheduler(
     /// <param name="hasChecked">Whether the data check has advanced, on which the backfill depends.</param>
     public void Run(bool hasChecked)
     {
-        if (state.Router is not { } router)
-        {
-            return;
-        }
-
         if (!state.IsLeader || condition is not { Fault: null, IsUnavailable: false })
         {
             _failed.Clear();
@@ -48,7 +44,7 @@ internal sealed class BackfillScheduler(
         else if (!_isWaiting && (hasChecked || _checkedIndex != state.LastApplied))
         {
             _checkedIndex = state.LastApplied;
-            ProposeNext(router.GetUpkeep(state.Level, mayBackfill: checker.SchemaConflict is null));
+            ProposeNext(ListDueSteps());
         }
     }
 
@@ -75,16 +71,27 @@ internal sealed class BackfillScheduler(
 
         if (ended.Attempt == _attempt && _isBackfilling && IsThrottled)
         {
-            replica.Timers.StartSingleTimer(ReplicaTick.Upkeep, ReplicaTick.Upkeep, ThrottledInterval);
+            replica.Timers.StartSingleTimer(TypedTick.Upkeep, TypedTick.Upkeep, ThrottledInterval);
         }
         else if (ended.Attempt == _attempt)
         {
-            replica.Timers.Cancel(ReplicaTick.Upkeep);
+            replica.Timers.Cancel(TypedTick.Upkeep);
             OnTick();
         }
     }
 
     private static string Identify(Apply step) => Convert.ToHexString([.. step.Extensions.Span, .. (byte[])step.Command]);
+
+    private IEnumerable<Apply> ListDueSteps()
+    {
+        foreach (var (machine, slot, _) in typed.Slots.Targets)
+        {
+            if (machine.FindUpkeep(typed.Level, mayBackfill: checker.SchemaConflict is null) is { } step)
+            {
+                yield return step with { Extensions = typed.Slots.GetExtensions(slot) };
+            }
+        }
+    }
 
     private void ProposeNext(IEnumerable<Apply> steps)
     {
@@ -103,7 +110,7 @@ internal sealed class BackfillScheduler(
         if (isAnyDue)
         {
             _isWaiting = true;
-            replica.Timers.StartSingleTimer(ReplicaTick.Upkeep, ReplicaTick.Upkeep, RetryInterval);
+            replica.Timers.StartSingleTimer(TypedTick.Upkeep, TypedTick.Upkeep, RetryInterval);
         }
         else
         {

@@ -12,7 +12,7 @@ namespace Raft.Actors.Typed.Serving;
 /// Runs the <see cref="DataCheck"/> of each of a replica's states, in time slices between its other work. The application's code
 /// runs on the handlers' thread, so a row on which it hangs becomes a finding.
 /// </summary>
-internal sealed class DataChecker(ReplicaContext replica, StateCondition condition, AppliedState state)
+internal sealed class DataChecker(ReplicaContext replica, StateCondition condition, AppliedState state, TypedState typed)
 {
     private const int MaxStepsPerSlice = 16 * 1024;
 
@@ -23,7 +23,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
 
     private readonly IScheduler _clock = replica.Clock;
     private readonly List<HandlerWatch> _hanging = [];
-    private readonly FitnessReporter _reporter = new(replica, state);
+    private readonly FitnessReporter _reporter = new(replica, state, typed);
     private readonly Queue<(TransactionTarget Target, DataCheck Check)> _incomplete = new();
 
     // What the last report was based on. While one build leads, nearly every transaction leaves that as it is.
@@ -63,9 +63,9 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     public void Refresh()
     {
         _reportedFor = null;
-        if (replica.Approval is not null && state.Router is { } router && condition is { Fault: null, IsUnavailable: false })
+        if (typed.Approval is not null && condition is { Fault: null, IsUnavailable: false })
         {
-            _reporter.SchemaDigest = ITypedSlots.GetSchemaDigest(router);
+            _reporter.SchemaDigest = ITypedSlots.GetSchemaDigest(typed.Slots);
         }
     }
 
@@ -75,11 +75,11 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     /// </summary>
     public void PrepareQuery()
     {
-        if (_examined?.Position != state.Position && state.Router is { } router)
+        if (_examined?.Position != state.Position)
         {
-            foreach (var target in router.Targets)
+            foreach (var target in typed.Slots.Targets)
             {
-                target.Machine.GetCheck(state.Level.Build);
+                target.Machine.GetCheck(typed.Level.Build);
             }
         }
     }
@@ -89,7 +89,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     /// <exception cref="StateDamagedException">A row is damaged.</exception>
     public bool Run()
     {
-        if (state.Router is not { } router || condition is not { Fault: null, IsUnavailable: false })
+        if (condition is not { Fault: null, IsUnavailable: false })
         {
             _examined = null;
             _reportedFor = null;
@@ -108,28 +108,28 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
             return false;
         }
 
-        if (replica.Approval is not null && _examined != current)
+        if (typed.Approval is not null && _examined != current)
         {
             ScheduleRefresh();
         }
 
         _examined = current;
-        SchemaConflict = router.FindConflict(replica.Outbox) ?? current.MapConflict;
+        SchemaConflict = FindStoredConflict() ?? current.MapConflict;
         var basis = (state.LastAppliedTerm, state.Version, SchemaConflict);
-        if (_reportedFor == basis && AreChecksUnchanged(router))
+        if (_reportedFor == basis && AreChecksUnchanged())
         {
             return false;
         }
 
         _reportedFor = basis;
-        FindIncomplete(router);
-        var shortage = FindShortage(router);
+        FindIncomplete();
+        var shortage = FindShortage();
         if (shortage is null && !_isScheduled)
         {
-            Advance(router);
+            Advance();
         }
 
-        shortage ??= FindMigrationShortage(router);
+        shortage ??= FindMigrationShortage();
 
         // No message announces that memory was freed by another replica, or that the map has changed.
         if ((shortage ?? current.MapConflict) is not null)
@@ -137,17 +137,19 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
             ScheduleRefresh();
         }
 
-        _reporter.Report(router, SchemaConflict, shortage);
+        _reporter.Report(SchemaConflict, shortage);
         return true;
     }
+
+    private string? FindStoredConflict() =>
+        typed.Slots.Machines.Select(machine => machine.FindConflict(typed.Outbox)).OfType<string>().FirstOrDefault();
 
     /// <summary>Returns why this release conflicts with the data of any partition; null if it does not.</summary>
     private string? FindMapConflict()
     {
-        if (replica.Approval?.Schemas is { } schemas && !schemas.Equals(_map.Schemas))
+        if (typed.Approval?.Schemas is { } schemas && !schemas.Equals(_map.Schemas))
         {
-            var blank = ITypedSlots.Of(((IStateMachineWrapper)state.Machine).Inner)!.Targets.Single().Machine;
-            _map = (schemas, blank.FindConflict(schemas, replica.Outbox));
+            _map = (schemas, typed.Slots.Prototype!.FindConflict(schemas, typed.Outbox));
         }
 
         return _map.Conflict;
@@ -155,16 +157,16 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
 
     private void ScheduleRefresh()
     {
-        if (!replica.Timers.IsTimerActive(ReplicaTick.RefreshFitness))
+        if (!replica.Timers.IsTimerActive(TypedTick.RefreshFitness))
         {
-            replica.Timers.StartSingleTimer(ReplicaTick.RefreshFitness, ReplicaTick.RefreshFitness, RefreshInterval);
+            replica.Timers.StartSingleTimer(TypedTick.RefreshFitness, TypedTick.RefreshFitness, RefreshInterval);
         }
     }
 
-    private bool AreChecksUnchanged(ITypedSlots router)
+    private bool AreChecksUnchanged()
     {
         var count = 0;
-        foreach (var target in router.Targets)
+        foreach (var target in typed.Slots.Targets)
         {
             var check = target.Machine.Rows.Check;
             if (count == _reportedChecks.Count || _reportedChecks[count] != (check, check?.Changes))
@@ -178,13 +180,13 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         return count == _reportedChecks.Count;
     }
 
-    private void FindIncomplete(ITypedSlots router)
+    private void FindIncomplete()
     {
         _incomplete.Clear();
         _reportedChecks.Clear();
-        foreach (var target in router.Targets)
+        foreach (var target in typed.Slots.Targets)
         {
-            var check = target.Machine.GetCheck(state.Level.Build);
+            var check = target.Machine.GetCheck(typed.Level.Build);
             _reportedChecks.Add((check, check.Changes));
             if (!check.IsComplete)
             {
@@ -193,15 +195,15 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         }
     }
 
-    private string? FindShortage(ITypedSlots router)
+    private string? FindShortage()
     {
         if (!_incomplete.Any(static one => one.Check.IsScanning))
         {
             return null;
         }
 
-        var level = state.Quota.GetLevel();
-        return level.UsedBytes > level.QuotaBytes && router.Targets.Any(static one => one.Machine.Rows.Check!.HasCorrections)
+        var level = typed.Quota.GetLevel();
+        return level.UsedBytes > level.QuotaBytes && typed.Slots.Targets.Any(static one => one.Machine.Rows.Check!.HasCorrections)
             ? $"the new or changed indexes of this release do not fit into {level.QuotaBytes} bytes beside the rows. Roll back, "
                 + "or raise raft.transactions.quota"
             : null;
@@ -211,31 +213,31 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     /// Once a migration has begun, a full quota could neither be avoided nor be rolled back. Partitions begin together, and the
     /// one that ends its check last sees the growth of all.
     /// </summary>
-    private string? FindMigrationShortage(ITypedSlots router)
+    private string? FindMigrationShortage()
     {
         if (state.Version >= state.SupportedVersion || _incomplete.Any(static one => one.Check.IsScanning))
         {
-            state.Quota.SetPlanned(0);
+            typed.Quota.SetPlanned(0);
             return null;
         }
 
-        var growth = router.Targets.Select(static target => target.Machine.Rows)
+        var growth = typed.Slots.Targets.Select(static target => target.Machine.Rows)
             .Sum(static rows => rows.Sizes.All.Sum(static table => table.Rows) * rows.Check!.MigrationGrowth / 1000);
-        state.Quota.SetPlanned(Math.Max(0, growth));
-        var planned = state.Quota.PlannedBytes;
-        var level = state.Quota.GetLevel(planned);
+        typed.Quota.SetPlanned(Math.Max(0, growth));
+        var planned = typed.Quota.PlannedBytes;
+        var level = typed.Quota.GetLevel(planned);
         return growth > 0 && level.UsedBytes > level.QuotaBytes
             ? $"the migrations of this release add about {planned} bytes, which do not fit into {level.QuotaBytes} beside the "
                 + "rows. Roll back, remove rows, or raise raft.transactions.quota"
             : null;
     }
 
-    private void Advance(ITypedSlots router)
+    private void Advance()
     {
         if (_incomplete.Count > 0)
         {
             RunSlice();
-            state.Quota.SetUsed(router.RowBytes);
+            typed.MeasureRows();
         }
 
         if (_incomplete.Count == 0)
@@ -246,7 +248,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
 
         _busySince ??= Now;
         _isScheduled = true;
-        replica.Self.Tell(ReplicaTick.CheckData);
+        replica.Self.Tell(TypedTick.CheckData);
     }
 
     private void RunSlice()
@@ -294,7 +296,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         var target = _incomplete.Peek().Target;
         var handler = watch.Enter();
         var verdict = EffectCheck.Covers(row)
-            ? EffectCheck.Run(target, row, replica.Outbox)
+            ? EffectCheck.Run(target, row, typed.Outbox)
             : RowCheck.Run(target.Machine.Schema, row, replica.Settings.Transactions.MaxBytes);
         return watch.TryExit(handler) ? verdict : null;
     }

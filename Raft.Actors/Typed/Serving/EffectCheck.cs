@@ -14,13 +14,13 @@ internal static class EffectCheck
     /// <summary>Checks the row of a timer or a message. This runs the application's code, and changes nothing.</summary>
     public static RowVerdict Run(TransactionTarget target, StoredRow row, OutboxTarget outbox) =>
         new(RowKeys.KindOf(row.KeySpan) == RowKind.Timer
-            ? CheckTimer(target.Machine, EffectRows.ReadTimer(row))
+            ? CheckTimer(target.Machine, TimerRows.ReadTimer(row))
             : CheckMessage(row, target.Slot, outbox));
 
     private static string? CheckMessage(StoredRow row, int slot, OutboxTarget outbox)
     {
         // If the sender has forgotten the handler too, a rollback would not help.
-        var message = EffectRows.ReadMessage(row);
+        var message = MessageRows.ReadMessage(row);
         return message.HadHandler && outbox.FindProblem(message.Payload) is { } problem
             ? $"this release cannot deliver the message {message.FormatId(slot)}: {problem}. Roll back until such "
                 + "messages are delivered, or drop them with 'raftctl outbox drop'"

@@ -6,7 +6,7 @@ using Raft.Actors.Typed.Transactions;
 namespace Raft.Actors.Typed.Serving;
 
 /// <summary>Adds up the timers and messages of all slots, for the outbox's limit, health checks and metrics.</summary>
-internal sealed class EffectUsage(ReplicaContext replica)
+internal sealed class EffectUsage(ReplicaContext replica, SharedMemory memory)
 {
     // A type may take this multiple of the memory that is still free, so some always remains for the other types.
     private const int FairShareFactor = 4;
@@ -19,13 +19,11 @@ internal sealed class EffectUsage(ReplicaContext replica)
     public ImmutableDictionary<string, OutboxFull> FullTypes { get; private set; } = [];
 
     /// <summary>The size up to which an outbox handler's commands may send such a type nevertheless.</summary>
-    public long MaxBytesForHandlers => Memory.Used / 2 < Memory.Limit ? 2 * replica.Settings.Outbox.MaxBytes : 0;
-
-    private SharedMemory Memory => replica.RowMemory.Outbox;
+    public long MaxBytesForHandlers => memory.Used / 2 < memory.Limit ? 2 * replica.Settings.Outbox.MaxBytes : 0;
 
     public void SetMemoryUsed(long bytes)
     {
-        Memory.Add(bytes - _memoryBytes);
+        memory.Add(bytes - _memoryBytes);
         _memoryBytes = bytes;
     }
 
@@ -111,7 +109,7 @@ internal sealed class EffectUsage(ReplicaContext replica)
         return full;
     }
 
-    private bool IsShortOfMemory(OutboxUsage usage) => usage.MemoryBytes / FairShareFactor >= Memory.Free;
+    private bool IsShortOfMemory(OutboxUsage usage) => usage.MemoryBytes / FairShareFactor >= memory.Free;
 
     private EffectStatus AddMessages(EffectStatus status, QueuedMessage oldest, int slot)
     {

@@ -6,7 +6,7 @@ using Raft.Actors.Typed.Transactions;
 namespace Raft.Actors.Typed.Serving;
 
 /// <summary>Adds up the data checks of a replica's states, and reports each change to the node.</summary>
-internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state)
+internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state, TypedState typed)
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(200);
 
@@ -16,12 +16,11 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
     /// <inheritdoc cref="DataChecked.SchemaDigest"/>
     public ulong SchemaDigest { get; set; }
 
-    /// <param name="router">The states, each of which has its check.</param>
     /// <param name="schemaConflict">See <see cref="DataChecker.SchemaConflict"/>.</param>
     /// <param name="shortage">Describes what does not fit into the quota; null if all does.</param>
-    public void Report(ITypedSlots router, string? schemaConflict, string? shortage)
+    public void Report(string? schemaConflict, string? shortage)
     {
-        var result = AddUp(router);
+        var result = AddUp();
         if (schemaConflict is not null)
         {
             var fitness = result.Fitness with { Findings = ReleaseFitness.SchemaConflict };
@@ -35,7 +34,7 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
         }
 
         // The node will decide the same, and a first stamp that says so saves a second one.
-        state.IsAdmitted |= result.Fitness is { IsChecking: false, Findings: 0 };
+        typed.IsAdmitted |= result.Fitness is { IsChecking: false, Findings: 0 };
         if (result.Conflict is not null && _reported.Conflict is null)
         {
             replica.Log.Warning("{Server} failed its data check: {Conflict}", replica.Settings.PersistenceId, result.Conflict);
@@ -49,18 +48,18 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
         }
     }
 
-    private DataChecked AddUp(ITypedSlots router)
+    private DataChecked AddUp()
     {
         var checkedTerm = state.LastAppliedTerm;
         var findings = 0L;
         var hasServed = false;
         var hasWork = false;
         string? example = null;
-        foreach (var (machine, _, _) in router.Targets)
+        foreach (var (machine, _, _) in typed.Slots.Targets)
         {
             var check = machine.Rows.Check!;
             hasServed = hasServed || check.Stamp?.ServedBuilds.Contains(check.Build) == true;
-            hasWork = hasWork || !check.IsComplete || machine.IsBackfillDue(state.Level);
+            hasWork = hasWork || !check.IsComplete || machine.IsBackfillDue(typed.Level);
             if (!check.IsComplete)
             {
                 checkedTerm = Math.Min(checkedTerm, check.IsScanning ? 0 : _reported.Fitness.CheckedTerm);
@@ -77,12 +76,12 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
         return new DataChecked(new ReleaseFitness(checkedTerm, findings), conflict)
         {
             HasServed = hasServed,
-            Progress = hasWork ? GetProgress(router, checkedTerm) : [],
+            Progress = hasWork ? GetProgress(checkedTerm) : [],
             SchemaDigest = SchemaDigest,
         };
     }
 
-    private ImmutableArray<DataProgress> GetProgress(ITypedSlots router, long checkedTerm)
+    private ImmutableArray<DataProgress> GetProgress(long checkedTerm)
     {
         var now = replica.Clock.HighResMonotonicClock;
         if (now < _progressDueAt && checkedTerm == _reported.Fitness.CheckedTerm)
@@ -91,7 +90,7 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
         }
 
         _progressDueAt = now + ProgressInterval;
-        var machines = router.Targets.Select(static target => target.Machine).ToList();
+        var machines = typed.Slots.Targets.Select(static target => target.Machine).ToList();
         return checkedTerm == 0 ? [MeasureCheck(machines)] : [.. MeasureBackfills(machines)];
     }
 
@@ -109,7 +108,7 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
             from machine in machines
             where machine.Rows.Sizes.HasTableRows
             where state.IsLeader || machine.Rows.Check!.Stamp?.Build == machine.Rows.Check.Build
-            from work in machine.GetBackfill(state.Level).ListRemaining()
+            from work in machine.GetBackfill(typed.Level).ListRemaining()
             let remaining = machine.Rows.Sizes.CountRows(work.Table.Prefix) - work.VisitedRows
             group (work.Table.Prefix, work.IsMigration, Remaining: remaining) by work.Table.Name;
         foreach (var slots in tables)

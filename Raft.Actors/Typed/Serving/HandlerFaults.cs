@@ -38,10 +38,10 @@ internal sealed class HandlerFaults(ReplicaContext replica)
         return ofType >= MaxHangingPerType ? $"{MaxHangingPerType} earlier ones of this command still hang" : null;
     }
 
-    public void OnFailed(Evaluation failed)
+    public void OnFailed(FailedEvaluation failed)
     {
-        var cause = failed.Exception!;
-        var timer = failed.FailedTimer;
+        var cause = failed.Exception;
+        var timer = failed.Timer;
         replica.Metrics.RecordCommandFailure(failed.Name);
         var kind = (failed.Name, cause.GetType(), timer?.Record.IsParked);
         if (!_logLimiter.ShouldLog(kind, replica.Clock.HighResMonotonicClock, out var count))
@@ -76,7 +76,7 @@ internal sealed class HandlerFaults(ReplicaContext replica)
         _hanging.RemoveAll(static one => !one.Watch.IsHanging);
         if (_hanging.Count > 0)
         {
-            replica.Timers.StartSingleTimer(ReplicaTick.CheckHandlers, ReplicaTick.CheckHandlers, CheckInterval);
+            replica.Timers.StartSingleTimer(TypedTick.CheckHandlers, TypedTick.CheckHandlers, CheckInterval);
         }
 
         Report();

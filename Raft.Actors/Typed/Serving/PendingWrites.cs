@@ -6,23 +6,13 @@ using Raft.Actors.Typed.Transactions;
 namespace Raft.Actors.Typed.Serving;
 
 /// <summary>
-/// The transactions that the leader has evaluated but not applied. The next handler sees their writes, so it need not wait for
-/// their commit. Queries never see them.
+/// The writes that the leader has evaluated but not applied. The next handler sees them, and queries never do.
 /// </summary>
 internal sealed class PendingWrites
 {
     private const int MessageOverhead = 1024;
 
-    private readonly Queue<Pending> _queue = new();
     private readonly Dictionary<int, RowTree> _writesBySlot = [];
-
-    public SessionForecast Sessions { get; } = new();
-
-    /// <summary>The ID of the newest transaction; null if all are applied.</summary>
-    public TransactionId? Last { get; private set; }
-
-    /// <summary>The size of their entries, in bytes.</summary>
-    public long Bytes { get; private set; }
 
     /// <summary>The memory that they add to the rows, in bytes.</summary>
     public long Growth { get; private set; }
@@ -35,11 +25,13 @@ internal sealed class PendingWrites
         ? new RowOverlay(writes, target.Machine.Rows.Reader)
         : target.Machine.Rows.Reader;
 
-    public void Add(TransactionId id, int slot, CommandSession? session, Evaluation evaluation, int bytes)
+    /// <summary>Adds a transaction's writes, until the result is disposed. Dispose the results in the same order.</summary>
+    public IDisposable Add(int slot, LoggedEvaluation evaluation)
     {
         if (!_writesBySlot.TryGetValue(slot, out var writes))
         {
-            _writesBySlot[slot] = writes = new RowTree();
+            writes = new RowTree();
+            _writesBySlot.Add(slot, writes);
         }
 
         foreach (var row in evaluation.Writes)
@@ -48,30 +40,8 @@ internal sealed class PendingWrites
             MessageBytes += MeasureMessage(row);
         }
 
-        var resultBytes = evaluation.Result.Length + (evaluation.Failure?.Reason.Length ?? 0);
-        if (session is not null)
-        {
-            Sessions.Add(session, resultBytes);
-        }
-
-        _queue.Enqueue(new Pending(id, writes, evaluation.Writes, session, resultBytes, bytes, evaluation.Growth));
-        Last = id;
-        Bytes += bytes;
         Growth += evaluation.Growth;
-    }
-
-    /// <summary>Forgets the transactions up to the group's head, whose rows are now applied.</summary>
-    public void RemoveUpTo(TransactionId head)
-    {
-        while (_queue.TryPeek(out var first) && first.Id.Term == head.Term && first.Id.Counter <= head.Counter)
-        {
-            Remove(_queue.Dequeue());
-        }
-
-        if (_queue.Count == 0)
-        {
-            Last = null;
-        }
+        return new Pending(this, writes, evaluation.Writes, evaluation.Growth);
     }
 
     private static int MeasureMessage(StoredRow row) =>
@@ -90,16 +60,11 @@ internal sealed class PendingWrites
             }
         }
 
-        if (applied.Session is not null)
-        {
-            Sessions.Remove(applied.Session, applied.ResultBytes);
-        }
-
-        Bytes -= applied.Bytes;
         Growth -= applied.Growth;
     }
 
-    private sealed record Pending(
-        TransactionId Id, RowTree Store, StoredRow[] Writes, CommandSession? Session, int ResultBytes, int Bytes,
-        long Growth);
+    private sealed record Pending(PendingWrites Owner, RowTree Store, StoredRow[] Writes, long Growth) : IDisposable
+    {
+        public void Dispose() => Owner.Remove(this);
+    }
 }

@@ -1,4 +1,5 @@
 using System.Data;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Rows;
 
 namespace Raft.Actors.Typed.Tables;

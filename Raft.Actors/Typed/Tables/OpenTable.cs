@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
 using Raft.Actors.Serialization.Json;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Rows;
 
 namespace Raft.Actors.Typed.Tables;

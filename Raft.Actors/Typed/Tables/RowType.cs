@@ -1,4 +1,5 @@
 using Raft.Actors.Serialization.Json;
+using Raft.Actors.StateMachine.Replica;
 
 namespace Raft.Actors.Typed.Tables;
 

@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Text;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Schemas;
 

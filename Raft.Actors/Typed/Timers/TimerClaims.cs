@@ -13,7 +13,7 @@ namespace Raft.Actors.Typed.Timers;
 /// <remarks>
 /// Only a leader that succeeds a lost one parks a timer. A transfer, a slot move or a restore is no evidence of a crash.
 /// </remarks>
-internal sealed class TimerClaims(ReplicaContext replica, ITypedSlots router, long term)
+internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, long term)
 {
     private const int ClaimsPerTerm = 256;
     private const int MaxBackoffMinutes = 60;
@@ -32,9 +32,9 @@ internal sealed class TimerClaims(ReplicaContext replica, ITypedSlots router, lo
     /// <summary>Marks the present timers as those that a lost leader has left behind.</summary>
     public void Inherit()
     {
-        foreach (var target in router.Targets)
+        foreach (var target in slots.Timers)
         {
-            target.Machine.Rows.Timers.InheritedInTerm = term;
+            target.Timers.InheritedInTerm = term;
         }
     }
 
@@ -77,7 +77,7 @@ internal sealed class TimerClaims(ReplicaContext replica, ITypedSlots router, lo
 
     private static Apply ToCommand(DueTimer due, AttemptRecord record, EffectAction action = EffectAction.Record)
     {
-        var change = new EffectChange(EffectRows.TimerKey(due.Timer.Name), action)
+        var change = new EffectChange(TimerRows.TimerKey(due.Timer.Name), action)
         {
             TimerNumber = due.Timer.Id.Number,
             Record = record with { Version = record.Version + 1 },
@@ -88,8 +88,8 @@ internal sealed class TimerClaims(ReplicaContext replica, ITypedSlots router, lo
     private DueTimer? Find(Apply firing)
     {
         var (id, name) = EffectFormat.ReadFireTimer((byte[])firing.Command)!.Value;
-        if (router.FindTarget(firing.Extensions.Span) is not { } target
-            || target.Machine.Rows.Timers.Find(name) is not { } timer || timer.Id != id)
+        if (slots.FindTimers(firing.Extensions.Span) is not { } target
+            || target.Timers.Find(name) is not { } timer || timer.Id != id)
         {
             return null;
         }
@@ -97,7 +97,7 @@ internal sealed class TimerClaims(ReplicaContext replica, ITypedSlots router, lo
         var record = timer.Record;
         var isClaimed = record.Unfinished > 0 && _claims.GetValueOrDefault((target.Slot, id))?.Record.Version == record.Version;
         var interruptions = record.Unfinished - (isClaimed ? 1 : 0);
-        if (target.Machine.Rows.Timers.InheritedInTerm != term)
+        if (target.Timers.InheritedInTerm != term)
         {
             interruptions = Math.Min(interruptions, AttemptRecord.MaxUnfinished - 1);
         }
@@ -108,7 +108,7 @@ internal sealed class TimerClaims(ReplicaContext replica, ITypedSlots router, lo
     /// <summary>Returns the commands that park the fatal timers, and postpone those of a type in a crash loop.</summary>
     private List<Apply> SetAside(List<DueTimer> due, long logTime)
     {
-        var heldTypes = router.Targets.SelectMany(static target => target.Machine.Rows.Timers.Fatal)
+        var heldTypes = slots.Timers.SelectMany(static target => target.Timers.Fatal)
             .CountBy(static timer => timer.Type)
             .Where(fatal => fatal.Value >= AttemptRecord.MaxFatalPerHandler && IsBackingOff(fatal.Key, fatal.Value, logTime))
             .Select(static fatal => fatal.Key)
@@ -142,8 +142,8 @@ internal sealed class TimerClaims(ReplicaContext replica, ITypedSlots router, lo
         }
 
         // The leadership often returns to the server that has crashed. It knows only when the parked timers were due.
-        var ages = from target in router.Targets
-                   from timer in target.Machine.Rows.Timers.Fatal
+        var ages = from target in slots.Timers
+                   from timer in target.Timers.Fatal
                    where !timer.IsWallClock && timer.Type == type
                    select logTime + target.TimeOffset - timer.Due;
         return ages.Any(age => Math.Abs(age) < backoff.TotalMilliseconds);

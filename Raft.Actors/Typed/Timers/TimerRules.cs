@@ -4,7 +4,17 @@ using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.Typed.Timers;
 
-/// <summary>Decides when a timer runs. Times are in milliseconds.</summary>
+/// <summary>What the rules of timers know of a transaction. Times are in milliseconds.</summary>
+/// <param name="Rows">The rows before the transaction.</param>
+/// <param name="Timestamp">The wall time that its handler sees.</param>
+/// <param name="LogTime">Its log time.</param>
+/// <param name="LogTimestamp">The timestamp of the log, which never goes back.</param>
+/// <param name="ReachedTime">The wall time that a majority's clocks have reached; null if that is not known.</param>
+/// <param name="MaxTimerAttempts">The number of failures after which a timer is parked.</param>
+internal readonly record struct TimerInput(
+    IRowReader Rows, long Timestamp, long LogTime, long LogTimestamp, long? ReachedTime, int MaxTimerAttempts);
+
+/// <summary>Decides when a timer runs, and when its failures park it. Times are in milliseconds.</summary>
 internal static class TimerRules
 {
     private const long MinBackoff = 1000;
@@ -15,7 +25,7 @@ internal static class TimerRules
     private const long MaxClockSetback = 60_000;
 
     /// <summary>Returns the log time at which a delay ends.</summary>
-    public static long GetEndOfDelay(long delay, in TransactionInput input)
+    public static long GetEndOfDelay(long delay, in TimerInput input)
     {
         // The log's clock and the wall clock are rounded separately. A timer that had to wait for the difference when it is due
         // would cost another transaction, and later timers could overtake it.
@@ -24,7 +34,7 @@ internal static class TimerRules
     }
 
     /// <summary>Returns a due timer with a later time if its scheduled time has not come; null if it may run.</summary>
-    public static PendingTimer? PostponeIfEarly(PendingTimer timer, in TransactionInput input)
+    public static PendingTimer? PostponeIfEarly(PendingTimer timer, in TimerInput input)
     {
         if (timer.IsWallClock)
         {
@@ -53,7 +63,7 @@ internal static class TimerRules
     /// <param name="nextRun">The time of a recurring timer's next run, if that is known.</param>
     /// <param name="input">The transaction's input.</param>
     public static PendingTimer BackOff(
-        PendingTimer timer, string error, bool isOwnFault, long? nextRun, in TransactionInput input)
+        PendingTimer timer, string error, bool isOwnFault, long? nextRun, in TimerInput input)
     {
         var attempts = timer.Record.Attempts + 1;
         var isExhausted = isOwnFault && attempts >= input.MaxTimerAttempts;

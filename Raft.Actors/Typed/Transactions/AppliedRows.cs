@@ -55,7 +55,7 @@ internal sealed class AppliedRows
     {
         null or { IsTombstone: true } => 0,
         { } timer when RowKeys.KindOf(timer.KeySpan) == RowKind.Timer =>
-            timer.MemoryBytes + EffectRows.ReadTimer(timer).MemoryBytes,
+            timer.MemoryBytes + TimerRows.ReadTimer(timer).MemoryBytes,
         { } other => other.MemoryBytes,
     };
 
@@ -131,12 +131,12 @@ internal sealed class AppliedRows
         switch (RowKeys.KindOf(key))
         {
             case RowKind.Timer:
-                var name = EffectRows.TimerNameOf(key);
+                var name = TimerRows.TimerNameOf(key);
                 Schemas.Count(RowKind.Timer, Timers.Find(name)?.SchemaId, change: -1);
                 Timers.Remove(name);
                 break;
             case RowKind.Outbox:
-                var id = EffectRows.MessageIdOf(key);
+                var id = MessageRows.MessageIdOf(key);
                 Schemas.Count(RowKind.Outbox, Outbox.Find(id)?.SchemaId, change: -1);
                 Outbox.Remove(id);
                 break;
@@ -171,18 +171,18 @@ internal sealed class AppliedRows
                 Schemas.OnCountStored(row);
                 break;
             case RowKind.Timer:
-                var timer = EffectRows.ReadTimer(row);
+                var timer = TimerRows.ReadTimer(row);
                 Schemas.Count(RowKind.Timer, timer.SchemaId, change: 1);
                 Schemas.Count(RowKind.Timer, Timers.Find(timer.Name)?.SchemaId, change: -1);
                 Timers.Set(timer);
                 break;
             case RowKind.Outbox:
-                var message = EffectRows.ReadMessage(row);
+                var message = MessageRows.ReadMessage(row);
                 Schemas.Count(RowKind.Outbox, message.SchemaId, change: 1);
                 Outbox.Add(message);
                 break;
             case RowKind.Attempts:
-                Outbox.SetRecord(EffectRows.MessageIdOf(row.KeySpan), EffectRows.ReadRecord(row));
+                Outbox.SetRecord(MessageRows.MessageIdOf(row.KeySpan), MessageRows.ReadRecord(row));
                 break;
             case RowKind.EffectControl:
                 Control = EffectControl.Decode(row);

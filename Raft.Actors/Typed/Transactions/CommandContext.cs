@@ -76,7 +76,7 @@ public sealed class CommandContext
     public void Schedule(string name, TimeSpan delay, IRaftCommand command) =>
         Write(CreateTimer(name, Timestamp, command) with
         {
-            Due = TimerRules.GetEndOfDelay(ToMilliseconds(delay), _input),
+            Due = TimerRules.GetEndOfDelay(ToMilliseconds(delay), _input.ForTimers),
             IsWallClock = false,
             ScheduledAt = _input.Timestamp + ToMilliseconds(delay),
         });
@@ -135,8 +135,8 @@ public sealed class CommandContext
         var next = recurrence.FindNext(_input.Timestamp)
             ?? throw new ArgumentException($"no future time matches '{cron}'; check its day and its month", nameof(cron));
         var timer = CreateTimer(name, DateTimeOffset.FromUnixTimeMilliseconds(next), command);
-        if (_transaction.Seek(EffectRows.TimerKey(name), SeekMode.At) is { } row
-            && EffectRows.ReadTimer(row) is { Recurrence: { } old } pending && old with { Missed = missed } == recurrence)
+        if (_transaction.Seek(TimerRows.TimerKey(name), SeekMode.At) is { } row
+            && TimerRows.ReadTimer(row) is { Recurrence: { } old } pending && old with { Missed = missed } == recurrence)
         {
             // The record stays, or a timer that kills its process would be released by each restart.
             var due = pending.IsWallClock ? pending.Due : Math.Min(pending.Due, _input.LogTime);
@@ -151,7 +151,7 @@ public sealed class CommandContext
     /// <returns>Whether such a timer was pending.</returns>
     public bool Cancel(string name)
     {
-        var key = EffectRows.TimerKey(RequireWellFormed(name));
+        var key = TimerRows.TimerKey(RequireWellFormed(name));
         if (_transaction.Seek(key, SeekMode.At) is null)
         {
             return false;
@@ -184,7 +184,7 @@ public sealed class CommandContext
             SchemaId = schemaId,
             TraceParent = TraceParent,
         };
-        _transaction.Write(EffectRows.ToRow(pending));
+        _transaction.Write(MessageRows.ToRow(pending));
         if (_input.FullTypes is { IsEmpty: false } types && types.TryGetValue(TypedPayloads.TypeNameIn(payload), out var full)
             && full.Bytes >= _input.MaxOutboxBytes)
         {
@@ -253,7 +253,7 @@ public sealed class CommandContext
 
     private TimerId TakeTimerId() => new(TransactionNumber, _timers++);
 
-    private void Write(PendingTimer timer) => _transaction.Write(EffectRows.ToRow(timer));
+    private void Write(PendingTimer timer) => _transaction.Write(TimerRows.ToRow(timer));
 
     private long TakeNumber()
     {

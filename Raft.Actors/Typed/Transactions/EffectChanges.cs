@@ -1,4 +1,5 @@
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Tables;
 using Raft.Actors.Typed.Timers;
@@ -21,21 +22,21 @@ internal static class EffectChanges
         return RowKeys.KindOf(row.KeySpan) switch
         {
             RowKind.Outbox => TryChangeMessage(transaction, change),
-            RowKind.Timer => TryChangeTimer(transaction, change, EffectRows.ReadTimer(row), logTime),
+            RowKind.Timer => TryChangeTimer(transaction, change, TimerRows.ReadTimer(row), logTime),
             _ => false,
         };
     }
 
     private static bool TryChangeMessage(Transaction transaction, EffectChange change)
     {
-        var id = EffectRows.MessageIdOf(change.Key.Span);
-        var current = EffectRows.ReadRecord(transaction, id);
+        var id = MessageRows.MessageIdOf(change.Key.Span);
+        var current = MessageRows.ReadRecord(transaction, id);
         if (change.Action == EffectAction.Remove)
         {
             transaction.Delete(change.Key.Span);
             if (current != AttemptRecord.None)
             {
-                transaction.Delete(EffectRows.RecordKey(id));
+                transaction.Delete(MessageRows.RecordKey(id));
             }
 
             return true;
@@ -46,7 +47,7 @@ internal static class EffectChanges
             return false;
         }
 
-        transaction.Write(EffectRows.ToRow(id, record));
+        transaction.Write(MessageRows.ToRow(id, record));
         return true;
     }
 
@@ -63,7 +64,7 @@ internal static class EffectChanges
         if (change.Action == EffectAction.Postpone)
         {
             var dueAt = timer.IsWallClock ? logTime : Math.Max(timer.Due, logTime);
-            transaction.Write(EffectRows.ToRow(timer.PostponeTo(dueAt + PostponementMilliseconds)));
+            transaction.Write(TimerRows.ToRow(timer.PostponeTo(dueAt + PostponementMilliseconds)));
             return true;
         }
 
@@ -84,7 +85,7 @@ internal static class EffectChanges
             timer = timer with { Due = logTime };
         }
 
-        transaction.Write(EffectRows.ToRow(timer with { Record = record }));
+        transaction.Write(TimerRows.ToRow(timer with { Record = record }));
         return true;
     }
 

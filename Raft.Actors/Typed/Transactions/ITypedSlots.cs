@@ -1,23 +1,9 @@
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 
 namespace Raft.Actors.Typed.Transactions;
-
-/// <summary>How the leader of a group with transactions treats a command.</summary>
-internal enum CommandRoute
-{
-    /// <summary>It runs the handler, and appends a transaction.</summary>
-    Evaluate,
-
-    /// <summary>It appends the command, which changes nothing that a handler sees.</summary>
-    Append,
-
-    /// <summary>
-    /// It appends the command, which may change rows or their owner, and evaluates nothing until it is applied.
-    /// </summary>
-    AppendAndDrain,
-}
 
 /// <summary>The state on which a transaction runs.</summary>
 /// <param name="Machine">The state machine with the applied rows.</param>
@@ -28,14 +14,11 @@ internal readonly record struct TransactionTarget(TypedStateMachine Machine, int
 /// <summary>A typed state machine, or a wrapper that may contain some, such as a partition.</summary>
 internal interface ITypedSlots
 {
-    /// <summary>Whether the application's state machine is typed. If not, no other member is used.</summary>
-    bool HasTransactions { get; }
+    /// <summary>An instance of the application's class; null if that is not typed, and then no other member is used.</summary>
+    TypedStateMachine? Prototype { get; }
 
-    /// <summary>The memory that the applied rows, timers and local indexes take, without the messages, in bytes.</summary>
-    long RowBytes { get; }
-
-    /// <summary>Sees the transactions in a test; null in production.</summary>
-    ITransactionObserver? Observer { get; }
+    /// <summary>All states in memory, also those of slots that are moving.</summary>
+    IEnumerable<TypedStateMachine> Machines { get; }
 
     /// <summary>The states that this group serves, by slot. A slot that has never had a command is omitted.</summary>
     IEnumerable<TransactionTarget> Targets { get; }
@@ -49,21 +32,12 @@ internal interface ITypedSlots
     /// <summary>Returns the state for a command's extensions; null if this group does not serve it.</summary>
     TransactionTarget? FindTarget(ReadOnlySpan<byte> extensions);
 
-    /// <summary>Returns the library's commands that are due: those that begin an epoch, and the steps of backfills.</summary>
-    /// <param name="level">How this server stores rows.</param>
-    /// <param name="mayBackfill">False for a release with a schema conflict, which must leave the data as it is.</param>
-    IEnumerable<Apply> GetUpkeep(Tables.SchemaLevel level, bool mayBackfill);
-
-    /// <summary>Returns why this release cannot use the rows as they are stored; null if it can.</summary>
-    /// <param name="outbox">This release's handlers of messages. It must be the same in each call.</param>
-    string? FindConflict(OutboxTarget? outbox);
-
     /// <inheritdoc cref="RaftStatus.SchemaDigest"/>
-    static ulong GetSchemaDigest(ITypedSlots router) =>
-        router.Targets.Select(static one => one.Machine.Rows.Catalog.Id).Distinct().Aggregate(1UL, static (sum, id) => sum + id);
+    static ulong GetSchemaDigest(ITypedSlots slots) =>
+        slots.Targets.Select(static one => one.Machine.Rows.Catalog.Id).Distinct().Aggregate(1UL, static (sum, id) => sum + id);
 
     static ITypedSlots? Of(IStateMachine? machine) =>
-        machine is ITypedSlots { HasTransactions: true } router ? router : null;
+        machine is ITypedSlots { Prototype: not null } slots ? slots : null;
 }
 
 /// <summary>Lets a test compare what a transaction has read with the rows to which it is applied.</summary>

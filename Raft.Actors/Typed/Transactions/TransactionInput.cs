@@ -3,6 +3,7 @@ using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Timers;
 
 namespace Raft.Actors.Typed.Transactions;
 
@@ -51,4 +52,6 @@ internal readonly record struct TransactionInput(
 
     /// <summary>Why this release cannot use some rows of the replica, in any of its slots; null if it can use all.</summary>
     public string? SchemaConflict { get; init; }
+
+    public TimerInput ForTimers => new(Rows, Timestamp, LogTime, LogTimestamp, ReachedTime, MaxTimerAttempts);
 }

@@ -1,3 +1,5 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Releases;
@@ -25,11 +27,9 @@ public abstract partial class TypedStateMachine
 
     ICommandFilter ITypedSource.Filter => this;
 
-    bool ITypedSlots.HasTransactions => true;
+    TypedStateMachine ITypedSlots.Prototype => this;
 
-    long ITypedSlots.RowBytes => Rows.QuotaBytes + (Rows.Check?.Bytes ?? 0);
-
-    ITransactionObserver? ITypedSlots.Observer => Observer;
+    IEnumerable<TypedStateMachine> ITypedSlots.Machines => [this];
 
     IEnumerable<TransactionTarget> ITypedSlots.Targets => [new(this)];
 
@@ -59,13 +59,19 @@ public abstract partial class TypedStateMachine
 
     object? IStateMachine.Apply(in Command command)
     {
-        if (command.Value is not TransactionRecord transaction)
+        if (command.Value is not TransactionLink link)
         {
             throw new PayloadException(
                 $"{GetType().Name} applies only transactions, but this is a plain command of a low-level state machine; in a "
                 + "test, send commands through a RaftTestGroup");
         }
 
+        return Apply(Decode(link), command.Revision);
+    }
+
+    /// <summary>Applies a transaction's writes, and returns its result or its failure.</summary>
+    internal object? Apply(TransactionRecord transaction, long revision)
+    {
         Observer?.OnApplying(this, transaction);
         foreach (var write in transaction.Writes)
         {
@@ -75,7 +81,7 @@ public abstract partial class TypedStateMachine
             }
         }
 
-        _feed?.Publish(command.Revision);
+        _feed?.Publish(revision);
         Rows.Check?.OnApplied(transaction, Rows.Stamp);
         Observer?.OnApplied(this, transaction);
         return transaction.Failure ?? CopyResult(transaction.Result);
@@ -98,7 +104,8 @@ public abstract partial class TypedStateMachine
         var handler = Handlers.FindQuery(query) ?? throw new InvalidOperationException(Handlers.DescribeMissing("query", query));
         if (IsEpochDue)
         {
-            throw new EpochDueException();
+            throw new CommandRefusedException(new Unavailable(
+                "the leader has yet to store the initial state, or to run OnEpochStarted; if that lasts, see its log"));
         }
 
         // The transaction stays open until the next one begins, because a lazy result reads rows when it is copied.
@@ -142,18 +149,23 @@ public abstract partial class TypedStateMachine
 
     TransactionTarget? ITypedSlots.FindTarget(ReadOnlySpan<byte> extensions) => new(this);
 
-    IEnumerable<Apply> ITypedSlots.GetUpkeep(SchemaLevel level, bool mayBackfill)
+    /// <summary>Returns the library's command that is due, which begins an epoch or is a step of a backfill; or null.</summary>
+    /// <param name="level">How this server stores rows.</param>
+    /// <param name="mayBackfill">False for a release with a schema conflict, which must leave the data as it is.</param>
+    internal Apply? FindUpkeep(SchemaLevel level, bool mayBackfill)
     {
         Rows.AreSchemasRecorded = Rows.AreSchemasRecorded || !Schema.IsUnrecorded(Rows.Store);
         if (IsEpochDue || (mayBackfill && !Rows.AreSchemasRecorded))
         {
-            return [new Apply(EffectFormat.WriteUpkeep(isBackfill: false))];
+            return new Apply(EffectFormat.WriteUpkeep(isBackfill: false));
         }
 
-        return mayBackfill && IsBackfillDue(level) ? [new Apply(EffectFormat.WriteUpkeep(isBackfill: true))] : [];
+        return mayBackfill && IsBackfillDue(level) ? new Apply(EffectFormat.WriteUpkeep(isBackfill: true)) : null;
     }
 
-    string? ITypedSlots.FindConflict(OutboxTarget? outbox)
+    /// <summary>Returns why this release cannot use the rows as they are stored; null if it can.</summary>
+    /// <param name="outbox">This release's handlers of messages. It must be the same in each call.</param>
+    internal string? FindConflict(OutboxTarget? outbox)
     {
         if (Rows.Schemas.IsKnownCompatible)
         {
@@ -278,6 +290,18 @@ public abstract partial class TypedStateMachine
         }
 
         OnEpochStarted(epoch);
+    }
+
+    private static TransactionRecord Decode(TransactionLink link)
+    {
+        try
+        {
+            return TransactionFormat.Decode(link.Data)!;
+        }
+        catch (MalformedMessageException malformed)
+        {
+            throw new PayloadException(malformed.Message, malformed);
+        }
     }
 
     // The session retains the result, and a slice would keep the whole entry in memory.

@@ -1,5 +1,7 @@
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Inspection;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Timers;
 using Raft.Actors.Typed.Transactions;
 using Raft.Messages;
 using Raft.Partitions;
@@ -99,13 +101,13 @@ internal sealed class DataGroup(string name, RaftClient? client, PartitionClient
         // A timer that keeps scheduling itself is another one by now, and is dropped if the selection still covers it.
         EffectChange ToChange(EffectView effect) => effect.TimerNumber switch
         {
-            null => new(EffectRows.MessageKey(RaftClient.ParseOutboxId(effect.Id)), action),
+            null => new(MessageRows.MessageKey(RaftClient.ParseOutboxId(effect.Id)), action),
             _ when action == EffectAction.Remove && !selection.IsParked =>
-                new(EffectRows.TimerKey(effect.Id), EffectAction.Cancel)
+                new(TimerRows.TimerKey(effect.Id), EffectAction.Cancel)
                 {
                     TimerType = selection.Type is null ? null : effect.Type,
                 },
-            { } number => new(EffectRows.TimerKey(effect.Id), action) { TimerNumber = number },
+            { } number => new(TimerRows.TimerKey(effect.Id), action) { TimerNumber = number },
         };
     }
 

@@ -1,6 +1,7 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.Typed;
 using Raft.Actors.Typed.Outbox;
 using Raft.Settings;
 using Raft.TestKit.Journal;
@@ -115,7 +116,7 @@ internal sealed class SimulatedGroup
             SeededRandom.Stream(_world.Seed, incarnation.Name).Next(int.MaxValue))
         {
             Changes = _plan.NewFeed(server),
-            Outbox = _plan.Outbox,
+            Layer = new TypedLayer { Outbox = _plan.Outbox },
             StateDirectory = () => CreateStateDirectory(server),
             Files = _files[server],
             HeartbeatCoalescer = _plan.CanQuiesce ? Network.StartCoalescedHeartbeat(server, incarnation) : null,

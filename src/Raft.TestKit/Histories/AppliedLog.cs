@@ -55,7 +55,7 @@ internal sealed class AppliedLog(Func<object, string> describe, PayloadCodec cod
         for (var offset = 0; offset < texts.Length; offset++)
         {
             var command = commands[offset].Value ?? commands[offset].Bytes;
-            texts[offset] = command is TransactionRecord transaction ? transaction.Name : Describe(command);
+            texts[offset] = command is TransactionLink link ? TransactionFormat.Decode(link.Data)!.Name : Describe(command);
         }
 
         try

@@ -1,3 +1,4 @@
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Tables;
 using Raft.Actors.Typed.Transactions;
@@ -27,28 +28,22 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
 
     public ITimerQueue? Timers => ITimerQueue.Of(machine);
 
-    public IEnumerable<TransactionTarget> Targets => Router.Targets;
+    public IEnumerable<TransactionTarget> Targets => Slots.Targets;
 
     public ICommandFilter? Filter => (machine as ITypedSource)?.Filter;
 
-    public bool HasTransactions => machine is TypedStateMachine;
+    public TypedStateMachine? Prototype => machine as TypedStateMachine;
 
-    public long RowBytes => Router.RowBytes;
+    public IEnumerable<TypedStateMachine> Machines => Slots.Machines;
 
-    public ITransactionObserver? Observer => Router.Observer;
-
-    private ITypedSlots Router => (ITypedSlots)machine;
+    private ITypedSlots Slots => (ITypedSlots)machine;
 
     public CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
-        Router.GetRoute(command, extensions);
+        Slots.GetRoute(command, extensions);
 
-    public ReadOnlyMemory<byte> GetExtensions(int slot) => Router.GetExtensions(slot);
+    public ReadOnlyMemory<byte> GetExtensions(int slot) => Slots.GetExtensions(slot);
 
-    public TransactionTarget? FindTarget(ReadOnlySpan<byte> extensions) => Router.FindTarget(extensions);
-
-    public IEnumerable<Apply> GetUpkeep(SchemaLevel level, bool mayBackfill) => Router.GetUpkeep(level, mayBackfill);
-
-    public string? FindConflict(OutboxTarget? outbox) => Router.FindConflict(outbox);
+    public TransactionTarget? FindTarget(ReadOnlySpan<byte> extensions) => Slots.FindTarget(extensions);
 
     public object? Query(object query) => machine.Query(query);
 

@@ -1,6 +1,7 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication.Quiescence;
+using Raft.Actors.Typed;
 using Raft.Actors.Typed.Schemas;
 using Raft.Partitions;
 using Raft.Partitions.Model;
@@ -194,7 +195,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             SeededRandom.Stream(state.World.Seed, incarnation.Name).Next(int.MaxValue))
         {
             HeartbeatCoalescer = _coalescedHeartbeat,
-            Approval = partition == Partition.MapId ? null : _approval,
+            Layer = new TypedLayer { Approval = partition == Partition.MapId ? null : _approval },
             MeasureDisk = () => (IsDiskFull ? reserve / 2 : 10 * reserve, 20 * reserve),
         });
         server.StateMachine = null;

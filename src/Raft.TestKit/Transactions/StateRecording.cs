@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Schemas;
 using Raft.Actors.Typed.Tables;
@@ -34,9 +35,10 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
     /// <exception cref="StateMachineCheckException">All commands of a type failed, so their rows would go unchecked.</exception>
     public string[] Record(IEnumerable<object> commands)
     {
-        var outcomes = commands.Select(Run).ToList();
+        var outcomes = commands.Select(Run).OfType<LoggedEvaluation>().ToList();
         var byType = outcomes.GroupBy(static outcome => outcome.Name);
-        if (byType.FirstOrDefault(static all => all.All(static one => one.Failure is not null))?.First() is { } failed)
+        var failing = byType.FirstOrDefault(static all => all.All(static one => one is FailedEvaluation));
+        if (failing?.First() is FailedEvaluation failed)
         {
             throw new StateMachineCheckException(
                 $"Every {failed.Name} failed, so pass one that succeeds: {failed.Failure!.Reason}", failed.Exception);
@@ -92,7 +94,7 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
         var input = new TransactionInput(
             id, _commands.Encode(command), machine.Rows.Store, timestamp, logTime, level, _commands, int.MaxValue);
         var evaluation = new CommandRun(machine, input).Evaluate();
-        foreach (var row in evaluation.Writes)
+        foreach (var row in (evaluation as LoggedEvaluation)?.Writes ?? [])
         {
             machine.Rows.Apply(row.ToWrite());
         }
@@ -105,8 +107,8 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
     {
         _ when row.IsTombstone => null,
         RowKind.Root => ToSample(RowKind.Root, RowValue.Decode(row.Value)),
-        RowKind.Timer => ToSample(RowKind.Timer, EffectRows.ReadTimer(row).Command),
-        RowKind.Outbox => ToSample(RowKind.Outbox, EffectRows.ReadMessage(row).Payload),
+        RowKind.Timer => ToSample(RowKind.Timer, TimerRows.ReadTimer(row).Command),
+        RowKind.Outbox => ToSample(RowKind.Outbox, MessageRows.ReadMessage(row).Payload),
         RowKind.Table when machine.Schema.Tables.Find(one => row.KeySpan.StartsWith(one.Prefix)) is { } table =>
             ToSample(RowKind.Table, RowValue.Decode(row.Value)) with { Table = table.Name },
         _ => null,

@@ -1,8 +1,11 @@
+using Raft.Actors.Protocol;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Inspection;
+using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Timers;
 using Raft.Actors.Typed.Transactions;
 using Raft.Fuzz.Inputs;
 using Raft.Fuzz.Running;
@@ -28,7 +31,8 @@ internal sealed class RowTarget : IFuzzTarget
             var id = new TransactionId(1, _transactions.Count + 1);
             var input = new TransactionInput(
                 id, codec.Encode(new Lend(title)), machine.Rows.Store, 1, 1, new SchemaLevel(0, "fuzz"), codec, int.MaxValue);
-            var transaction = new CommandRun(machine, input).Evaluate().ToRecord(id, id with { Counter = id.Counter - 1 });
+            var evaluation = (LoggedEvaluation)new CommandRun(machine, input).Evaluate();
+            var transaction = evaluation.ToRecord(id, id with { Counter = id.Counter - 1 });
             Array.ForEach(transaction.Writes, write => machine.Rows.Apply(write));
             _transactions.Add(TransactionFormat.Encode(transaction).Bytes.ToArray());
         }
@@ -95,8 +99,8 @@ internal sealed class RowTarget : IFuzzTarget
 
         // A message or timer that no transaction can find by its key would be delivered or proposed forever.
         var keys = rows.Outbox.Heads.SelectMany(head => rows.Outbox.WithKey(head.Key))
-            .Select(static one => EffectRows.MessageKey(one.Id))
-            .Concat(rows.Timers.ToArray().Select(static timer => EffectRows.TimerKey(timer.Name)));
+            .Select(static one => MessageRows.MessageKey(one.Id))
+            .Concat(rows.Timers.ToArray().Select(static timer => TimerRows.TimerKey(timer.Name)));
         return keys.All(key => rows.Store.Seek(key, SeekMode.At) is not null)
             ? ToSnapshot(rows.Store.TakeView().Read())
             : throw new FuzzFindingException($"snapshot {Convert.ToHexString(bytes)}: a timer or a message has no row");

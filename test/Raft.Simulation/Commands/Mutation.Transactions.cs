@@ -6,6 +6,7 @@ namespace Raft.Simulation.Commands;
 internal sealed partial record Mutation
 {
     private const string Chain = "StateMachine/Proposing/TransactionChain.cs";
+    private const string Evaluator = "Typed/Serving/Evaluator.cs";
     private const string Applier = "StateMachine/Applying/EntryApplier.cs";
 
     private static IEnumerable<Mutation> TransactionProtocol =>
@@ -15,10 +16,11 @@ internal sealed partial record Mutation
             needs: "burst"),
         ForTransactions("a duplicate is evaluated", "StateMachine/Sessions/SessionForecast.cs",
             "isDuplicate || ", string.Empty, needs: "burst"),
-        ForTransactions("a handler misses the pending writes", Chain,
+        ForTransactions("a handler misses the pending writes", Evaluator,
             "_pending.GetRows(target)", "target.Machine.Rows.Store"),
-        ForTransactions("a failure is not logged", "Typed/Transactions/CommandRun.cs",
-            "Exception = cause, Failure = failure", "Exception = cause, Refusal = failure"),
+        ForTransactions("a failure is not logged", Evaluator,
+            "Append(chain, command, slot, failed);",
+            "if (failed.Failure is { } own) { chain.Refuse(own); } else { Append(chain, command, slot, failed); }"),
         ForTransactions("IDs are reused after a drain", Chain,
             "_drainIndex = null;", "_drainIndex = null; _lastCounter = 0;", needs: "burst"),
         ForTransactions("the predecessor is not checked", Applier,
@@ -58,8 +60,8 @@ internal sealed partial record Mutation
             "NotifyViews(row.KeySpan, replaced, isDeletion: false);", string.Empty),
         ForTransactions("a freed cell is not filled", "Typed/Rows/MemoryRowStore.cs",
             "_rows.Put(moved.CopyOver(freed));", string.Empty),
-        ForTransactions("a failed timer is not postponed", "Typed/Transactions/CommandRun.cs",
-            "[EffectRows.ToRow(postponed)]", "[]"),
+        ForTransactions("a failed timer is not postponed", TimerFiring,
+            "[TimerRows.ToRow(postponed)]", "[]"),
         ForTransactions("a rewind starts no epoch", "Typed/Transactions/AppliedRows.cs",
             "epoch.Cause == EpochCause.Bootstrap", "epoch.Revision >= 0", needs: "backup,restore"),
     ];

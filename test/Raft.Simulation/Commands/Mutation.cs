@@ -536,7 +536,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForPartitions("typed watch: a slot's feed misses a move", "StateMachine/SlotFeeds.cs", "feed.Restored(revision);", "")
             with { Needs = "typed" },
         ForProduct("deployment: a removed server that still runs is added again", "Servers/Discovery/DiscoveryPlanner.cs",
-            "policy.Readmits && server.WasMovedHere && ", "policy.Readmits && ") with { Needs = "discovery,remove" },
+            "policy.Readmits && server.IsNewcomer && ", "policy.Readmits && ") with { Needs = "discovery,remove" },
         ForProduct("deployment: survivors are ranked by index before term", "Servers/Health/GroupHealth.cs",
             "(member.Status!.LastLogTerm, member.Status.LastLogIndex)",
             "(member.Status!.LastLogIndex, member.Status.LastLogTerm)") with { Needs = "cut" },

@@ -1,5 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Timers;
 using Raft.Actors.Typed.Transactions;
@@ -104,7 +105,7 @@ internal sealed class EffectOperator(TypedService service)
     {
         foreach (var message in rows.Outbox.Heads.Where(message => IsChosen(message.Record)))
         {
-            var change = new EffectChange(EffectRows.MessageKey(message.Id), PickAction());
+            var change = new EffectChange(MessageRows.MessageKey(message.Id), PickAction());
             if (change.Action == EffectAction.Retry)
             {
                 RetriedMessages.Add(message.Id);
@@ -112,7 +113,7 @@ internal sealed class EffectOperator(TypedService service)
             else
             {
                 var row = rows.Store.Seek(change.Key.Span, SeekMode.At) ?? throw new InvalidDataException("a message has no row");
-                DroppedMessages.Add(Couriers.Identify(EffectRows.ReadMessage(row).Payload));
+                DroppedMessages.Add(Couriers.Identify(MessageRows.ReadMessage(row).Payload));
             }
 
             yield return change;
@@ -123,7 +124,7 @@ internal sealed class EffectOperator(TypedService service)
     {
         foreach (var timer in rows.Timers.ToArray().Where(timer => IsChosen(timer.Record) || HasLongBackoff(timer)))
         {
-            var change = new EffectChange(EffectRows.TimerKey(timer.Name), PickAction()) { TimerNumber = timer.Id.Number };
+            var change = new EffectChange(TimerRows.TimerKey(timer.Name), PickAction()) { TimerNumber = timer.Id.Number };
             if (change.Action == EffectAction.Retry)
             {
                 RetriedTimers.Add(timer.Id);

@@ -1,4 +1,5 @@
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Timers;
 using Raft.Actors.Typed.Transactions;
@@ -73,15 +74,15 @@ internal sealed class EffectRules(TypedService service)
         {
             var key = write.Key.Span;
             var kind = RowKeys.KindOf(key);
-            if (kind == RowKind.Timer && rows.Timers.Find(EffectRows.TimerNameOf(key)) is { } timer)
+            if (kind == RowKind.Timer && rows.Timers.Find(TimerRows.TimerNameOf(key)) is { } timer)
             {
                 Require(!isFiring || !timer.Record.IsParked, "a parked timer fired");
                 CheckTimer(timer, write);
             }
             else if (kind == RowKind.Attempts && write.Value is { } value)
             {
-                var id = EffectRows.MessageIdOf(key);
-                var record = EffectRows.ReadRecord(StoredRow.Of(key, value.Span));
+                var id = MessageRows.MessageIdOf(key);
+                var record = MessageRows.ReadRecord(StoredRow.Of(key, value.Span));
                 var isPermanent = record.LastError?.StartsWith(nameof(NotSupportedException), StringComparison.Ordinal) == true;
                 Require(!isPermanent || record.IsParked, "a permanent failure did not park its message");
                 Transfers.OnRecorded(id.Number, record);
@@ -92,7 +93,7 @@ internal sealed class EffectRules(TypedService service)
 
     private void CheckTimer(PendingTimer before, RowWrite write)
     {
-        if (write.Value is { } value && EffectRows.ReadTimer(StoredRow.Of(write.Key.Span, value.Span)) is var after
+        if (write.Value is { } value && TimerRows.ReadTimer(StoredRow.Of(write.Key.Span, value.Span)) is var after
             && after.Id == before.Id)
         {
             var isExhausted = after is { Recurrence: null, Record.Attempts: >= MaxTimerAttempts };

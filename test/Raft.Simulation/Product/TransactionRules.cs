@@ -4,6 +4,7 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Timers;
 using Raft.Actors.Typed.Transactions;
 using Raft.Partitions.StateMachine;
 using Raft.TestKit.Transactions;
@@ -127,7 +128,7 @@ internal sealed class TransactionRules(TypedService service)
             }
         }
         else if (RowKeys.KindOf(key) == RowKind.Timer
-            && EffectRows.ReadTimer(StoredRow.Of(key, value.Span)).Record.LastError?.Split(": ", 2) is [var type, var reason])
+            && TimerRows.ReadTimer(StoredRow.Of(key, value.Span)).Record.LastError?.Split(": ", 2) is [var type, var reason])
         {
             Inspect(new CommandFailed(type, reason), "timer failed");
         }

@@ -1,5 +1,6 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Tables;
 using Raft.Actors.Typed.Transactions;
@@ -181,7 +182,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     {
         Codec = TypedPayloads.CodecOf(Releases[replica.Id] == 0 ? FirstTypes : SecondTypes),
         FixedBuild = $"{environment.FixedBuild}.{Releases[replica.Id]}{Unfit.BuildOf(replica.Id)}",
-        Outbox = Couriers.CreateTarget(replica),
+        Layer = TypedLayer.Of(environment) with { Outbox = Couriers.CreateTarget(replica) },
         Settings = environment.Settings with
         {
             StateMachineMaxVersion = Releases[replica.Id] < MigratingRelease ? 0 : null,

@@ -53,3 +53,6 @@ internal sealed record DrainUpTo(EvaluationRound Round, long Index) : IDeadLette
 
 /// <summary>From the node: the remaining proposals of the round were refused.</summary>
 internal sealed record RoundEnded : IDeadLetterSuppression;
+
+/// <summary>To the layer: a committed transaction is not applied, and its client gets this response.</summary>
+internal sealed record TransactionRejected(TransactionLink Transaction, IRaftReply Response);

@@ -1,4 +1,5 @@
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Transactions;
 using Raft.Settings;
 using Raft.Tests.Actors.Typed.Transactions;
@@ -112,7 +113,7 @@ public sealed class OutboxRelayTests
         var office = new PostOffice(1, new() { MaxAttempts = 1 }) { OnAttempt = static attempt => attempt.Fail() };
         office.Post("bad");
         office.Group.Advance(seconds: 1);
-        var late = new EffectChange(EffectRows.MessageKey(office.Rows.Outbox.OldestParked!.Id), EffectAction.Record)
+        var late = new EffectChange(MessageRows.MessageKey(office.Rows.Outbox.OldestParked!.Id), EffectAction.Record)
         {
             Record = AttemptRecord.None with { Version = 9 },
         };

@@ -105,7 +105,7 @@ public sealed class OutboxTests
             var outbox = ((TypedStateMachine)group.Leader!.StateMachine!).Rows.Outbox;
             dropped.AddRange(outbox.Heads.Select(static message => new WeakReference(message.Key)));
             var removals =
-                outbox.Heads.Select(static one => new EffectChange(EffectRows.MessageKey(one.Id), EffectAction.Remove));
+                outbox.Heads.Select(static one => new EffectChange(MessageRows.MessageKey(one.Id), EffectAction.Remove));
             group.Ask(group.Leader, new Apply(EffectChangeFormat.WriteChanges([.. removals])), static _ => { });
         }
     }

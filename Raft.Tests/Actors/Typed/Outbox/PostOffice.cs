@@ -1,7 +1,9 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Health;
+using Raft.Actors.Typed;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Timers;
 using Raft.Actors.Typed.Transactions;
 using Raft.Settings;
 using Raft.Tests.Actors.Typed.Transactions;
@@ -17,7 +19,7 @@ internal sealed class PostOffice
         Group = new ScriptedGroup(servers, static () => new Scripted<int>(), environment => environment with
         {
             Settings = environment.Settings with { Outbox = Settings.Outbox, Timers = Settings.Timers },
-            Outbox = Handlers.ForGroup(name) with { DeliverAsync = Begin },
+            Layer = new TypedLayer { Outbox = Handlers.ForGroup(name) with { DeliverAsync = Begin } },
         }, canQuiesce);
     }
 
@@ -84,10 +86,10 @@ internal sealed class PostOffice
     public void SetPaused(EffectKinds kinds, bool isPaused) => Operate(EffectChangeFormat.WritePause(kinds, isPaused));
 
     public void ChangeOldest(EffectAction action) =>
-        Operate(EffectChangeFormat.WriteChanges([new(EffectRows.MessageKey(Rows.Outbox.Oldest!.Id), action)]));
+        Operate(EffectChangeFormat.WriteChanges([new(MessageRows.MessageKey(Rows.Outbox.Oldest!.Id), action)]));
 
     public void RetryTimer(string name) => Operate(EffectChangeFormat.WriteChanges(
-        [new(EffectRows.TimerKey(name), EffectAction.Retry) { TimerNumber = Rows.Timers.Find(name)!.Id.Number }]));
+        [new(TimerRows.TimerKey(name), EffectAction.Retry) { TimerNumber = Rows.Timers.Find(name)!.Id.Number }]));
 
     public byte[] BackUp() => Group.BackUp();
 

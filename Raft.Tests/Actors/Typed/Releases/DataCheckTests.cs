@@ -1,5 +1,6 @@
 using Raft.Actors.Servers.Health;
 using Raft.Actors.StateMachine.Replica.Workers;
+using Raft.Actors.Typed;
 using Raft.Actors.Typed.Rows;
 using Raft.TestKit.Servers;
 using Raft.Tests.Actors.Typed.Transactions;
@@ -135,7 +136,7 @@ public sealed class DataCheckTests
     {
         var group = Start(servers: 3);
         var memory = new RowMemory(limit);
-        group.Configure = environment => environment with { RowMemory = memory };
+        group.Configure = environment => environment with { Layer = new TypedLayer { RowMemory = memory } };
 
         Deploy(group, static () => new Padded(width: 1000));
 

@@ -93,7 +93,9 @@ public sealed class GeneratedDeployTests
     private sealed class Cluster(Random random)
     {
         private readonly Numbers[] _servers = [new(Builds[1]), new(Builds[1]), new(Builds[0])];
-        private readonly Queue<(TransactionRecord Record, ImmutableSortedDictionary<int, int> Model)> _log = new();
+        private readonly Queue<(TransactionRecord Record, ImmutableSortedDictionary<int, int> Model, IDisposable Writes)> _log =
+            new();
+
         private ImmutableSortedDictionary<int, int> _applied = ImmutableSortedDictionary<int, int>.Empty;
         private ImmutableSortedDictionary<int, int> _latest = ImmutableSortedDictionary<int, int>.Empty;
         private PendingWrites _pending = new();
@@ -164,13 +166,13 @@ public sealed class GeneratedDeployTests
             Scripts.Forget(script.Number);
             switch (outcome)
             {
-                case { Refusal: not null }:
+                case RefusedEvaluation:
                     Assert.False(Leader.Check.AreRowsChecked);
                     break;
-                case { Exception: System.Data.ConstraintException }:
+                case FailedEvaluation { Exception: System.Data.ConstraintException }:
                     Assert.True(Leader.Build.CountFindings(model.Values) > 0);
                     break;
-                case { Exception: { } cause }:
+                case FailedEvaluation { Exception: { } cause }:
                     Assert.True(cause is NotSupportedException && (hasBadRow || !Leader.Check.IsComplete), $"{cause}");
                     break;
                 default:
@@ -185,7 +187,6 @@ public sealed class GeneratedDeployTests
             if (Leader.GetBackfill(Leader.Level).IsDue)
             {
                 var outcome = Evaluate(Codec.Encode(EffectFormat.WriteUpkeep(isBackfill: true)), maxBytes: 1000);
-                Assert.Null(outcome.Exception);
                 Append(outcome, _latest);
             }
         }
@@ -198,8 +199,8 @@ public sealed class GeneratedDeployTests
 
         private void Append(Evaluation outcome, ImmutableSortedDictionary<int, int> model)
         {
-            _pending.Add(new(1, _counter), slot: 0, session: null, outcome, bytes: 0);
-            _log.Enqueue((outcome.ToRecord(new(1, _counter), default), model));
+            var succeeded = Assert.IsType<SucceededEvaluation>(outcome);
+            _log.Enqueue((succeeded.ToRecord(new(1, _counter), default), model, _pending.Add(slot: 0, succeeded)));
             _latest = model;
         }
 
@@ -207,8 +208,8 @@ public sealed class GeneratedDeployTests
         {
             if (_log.TryDequeue(out var entry))
             {
-                Array.ForEach<IStateMachine>(_servers, server => server.Apply(default(Command) with { Value = entry.Record }));
-                _pending.RemoveUpTo(entry.Record.Id);
+                Array.ForEach(_servers, server => server.Apply(entry.Record, revision: 0));
+                entry.Writes.Dispose();
                 _applied = entry.Model;
             }
         }

@@ -29,21 +29,21 @@ public sealed class HeapUsageTests
         ["small rows"] = static number => [RowOf(number, bytes: 1)],
         ["rows of many sizes"] = static number => [RowOf(number, bytes: number % 4000)],
         ["index entries"] = static number => [StoredRow.Of([(byte)RowKind.Index, .. BitConverter.GetBytes(number)], [])],
-        ["timers"] = static number => [EffectRows.ToRow(TimerOf(number))],
-        ["timers with long names"] = static number => [EffectRows.ToRow(TimerOf(number) with { Name = $"{number,1000}" })],
-        ["failing timers"] = static number => [EffectRows.ToRow(TimerOf(number) with { Record = Failed })],
+        ["timers"] = static number => [TimerRows.ToRow(TimerOf(number))],
+        ["timers with long names"] = static number => [TimerRows.ToRow(TimerOf(number) with { Name = $"{number,1000}" })],
+        ["failing timers"] = static number => [TimerRows.ToRow(TimerOf(number) with { Record = Failed })],
         ["traced recurring timers"] = static number =>
         [
-            EffectRows.ToRow(TimerOf(number) with
+            TimerRows.ToRow(TimerOf(number) with
             {
                 Recurrence = new Recurrence("30 2 * * *", "Europe/Berlin", MissedRuns.RunOnce),
                 TraceParent = new string('0', 55),
             }),
         ],
-        ["messages"] = static number => [EffectRows.ToRow(MessageOf(number))],
-        ["messages with long keys"] = static number => [EffectRows.ToRow(MessageOf(number) with { Key = $"{number,1000}" })],
+        ["messages"] = static number => [MessageRows.ToRow(MessageOf(number))],
+        ["messages with long keys"] = static number => [MessageRows.ToRow(MessageOf(number) with { Key = $"{number,1000}" })],
         ["failing messages"] = static number =>
-            [EffectRows.ToRow(MessageOf(number)), EffectRows.ToRow(MessageOf(number).Id, Failed)],
+            [MessageRows.ToRow(MessageOf(number)), MessageRows.ToRow(MessageOf(number).Id, Failed)],
     };
 
     public static TheoryData<string> KindNames => [.. Kinds.Keys];

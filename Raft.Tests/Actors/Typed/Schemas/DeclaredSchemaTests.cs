@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Raft.Actors.Typed;
 using Raft.Tests.Actors.Typed.Transactions;
 
 namespace Raft.Tests.Actors.Typed.Schemas;
@@ -160,7 +161,7 @@ public sealed class DeclaredSchemaTests
             return Task.CompletedTask;
         });
         var outbox = handlers.ForGroup("test") with { DeliverAsync = handlers.DeliverAsync };
-        var group = new ScriptedGroup(1, static () => new Scripted<int>(), environment => environment with { Outbox = outbox });
+        var group = new ScriptedGroup(1, static () => new Scripted<int>(), environment => environment with { Layer = new TypedLayer { Outbox = outbox } });
 
         group.Do<Scripted<int>>(static (_, context) =>
         {

@@ -1,5 +1,7 @@
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Timers;
 using Raft.Actors.Typed.Transactions;
 using Raft.Tests.Actors.Typed.Outbox;
 using Raft.Tests.Actors.Typed.Transactions;
@@ -189,12 +191,12 @@ public sealed class TimerFailureTests
         office.SetPaused(EffectKinds.All, isPaused: true);
         office.Post("a");
         office.Do(static context => context.Schedule("a", TimeSpan.Zero, PostOffice.Command(static _ => { })));
-        var claim = new EffectChange(EffectRows.TimerKey("a"), EffectAction.Record)
+        var claim = new EffectChange(TimerRows.TimerKey("a"), EffectAction.Record)
         {
             TimerNumber = office.Rows.Timers.Find("a")!.Id.Number,
             Record = AttemptRecord.None with { Version = 2, Unfinished = 2 },
         };
-        var messageClaim = claim with { Key = EffectRows.MessageKey(office.Rows.Outbox.Oldest!.Id) };
+        var messageClaim = claim with { Key = MessageRows.MessageKey(office.Rows.Outbox.Oldest!.Id) };
         office.Group.Ask(new Apply(EffectChangeFormat.WriteChanges([claim, messageClaim])));
 
         if (isCrash)

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Raft.Actors.StateMachine.Replica.Workers;
+using Raft.Actors.Typed;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Serving;
@@ -118,7 +119,7 @@ public sealed class TransactionTests
     {
         var group = new ScriptedGroup(1, static () => new Depot(), isConfigured
             ? ScriptedGroup.With(static settings => settings with { Transactions = new() { Quota = 35_000 } })
-            : static environment => environment with { RowMemory = new RowMemory(35_000) });
+            : static environment => environment with { Layer = new TypedLayer { RowMemory = new RowMemory(35_000) } });
         var add = new Apply(Scripts.Command<Depot>(static (depot, context) =>
             depot.Data.Notes[$"{context.TransactionNumber}"] = new string('x', 10_000)));
 
@@ -134,7 +135,7 @@ public sealed class TransactionTests
     {
         var group = new ScriptedGroup(1, static () => new Depot(), static environment => environment with
         {
-            RowMemory = new RowMemory(300_000),
+            Layer = new TypedLayer { RowMemory = new RowMemory(300_000) },
             Settings = environment.Settings with { Outbox = new() { Paused = true } },
         });
         var send = Scripts.Command<Depot>(static (_, context) =>
@@ -156,7 +157,7 @@ public sealed class TransactionTests
         var memory = new RowMemory(300_000);
         var group = new ScriptedGroup(1, static () => new Depot(), environment => environment with
         {
-            RowMemory = memory,
+            Layer = new TypedLayer { RowMemory = memory },
             Settings = environment.Settings with { Outbox = new() { Paused = true } },
         });
         memory.Outbox.Add(memory.Outbox.Limit);
@@ -217,7 +218,7 @@ public sealed class TransactionTests
             attempts.Add(Convert.ToHexString(delivery.Payload.Bytes.Span));
             return attempts.Count == 1 ? Task.FromException(new IOException()) : Task.CompletedTask;
         });
-        var group = new ScriptedGroup(3, static () => new Depot(), environment => environment with { Outbox = failingOnce });
+        var group = new ScriptedGroup(3, static () => new Depot(), environment => environment with { Layer = new TypedLayer { Outbox = failingOnce } });
         group.Do(static (Depot _, CommandContext context) => context.Send(new Letter("intact")));
 
         MemoryMarshal.AsMemory(Assert.Single(group.RowsOf(RowKind.Outbox)).Value).Span[^3] ^= 1;

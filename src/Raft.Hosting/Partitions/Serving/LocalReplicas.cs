@@ -6,6 +6,7 @@ using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport.Peers;
+using Raft.Actors.Typed;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Schemas;
@@ -105,8 +106,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
                 RaftExtension.NewSeed())
             {
                 Changes = changes,
-                Outbox = Outbox,
-                Approval = _approval,
+                Layer = new TypedLayer { Outbox = Outbox, Approval = _approval, RowMemory = RowMemory.OfProcess },
                 StateDirectory = () => _directories.CreateStateDirectory(partition),
                 HeartbeatCoalescer = RaftExtension.Get(_system).GetHeartbeatCoalescer(_settings),
                 Elections = RaftExtension.Get(_system).Process.Elections,
@@ -114,7 +114,6 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
                 ArePeersAuthenticated = _arePeersAuthenticated,
                 HasGauges = true,
                 RunHandlers = HandlerThread.TryRun,
-                RowMemory = RowMemory.OfProcess,
                 Files = _directories.FilesOf(partition),
                 RestoreResources = RestoreResources.In(_directories.DirectoryOf(partition)),
                 MeasureDisk = _directories.Disk.Read,

@@ -1,3 +1,4 @@
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Schemas;
 using Raft.Actors.Typed.Tables;
@@ -15,9 +16,10 @@ internal sealed partial class PartitionMachine : ITypedSlots
 {
     public bool HasTransactions => ITypedSlots.Of(_blank) is not null;
 
-    public long RowBytes => _slots.Sum(static slot => ((ITypedSlots?)slot?.Machine)?.RowBytes ?? 0);
+    public TypedStateMachine? Prototype => FindTyped(_blank);
 
-    public ITransactionObserver? Observer => ITypedSlots.Of(_blank)?.Observer;
+    public IEnumerable<TypedStateMachine> Machines =>
+        _slots.Select(static slot => FindTyped(slot?.Machine)).OfType<TypedStateMachine>();
 
     public IEnumerable<TransactionTarget> Targets
     {
@@ -57,29 +59,7 @@ internal sealed partial class PartitionMachine : ITypedSlots
         return new TransactionTarget(FindTyped(slot.Machine ?? _blank)!, number, slot.TimeOffset);
     }
 
-    public IEnumerable<Apply> GetUpkeep(SchemaLevel level, bool mayBackfill)
-    {
-        for (var number = 0; number < _slots.Length; number++)
-        {
-            if (_slots[number]?.Machine is not ITypedSlots slot)
-            {
-                continue;
-            }
-
-            foreach (var step in slot.GetUpkeep(level, mayBackfill))
-            {
-                if (Serves(number))
-                {
-                    yield return step with { Extensions = SlotEnvelope.Wrap(number, []) };
-                }
-            }
-        }
-    }
-
-    public string? FindConflict(OutboxTarget? outbox) =>
-        _slots.Select(slot => ((ITypedSlots?)slot?.Machine)?.FindConflict(outbox)).OfType<string>().FirstOrDefault();
-
-    private static TypedStateMachine? FindTyped(IStateMachine machine) => ITypedSlots.Of(machine)?.FindTarget([])?.Machine;
+    private static TypedStateMachine? FindTyped(IStateMachine? machine) => (machine as ITypedSlots)?.Prototype;
 
     private static IStateMachine InitializeLazily(IStateMachine machine)
     {

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Actors.StateMachine.Replica;
 
 /// <summary>
 /// Ends a transaction that may succeed later, because the group's condition prevents it and not its handler. Nothing is logged,

@@ -1,0 +1,52 @@
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Log;
+using Raft.Settings;
+
+namespace Raft.Actors.StateMachine.Replica;
+
+/// <summary>Puts a layer on top of a server's replica. Any thread may use it.</summary>
+internal interface IReplicaLayerFactory
+{
+    /// <summary>The command version up to which a leader with this layer may raise the group's.</summary>
+    int ApprovedVersion { get; }
+
+    /// <summary>Returns how long a planned end of the leadership waits for <see cref="DrainEffects"/>.</summary>
+    TimeSpan GetDrainTimeout(RaftSettings settings);
+
+    /// <summary>Returns the layer for a new replica; null if its state machine applies commands itself.</summary>
+    IReplicaLayer? Create(ReplicaContext replica, StateCondition condition, AppliedState state);
+}
+
+/// <summary>
+/// The seam between Raft and a state machine whose commands run on the leader only (docs/internals/architecture.md, The seam).
+/// Only the state machine's actor calls it. The layer reports its fitness to the node as <see cref="DataChecked"/>.
+/// </summary>
+internal interface IReplicaLayer : IDisposable
+{
+    /// <summary>Whether <see cref="Evaluate"/> would take a command now.</summary>
+    bool CanEvaluate { get; }
+
+    /// <summary>Returns a command's route. It depends only on the arguments, because every replica must agree on it.</summary>
+    CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions);
+
+    /// <summary>Evaluates the chain's next commands to the data of their entries.</summary>
+    /// <exception cref="StateDamagedException">The state is damaged. The current command is not decided.</exception>
+    void Evaluate(ITransactionChain chain);
+
+    /// <summary>Begins a query, and returns false if the state machine's own <c>Query</c> serves it.</summary>
+    bool TryBeginQuery(ClientQuery request, ReadResult response, LogView? log, out IRaftReply? reply);
+
+    /// <summary>Returns the timers that may fire now, or null. Called whenever the state or the leadership has changed.</summary>
+    ITimerQueue? RefreshTimers();
+
+    /// <summary>Called when entries were applied or a snapshot was loaded, before any client learns of it.</summary>
+    void OnApplied();
+
+    /// <summary>Starts the work that has become due. Called after each message.</summary>
+    /// <exception cref="StateDamagedException">The state is damaged.</exception>
+    void FollowUp();
+
+    /// <summary>Handles a message of the node, such as <see cref="DrainEffects"/>, or one of the layer's own.</summary>
+    /// <returns>False if the message is unknown.</returns>
+    bool Receive(object message);
+}

@@ -1,0 +1,167 @@
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Replica.Workers;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Transactions;
+
+namespace Raft.Actors.Typed.Serving;
+
+/// <summary>
+/// Turns the leader's commands into transactions (docs/internals/typed-layer.md, Transactions). Each handler sees the applied
+/// rows and the pending writes.
+/// </summary>
+internal sealed class Evaluator(ReplicaContext replica, TypedState typed, HandlerFaults faults, DataChecker checker)
+{
+    // The outbox's limits see only applied messages, so a burst exceeds them by this much.
+    private const long MaxPendingMessageBytes = 8 * 1024 * 1024;
+
+    private readonly IScheduler _clock = replica.Clock;
+    private readonly PendingWrites _pending = new();
+    private readonly List<FailedEvaluation> _failures = [];
+    private (ChainedCommand Command, CommandRun Run, int Slot)? _running;
+
+    public bool CanEvaluate => !checker.DelaysCommands && _pending.MessageBytes < MaxPendingMessageBytes;
+
+    /// <inheritdoc cref="IReplicaLayer.Evaluate"/>
+    public void RunBatch(ITransactionChain chain)
+    {
+        typed.Effects.UpdateFullTypes();
+        var watch = new HandlerWatch();
+        try
+        {
+            if (!replica.RunHandlers(() => EvaluateAll(chain, watch), watch, replica.Settings.Transactions.Timeout))
+            {
+                Abandon(chain, watch);
+            }
+        }
+        finally
+        {
+            _running = null;
+            _failures.ForEach(faults.OnFailed);
+            _failures.Clear();
+        }
+    }
+
+    private void Abandon(ITransactionChain chain, HandlerWatch watch)
+    {
+        var (command, run, slot) = _running!.Value;
+        faults.OnAbandoned(run, slot, watch);
+        var limit = replica.Settings.Transactions.Timeout;
+        var cause = new TimeoutException(
+            $"the handler did not return within {limit.TotalSeconds:0.###} s (raft.transactions.timeout); let it wait for "
+            + "nothing, and split long work into several commands");
+        Complete(chain, command, slot, run.Abandon(cause, hasHung: true));
+    }
+
+    /// <summary>Runs on the handlers' thread, so it must not use the actor's context.</summary>
+    private void EvaluateAll(ITransactionChain chain, HandlerWatch watch)
+    {
+        while (chain.TakeNext() is { } command)
+        {
+            if (typed.Slots.FindTarget(command.Proposal.Extensions.Span) is not { } target)
+            {
+                // The partition's refusal is a logged result, because the router keeps a sender's order by it.
+                Complete(chain, command, slot: 0, new SucceededEvaluation(string.Empty, [], Evaluation.NoResult));
+                continue;
+            }
+
+            var run = new CommandRun(target.Machine, CreateInput(command, target));
+            _running = (command, run, target.Slot);
+            if (Run(run, target.Slot, watch) is not { } evaluation)
+            {
+                return;
+            }
+
+            Complete(chain, command, target.Slot, evaluation);
+        }
+    }
+
+    /// <summary>Returns null if the handler was abandoned.</summary>
+    private Evaluation? Run(CommandRun run, int slot, HandlerWatch watch)
+    {
+        if (faults.FindObstacle(run, slot) is { } obstacle)
+        {
+            var cause = new TimeoutException($"the handler was not run, because {obstacle}; fix it, and restart the server");
+            return run.Abandon(cause, hasHung: false);
+        }
+
+        var startedAt = _clock.HighResMonotonicClock;
+        var simulatedStart = replica.ApplyClock?.Invoke();
+        var handler = watch.Enter();
+        Evaluation evaluation;
+        bool isInTime;
+        try
+        {
+            evaluation = run.Evaluate();
+        }
+        finally
+        {
+            isInTime = watch.TryExit(handler);
+        }
+
+        replica.Metrics.RecordCommand(run.Name, startedAt);
+        if (isInTime)
+        {
+            var now = _clock.HighResMonotonicClock;
+            var elapsed = (replica.ApplyClock?.Invoke() - simulatedStart) ?? (now - startedAt);
+            replica.Busy.Commands.Record(elapsed, commands: 1, now);
+        }
+
+        return isInTime ? evaluation : null;
+    }
+
+    private TransactionInput CreateInput(ChainedCommand command, TransactionTarget target)
+    {
+        var (proposal, id, _, timestamp, logTime) = command;
+        var fitting = replica.MaxEntryBytes - TransactionFormat.MaxOverhead - proposal.Extensions.Length;
+        var isBookkeeping = proposal.Data is { Format: PayloadFormat.Bytes, Bytes.Span: [EffectChangeFormat.ChangeTag, ..] };
+        var settings = replica.Settings;
+
+        // A row of the maximum size must fit into a step of the backfill, beside earlier rows and its new index entries.
+        var isBackfill = proposal.Data.Format == PayloadFormat.Bytes && EffectFormat.ReadUpkeep(proposal.Data.Bytes) == true;
+        var limit = (isBackfill ? 2L : 1L) * settings.Transactions.MaxBytes;
+        var maxBytes = (int)Math.Min(isBookkeeping ? int.MaxValue : limit, fitting);
+        var rows = _pending.GetRows(target);
+
+        // An earlier leader's clock may have been slightly ahead, and time should not go back for that.
+        var wall = replica.GroupClock.Read(_clock, settings.MaxClockSkew);
+        var now = timestamp - wall.Now <= settings.MaxClockSkew.TotalMilliseconds ? Math.Max(timestamp, wall.Now) : wall.Now;
+        return new(id, proposal.Data, rows, now, logTime + target.TimeOffset, typed.Level, replica.Codec, maxBytes)
+        {
+            Decoded = proposal.Decoded,
+            Clock = _clock,
+            Quota = typed.Quota.GetLevel(_pending.Growth),
+            LogTimestamp = timestamp,
+            ReachedTime = wall.IsConfirmed ? wall.Reached : null,
+            Outbox = typed.Outbox,
+            FullTypes = typed.Effects.FullTypes,
+            MaxOutboxBytes = proposal.IsFromEffect ? typed.Effects.MaxBytesForHandlers : 0,
+            MaxTimerAttempts = settings.Timers.MaxAttempts,
+            TraceParent = proposal.TraceParent,
+            SchemaConflict = checker.SchemaConflict,
+        };
+    }
+
+    private void Complete(ITransactionChain chain, ChainedCommand command, int slot, Evaluation evaluation)
+    {
+        switch (evaluation)
+        {
+            case RefusedEvaluation refused:
+                chain.Refuse(refused.Refusal);
+                break;
+            case FailedEvaluation failed:
+                _failures.Add(failed);
+                Append(chain, command, slot, failed);
+                break;
+            case SucceededEvaluation succeeded:
+                Append(chain, command, slot, succeeded);
+                break;
+        }
+    }
+
+    private void Append(ITransactionChain chain, ChainedCommand command, int slot, LoggedEvaluation evaluation)
+    {
+        var record = evaluation.ToRecord(command.Id, command.Predecessor);
+        var resultBytes = record.Result.Length + (record.Failure?.Reason.Length ?? 0);
+        chain.Append(TransactionFormat.Encode(record), resultBytes, _pending.Add(slot, evaluation));
+    }
+}

@@ -1,0 +1,58 @@
+using Raft.Actors.StateMachine.Proposing;
+using Raft.Actors.StateMachine.Replica;
+
+namespace Raft.Actors.Typed.Timers;
+
+/// <summary>Offers the due timers to the core's <see cref="TimedCommands"/>, each after the claim that it needs.</summary>
+internal sealed class ClaimedTimers(ReplicaContext replica, StateCondition condition, AppliedState state, ITimerSlots slots)
+    : ITimerQueue
+{
+    private TimerClaims? _claims;
+    private bool _isDraining;
+
+    /// <summary>Whether a planned end of the leadership must wait, because it would look like a timer's crash.</summary>
+    public bool IsWithdrawingClaims => _isDraining && _claims is { HasOpenClaims: true };
+
+    private ITimerQueue Pending => ITimerQueue.Of(state.Machine)!;
+
+    /// <summary>Begins or ends the claims of a term.</summary>
+    public void Refresh()
+    {
+        if (!state.IsLeader || condition.IsUnavailable)
+        {
+            _claims = null;
+        }
+        else
+        {
+            _claims ??= CreateClaims();
+        }
+    }
+
+    public long? GetNextDue(long clockOffset) => Pending.GetNextDue(clockOffset);
+
+    public IEnumerable<Apply> GetDue(long logTime, long clockOffset)
+    {
+        var firings = Pending.GetDue(logTime, clockOffset).Take(TimedCommands.MaxInFlight).ToList();
+        _claims ??= CreateClaims();
+        return _claims.Plan(firings, state.Sessions.Time, mayClaim: !_isDraining);
+    }
+
+    public void BeginDrain()
+    {
+        _isDraining = true;
+        CommandDue.SendAll(replica.Node, _claims?.Withdraw() ?? [], ActorRefs.Nobody);
+    }
+
+    public void EndDrain() => _isDraining = false;
+
+    private TimerClaims CreateClaims()
+    {
+        var claims = new TimerClaims(replica, slots, state.LastAppliedTerm);
+        if (!state.WasElectedByTransfer)
+        {
+            claims.Inherit();
+        }
+
+        return claims;
+    }
+}

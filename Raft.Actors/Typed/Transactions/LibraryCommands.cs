@@ -1,0 +1,59 @@
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
+
+namespace Raft.Actors.Typed.Transactions;
+
+/// <summary>Runs one of the library's own commands, which are bytes in the <see cref="EffectFormat"/>.</summary>
+internal abstract class LibraryCommand(OpenTransaction open)
+    : TransactionBody(open, EffectFormat.NameOf(open.Input.Command.Bytes));
+
+/// <summary>Begins the epoch that is due, and records this release's schemas.</summary>
+internal sealed class EpochStart(OpenTransaction open) : LibraryCommand(open)
+{
+    public override object? Run()
+    {
+        Machine.RunDueEpoch(Transaction, Input);
+        Machine.Schema.Record(Transaction);
+        return null;
+    }
+}
+
+/// <summary>Indexes or migrates the next rows.</summary>
+internal sealed class BackfillStep(OpenTransaction open) : LibraryCommand(open)
+{
+    private const int MaxBytes = 256 * 1024;
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromMilliseconds(20);
+
+    public override WriteKind Kind => WriteKind.Backfill;
+
+    public override object? Run()
+    {
+        // The last row of a step may grow, and gains index entries.
+        var maxBytes = Math.Min(MaxBytes, Input.MaxBytes / 8);
+        var clock = Input.Clock;
+        var end = clock?.HighResMonotonicClock + MaxDuration;
+        Machine.GetBackfill(Input.Level).Run(Transaction, maxBytes, () => clock?.HighResMonotonicClock >= end);
+        return null;
+    }
+}
+
+/// <summary>Records attempts, or an operator's retry, drop or pause. The firing of an obsolete timer changes nothing.</summary>
+internal sealed class EffectUpdate(OpenTransaction open) : LibraryCommand(open)
+{
+    public override WriteKind Kind => WriteKind.Bookkeeping;
+
+    public override object? Run()
+    {
+        if (EffectChangeFormat.ReadChanges(Input.Command.Bytes) is { } changes)
+        {
+            return changes.Count(change => EffectChanges.TryApply(Transaction, change, Input.LogTime));
+        }
+
+        if (EffectChangeFormat.ReadPause(Input.Command.Bytes.Span) is var (kinds, isPaused))
+        {
+            Transaction.Write(EffectControl.Read(Transaction).WithPause(kinds, isPaused).ToRow());
+        }
+
+        return null;
+    }
+}

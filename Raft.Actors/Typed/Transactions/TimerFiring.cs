@@ -1,0 +1,94 @@
+using System.Diagnostics;
+using Raft.Actors.Common.Telemetry;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Schemas;
+using Raft.Actors.Typed.Timers;
+
+namespace Raft.Actors.Typed.Transactions;
+
+/// <summary>Runs the handler of a timer that is due. The <see cref="TimerRules"/> decide what a failure means.</summary>
+internal sealed class TimerFiring : TransactionBody
+{
+    // The timer with a later time, if its scheduled time has not come.
+    private PendingTimer? _early;
+    private long? _nextRun;
+
+    public TimerFiring(OpenTransaction open, PendingTimer timer)
+        : base(open, timer.Type)
+    {
+        Timer = timer;
+        Context = new CommandContext(Transaction, Machine.Handlers, Input, timer);
+    }
+
+    public PendingTimer Timer { get; }
+
+    public override WriteKind Kind => _early is null ? WriteKind.Data : WriteKind.Bookkeeping;
+
+    /// <summary>Returns the timer that a command fires, unless it was cancelled, replaced or fired meanwhile.</summary>
+    public static PendingTimer? FindDue(OpenTransaction open)
+    {
+        var input = open.Input;
+        if (EffectFormat.ReadFireTimer(input.Command.Bytes) is not var (id, name)
+            || input.Rows.Seek(TimerRows.TimerKey(name), SeekMode.At) is not { } row)
+        {
+            return null;
+        }
+
+        var timer = TimerRows.ReadTimer(row);
+        var now = timer.IsWallClock ? input.ReachedTime : input.LogTime;
+        var isHeld = timer.Record.IsParked || EffectControl.Read(input.Rows).Paused.HasFlag(EffectKinds.Timers);
+        return timer.Id == id && timer.Due <= now && !isHeld ? timer : null;
+    }
+
+    public override Activity? StartSpan() =>
+        Traces.Continue("raft.timer", Timer.TraceParent ?? Input.TraceParent, isLinked: true);
+
+    public override object? Run()
+    {
+        _early = TimerRules.PostponeIfEarly(Timer, Input.ForTimers);
+        if (_early is not null)
+        {
+            var record = Timer.Record with { Unfinished = 0 };
+            Transaction.Write(TimerRows.ToRow(_early with { Record = record }));
+            return null;
+        }
+
+        if (Timer.SchemaId is { } id && Machine.Handlers.FindConflict(SchemaRows.Read(Transaction, id)) is { } conflict)
+        {
+            throw new NotSupportedException(conflict);
+        }
+
+        Machine.RunDueEpoch(Transaction, Input);
+        Transaction.Delete(TimerRows.TimerKey(Timer.Name));
+        _nextRun = Context!.ScheduleSuccessor(Timer);
+
+        // Only a run that has failed is timed in log time. It was begun in time, so it is not a missed one.
+        if (!Timer.IsWallClock || Timer.Recurrence?.Skips(Timer.ScheduledAt, Input.ReachedTime!.Value) != true)
+        {
+            RunHandler(Machine.Handlers.DecodeTimerCommand(Timer));
+        }
+
+        return null;
+    }
+
+    public override Evaluation Fail(Exception cause, bool wasRun)
+    {
+        var failure = Describe(cause);
+        var error = $"{failure.ExceptionType}: {failure.Reason}";
+        var isOwnFault = wasRun && cause is not CommandRefusedException;
+        var postponed = TimerRules.BackOff(Timer, error, isOwnFault, _nextRun, Input.ForTimers);
+        if (Input.Quota is { Utilization: > 1 })
+        {
+            postponed = postponed with { Record = postponed.Record.Abbreviate() };
+        }
+
+        return new FailedEvaluation(Name, cause)
+        {
+            Timer = postponed,
+            Writes = [TimerRows.ToRow(postponed)],
+            Timestamp = Input.Timestamp,
+        };
+    }
+}

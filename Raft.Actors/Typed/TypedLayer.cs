@@ -1,0 +1,41 @@
+using Raft.Actors.Node;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Schemas;
+using Raft.Actors.Typed.Serving;
+using Raft.Actors.Typed.Transactions;
+using Raft.Settings;
+
+namespace Raft.Actors.Typed;
+
+/// <summary>Puts the typed model on top of a server's replica (docs/internals/typed-layer.md).</summary>
+internal sealed record TypedLayer : IReplicaLayerFactory
+{
+    /// <summary>Where the outbox is delivered. By default every attempt fails for lack of a handler.</summary>
+    public OutboxTarget? Outbox { get; init; }
+
+    /// <summary>The memory that the rows of this process share. By default it is unlimited.</summary>
+    public RowMemory RowMemory { get; init; } = new(long.MaxValue);
+
+    /// <summary>What the partition map allows this server's release; null outside of a partition.</summary>
+    public ReleaseApproval? Approval { get; init; }
+
+    public int ApprovedVersion => Approval?.Version ?? int.MaxValue;
+
+    public static TypedLayer Of(RaftEnvironment environment) => (TypedLayer?)environment.Layer ?? new();
+
+    public TimeSpan GetDrainTimeout(RaftSettings settings) => settings.Outbox.DrainTimeout;
+
+    public IReplicaLayer? Create(ReplicaContext replica, StateCondition condition, AppliedState state)
+    {
+        if (ITypedSlots.Of(state.Machine) is null)
+        {
+            return null;
+        }
+
+        TypedStateMachine.Attach(state.Machine, replica.Changes);
+        var outbox = Outbox ?? OutboxHandlers.NoneFor(replica.Settings.Group);
+        return new TypedReplica(replica, condition, state, new TypedState(replica, state, outbox, RowMemory, Approval));
+    }
+}

@@ -1,0 +1,158 @@
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Log;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Inspection;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Serving;
+using Raft.Actors.Typed.Timers;
+
+namespace Raft.Actors.Typed;
+
+/// <summary>The typed layer of one replica. It passes each call of the core to the component that owns the matter.</summary>
+internal sealed class TypedReplica : IReplicaLayer
+{
+    private readonly ReplicaContext _replica;
+    private readonly StateCondition _condition;
+    private readonly AppliedState _state;
+    private readonly TypedState _typed;
+    private readonly HandlerFaults _faults;
+    private readonly DataChecker _checker;
+    private readonly Evaluator _evaluator;
+    private readonly BackfillScheduler _backfill;
+    private readonly ClaimedTimers _timers;
+    private readonly OutboxRelay _relay;
+    private readonly DataInspector _inspector;
+    private DrainEffects? _awaitedDrain;
+
+    public TypedReplica(ReplicaContext replica, StateCondition condition, AppliedState state, TypedState typed)
+    {
+        _replica = replica;
+        _condition = condition;
+        _state = state;
+        _typed = typed;
+        _faults = new(replica);
+        _checker = new(replica, condition, state, typed);
+        _evaluator = new(replica, typed, _faults, _checker);
+        _backfill = new(replica, condition, state, typed, _faults, _checker);
+        var effects = new SlotEffects(typed.Slots);
+        _timers = new(replica, condition, state, effects);
+        _relay = new(replica, state, effects, typed.Outbox, typed.OutboxMemory);
+        _inspector = new(replica, state, typed.Slots);
+    }
+
+    public bool CanEvaluate => _evaluator.CanEvaluate;
+
+    public CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
+        _typed.Slots.GetRoute(command, extensions);
+
+    public void Evaluate(ITransactionChain chain) => _evaluator.RunBatch(chain);
+
+    public bool TryBeginQuery(ClientQuery request, ReadResult response, LogView? log, out IRaftReply? reply)
+    {
+        if (DataFormat.ReadQuery(request.Query!) is { } data)
+        {
+            reply = _inspector.Run(data, log!, response, request.Client);
+            return true;
+        }
+
+        _checker.PrepareQuery();
+        reply = null;
+        return false;
+    }
+
+    public ITimerQueue? RefreshTimers()
+    {
+        _timers.Refresh();
+        return _replica.Settings.Timers.Paused ? null : _timers;
+    }
+
+    public void OnApplied()
+    {
+        _typed.MeasureRows();
+        _replica.Metrics.Quota = _typed.Quota.GetLevel();
+        _replica.Metrics.Effects = _typed.Effects.Measure(_typed.Slots.Targets);
+    }
+
+    public void FollowUp()
+    {
+        if (_state.IsLeader && _condition is { Fault: null, IsUnavailable: false })
+        {
+            _relay.Run();
+        }
+        else
+        {
+            _relay.Stop();
+        }
+
+        if (_awaitedDrain is not null && _relay.IsIdle && !_timers.IsWithdrawingClaims)
+        {
+            _replica.Node.Tell(_awaitedDrain);
+            _awaitedDrain = null;
+        }
+
+        var hasChecked = _checker.Run();
+        _backfill.Run(hasChecked);
+    }
+
+    public bool Receive(object message)
+    {
+        switch (message)
+        {
+            case RelayMessage relayed:
+                _relay.Handle(relayed);
+                return true;
+            case DrainEffects drain:
+                _awaitedDrain = drain;
+                _relay.BeginDrain();
+                _timers.BeginDrain();
+                return true;
+            case ResumeEffects:
+                _awaitedDrain = null;
+                _relay.EndDrain();
+                _timers.EndDrain();
+                return true;
+            case BeginDataCheck:
+                _checker.Begin();
+                return true;
+            case ReleaseAdmitted:
+                _typed.IsAdmitted = true;
+                _checker.Refresh();
+                return true;
+            case TypedTick.CheckData:
+                _checker.OnTick();
+                return true;
+            case TypedTick.RefreshFitness:
+                _checker.Refresh();
+                return true;
+            case ThrottleBackgroundWork throttle:
+                _backfill.IsThrottled = throttle.IsThrottled;
+                return true;
+            case UpkeepEnded ended:
+                _backfill.OnEnded(ended);
+                return true;
+            case TypedTick.Upkeep:
+                _backfill.OnTick();
+                return true;
+            case TypedTick.CheckHandlers:
+                _faults.CheckHanging();
+                return true;
+            case TransactionRejected(var link, var response):
+                _typed.Slots.Prototype!.Observer?.OnRejected(TransactionFormat.Decode(link.Data)!, response);
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    public void Dispose()
+    {
+        _relay.Stop();
+        _typed.Quota.SetUsed(0);
+        _typed.Quota.SetPlanned(0);
+        _typed.Effects.SetMemoryUsed(0);
+        _replica.Metrics.HandlerProblem = null;
+        _replica.Metrics.ReleaseConflict = null;
+        _replica.Metrics.Effects = null;
+    }
+}
