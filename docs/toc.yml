@@ -68,6 +68,10 @@
   items:
   - name: Architecture
     href: internals/architecture.md
+  - name: The typed layer
+    href: internals/typed-layer.md
+  - name: Recovery and integrity
+    href: internals/recovery.md
   - name: Threading
     href: internals/threading.md
   - name: hashicorp/raft

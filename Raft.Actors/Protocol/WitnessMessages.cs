@@ -2,7 +2,7 @@ namespace Raft.Actors.Protocol;
 
 /// <summary>
 /// Makes every replica keep a view of its state at one log index, so that a copy can be confirmed by their hashes
-/// (docs/internals/architecture.md, Recovery). The response is <see cref="StateWitnessed"/>.
+/// (docs/internals/recovery.md, Recovery). The response is <see cref="StateWitnessed"/>.
 /// </summary>
 /// <param name="Selection">The part of the state that is copied; see <see cref="OpenExport.Selection"/>.</param>
 internal sealed record WitnessState(ReadOnlyMemory<byte> Selection) : IRaftRequest

@@ -19,7 +19,7 @@ public enum EpochCause
 
 /// <summary>
 /// The start of a history, in a new group or after a rewind. Clients may still hold tokens, versions and offsets of a history
-/// that was lost (docs/internals/architecture.md, Epochs).
+/// that was lost (docs/internals/recovery.md, Epochs).
 /// </summary>
 /// <param name="Cause">The event that started the epoch.</param>
 /// <param name="Revision">

@@ -64,7 +64,7 @@ public readonly record struct Command(
 /// <para>Validate every command, and report a rejection, such as insufficient funds or a missing key, as a <b>result</b>. An
 /// exception means that the state can no longer be trusted: the replica discards the instance, and the node restarts with
 /// backoff and rebuilds the state from the log, so that replicas never diverge. A command that throws on every replica stops
-/// the group at that index until the software is fixed or an operator makes the group skip it (docs/internals/architecture.md,
+/// the group at that index until the software is fixed or an operator makes the group skip it (docs/internals/recovery.md,
 /// State machine failures).</para>
 /// </remarks>
 /// <example>

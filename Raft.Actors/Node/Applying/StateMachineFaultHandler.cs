@@ -8,7 +8,7 @@ using Raft.Actors.Storage.Log;
 namespace Raft.Actors.Node.Applying;
 
 /// <summary>
-/// Handles exceptions from the state machine (docs/internals/architecture.md, State machine failures). After the first, the node
+/// Handles exceptions from the state machine (docs/internals/recovery.md, State machine failures). After the first, the node
 /// restarts with a new state machine. If that throws at the same entry, the node stays up without a state: it still votes,
 /// replicates and commits, so the group can skip the entry. Once a skip is committed, each server that applied the entry or
 /// stopped at it rebuilds its state without it (<see cref="SkippedEntries"/>).

@@ -6,7 +6,7 @@ namespace Raft.Actors.Node.Leader;
 
 /// <summary>
 /// Passes the admitted proposals of a typed state machine to its evaluator. All kinds take this way, so that a barrier or the end
-/// of a session overtakes no command (docs/internals/architecture.md, Transactions).
+/// of a session overtakes no command (docs/internals/architecture.md, The seam).
 /// </summary>
 internal sealed class EvaluationQueue(NodeState state, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals)
 {

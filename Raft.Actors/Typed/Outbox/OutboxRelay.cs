@@ -10,7 +10,7 @@ namespace Raft.Actors.Typed.Outbox;
 /// <summary>
 /// Delivers the outbox on the leader, and then removes the delivered messages through the log. A crash in between repeats them,
 /// so delivery is at least once. Each ordering key has at most one <see cref="DeliveryAttempt"/>, which is looked at only when
-/// something about that key changes (docs/internals/architecture.md, Timers and outbox).
+/// something about that key changes (docs/internals/typed-layer.md, Timers and outbox).
 /// </summary>
 internal sealed class OutboxRelay
 {

@@ -6,7 +6,7 @@ namespace Raft.Actors.Typed.Releases;
 
 /// <summary>
 /// What one build knows about one state: which data it has yet to check, what it cannot use, and how its indexes differ from the
-/// stored ones (docs/internals/architecture.md, Releases). It scans the state once, and then follows the writes of other builds.
+/// stored ones (docs/internals/typed-layer.md, Releases). It scans the state once, and then follows the writes of other builds.
 /// Nothing here is replicated.
 /// </summary>
 internal sealed class DataCheck : ILocalIndexes

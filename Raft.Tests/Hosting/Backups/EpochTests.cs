@@ -17,7 +17,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting.Backups;
 
-/// <summary>Tests that nothing from a lost history is mistaken for current (docs/internals/architecture.md, Epochs).</summary>
+/// <summary>Tests that nothing from a lost history is mistaken for current (docs/internals/recovery.md, Epochs).</summary>
 public sealed class EpochTests : IAsyncLifetime, IDisposable
 {
     private const long Now = 1_800_000_000_000;

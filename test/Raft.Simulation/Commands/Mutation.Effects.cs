@@ -1,6 +1,6 @@
 namespace Raft.Simulation.Commands;
 
-/// <summary>The bugs in timers and the outbox (docs/internals/architecture.md, Timers and outbox).</summary>
+/// <summary>The bugs in timers and the outbox (docs/internals/typed-layer.md, Timers and outbox).</summary>
 internal sealed partial record Mutation
 {
     private const string Relay = "Typed/Outbox/OutboxRelay.cs";

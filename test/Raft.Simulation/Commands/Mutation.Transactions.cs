@@ -2,7 +2,7 @@ using Raft.Actors.Typed.Formats;
 
 namespace Raft.Simulation.Commands;
 
-/// <summary>The bugs in transactions and their rows (docs/internals/architecture.md, Transactions).</summary>
+/// <summary>The bugs in transactions and their rows (docs/internals/typed-layer.md, Transactions).</summary>
 internal sealed partial record Mutation
 {
     private const string Chain = "StateMachine/Proposing/TransactionChain.cs";
