@@ -5,7 +5,7 @@ namespace Raft.Actors.Client;
 /// </summary>
 /// <remarks>
 /// The group retains a result until the client has no pending command at or below its sequence number, and it retains at most
-/// <c>raft.sessions.max-results</c> per session. The client therefore keeps its sequence numbers within a window of that
+/// <c>SessionRegistered.MaxResults</c> per session. The client therefore keeps its sequence numbers within a window of that
 /// size, which it learns at registration. The group may still reject a command, and then also rejects the commands in flight
 /// behind it, each at the cost of a log entry. The client then halves the window, and grows it by one after each successful
 /// round, like TCP's congestion control.

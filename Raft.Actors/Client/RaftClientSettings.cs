@@ -66,7 +66,7 @@ public sealed record RaftClientSettings
     /// </summary>
     /// <remarks>
     /// Each request uses a few hundred bytes in addition to its command. This setting does not control how many are sent
-    /// concurrently: the group limits that to <c>raft.sessions.max-results</c> commands.
+    /// concurrently: the group limits that to 1,024 commands.
     /// </remarks>
     public int MaxRequests { get; init; } = 65_536;
 

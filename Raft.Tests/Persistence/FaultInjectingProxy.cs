@@ -17,11 +17,13 @@ internal sealed class FaultInjectingProxy : IAsyncDisposable
     /// <summary>Starts the proxy, and an application whose requests pass through it.</summary>
     /// <param name="group">The group to forward requests to.</param>
     /// <param name="settings">HOCON settings, relative to <c>raft.persistence</c>.</param>
-    public FaultInjectingProxy(EntityGroup group, string settings = "")
+    /// <param name="maxBatchesInFlight">Replaces the limit of event batches in flight.</param>
+    public FaultInjectingProxy(EntityGroup group, string settings = "", int? maxBatchesInFlight = null)
     {
         _group = group;
         var system = (ExtendedActorSystem)group[1].ActorSystem;
         var proxySettings = group[1].SettingsWith($"resend-after = 200ms\n{settings}");
+        proxySettings = proxySettings with { MaxBatchesInFlight = maxBatchesInFlight ?? proxySettings.MaxBatchesInFlight };
         var proxy = system.ActorOf(actor => actor.Receive<IRaftRequest>(
             static request => request is not GetStatus, (request, context) => _ = ForwardAsync(request, context.Sender)));
         var client = group[1].Runtime.ClientSettingsOf(proxySettings.Group) with

@@ -211,9 +211,9 @@ public sealed class PersistenceHostingTests : IDisposable
     }
 
     [Theory]
-    [InlineData("raft.persistence.max-batches-in-flight = 0", "raft.persistence.max-batches-in-flight = '0'")]
-    [InlineData("raft.persistence.max-batches-in-flight = many", "raft.persistence.max-batches-in-flight = 'many'")]
-    [InlineData("raft.persistence.max-batch-in-flight = 2", "the closest match is raft.persistence.max-batches-in-flight")]
+    [InlineData("raft.persistence.max-batches-in-flight = 2", "max-batches-in-flight is not a known setting")]
+    [InlineData("raft.persistence.read-timeout = soon", "raft.persistence.read-timeout = 'soon'")]
+    [InlineData("raft.persistence.read-timout = 9s", "the closest match is raft.persistence.read-timeout")]
     [InlineData("raft.persistence.write-timeout = 1s", "resend-after = '1000 ms'")]
     [InlineData("raft.persistence.page-bytes = 1MiB", "page-bytes = '1048576'")]
     [InlineData("raft.admission.max-command-bytes = 32KiB", "entities need at least 64KiB")]

@@ -32,7 +32,7 @@ public abstract record MembershipRequest(ServerId Server) : IRaftRequest
 /// <param name="Address">The address that its actor system listens on, such as <c>akka.tcp://raft@10.0.0.4:4053</c>.</param>
 public sealed record AddVoter(ServerId Server, string Address) : MembershipRequest(Server)
 {
-    /// <summary>How long the server may make no progress. Null uses <c>raft.membership.catch-up-timeout</c>.</summary>
+    /// <summary>How long the server may make no progress. Null means 1 minute.</summary>
     public TimeSpan? CatchUpTimeout { get; init; }
 }
 

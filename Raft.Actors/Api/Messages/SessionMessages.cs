@@ -33,7 +33,7 @@ public sealed record CloseSession(long SessionId) : IRaftRequest;
 /// <param name="SessionId">The ID of the session, which is the index of the entry that registered it.</param>
 /// <param name="Timeout">The idle time after which the session expires, measured by the leader's clock.</param>
 /// <param name="MaxResults">
-/// The number of results that the session retains (<c>raft.sessions.max-results</c>). A command's sequence number must be
+/// The number of results that the session retains (1,024). A command's sequence number must be
 /// less than the lowest pending sequence number plus this value.
 /// </param>
 public sealed record SessionRegistered(long SessionId, TimeSpan Timeout, int MaxResults) : IRaftReply;

@@ -17,16 +17,11 @@ public sealed record MembershipSettings
 
     internal MembershipSettings(Config raft)
     {
-        CatchUpTimeout = ReadDuration(raft, "membership.catch-up-timeout");
         ReplaceLostJournals = ReadBoolean(raft, "membership.replace-lost-journals");
     }
 
-    /// <summary>
-    /// How long a new voter may make no progress while it catches up as a nonvoter (<c>catch-up-timeout</c>). After
-    /// the timeout, <see cref="AddVoter"/> is refused and the server remains a nonvoter. Must be positive. The
-    /// default is 1 minute.
-    /// </summary>
-    public TimeSpan CatchUpTimeout { get; init; }
+    /// <summary>The default of <see cref="AddVoter.CatchUpTimeout"/>.</summary>
+    internal TimeSpan CatchUpTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// The rate limit, in bytes per second, for sending a snapshot to a nonvoter and for sending a new nonvoter the entries that
@@ -50,9 +45,4 @@ public sealed record MembershipSettings
     /// response, the change is refused unless it is forced.
     /// </summary>
     internal TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(5);
-
-    internal void Validate()
-    {
-        RaftSettings.CheckPositive(CatchUpTimeout, "raft.membership.catch-up-timeout");
-    }
 }

@@ -420,7 +420,6 @@ public sealed record RaftSettings
             MaxBlocked >= MaxLag, "raft.health.max-blocked", MaxBlocked,
             $"must not be below raft.health.max-lag ({FormatDuration(MaxLag)})");
         Check(QuiesceAfter >= TimeSpan.Zero, "raft.quiesce-after", QuiesceAfter, "must not be negative");
-        Membership.Validate();
         Discovery.Validate();
         Replication.Validate();
         Admission.Validate();

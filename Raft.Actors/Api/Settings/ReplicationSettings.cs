@@ -19,8 +19,6 @@ public sealed record ReplicationSettings
     {
         MaxEntriesPerMessage = ReadInt(raft, "replication.max-entries-per-message");
         MaxBytesPerMessage = (int)ReadByteSize(raft, "replication.max-bytes-per-message", int.MaxValue);
-        MaxMessagesInFlight = ReadInt(raft, "replication.max-messages-in-flight");
-        ResponseTimeout = ReadDuration(raft, "replication.response-timeout");
     }
 
     /// <summary>
@@ -38,24 +36,18 @@ public sealed record ReplicationSettings
     /// <remarks>Akka.Remote's <c>maximum-frame-size</c> must be at least 4 KiB larger.</remarks>
     public int MaxBytesPerMessage { get; init; }
 
-    /// <summary>
-    /// The maximum number of unacknowledged AppendEntries requests per follower (<c>max-messages-in-flight</c>). Must be
-    /// positive. The default is 32.
-    /// </summary>
-    /// <remarks>Lower values reduce throughput on high-latency links. Higher values use more memory.</remarks>
-    public int MaxMessagesInFlight { get; init; }
+    /// <summary>The maximum number of unacknowledged AppendEntries requests per follower (the pipeline depth).</summary>
+    internal int MaxMessagesInFlight { get; init; } = 32;
 
     /// <summary>
     /// How long the leader waits for a follower's response before it treats the messages in flight as lost and probes the
-    /// follower again (<c>response-timeout</c>). Must be positive. The default is 1 second.
+    /// follower again.
     /// </summary>
     /// <remarks>
-    /// If the value is shorter than a round trip plus a disk write, entries are retransmitted repeatedly. With a higher
-    /// value, message loss is detected later.
-    /// <para>The leader also resends the commit index to an idle follower at this interval, and a follower abandons a stalled
-    /// snapshot transfer after ten times this value.</para>
+    /// The leader also resends the commit index to an idle follower at this interval, and a follower abandons a stalled
+    /// snapshot transfer after ten times this value.
     /// </remarks>
-    public TimeSpan ResponseTimeout { get; init; }
+    internal TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The initial delay between probes of an unresponsive follower. The delay grows with each probe.</summary>
     internal TimeSpan MinBackoff { get; init; } = TimeSpan.FromMilliseconds(50);
@@ -72,7 +64,5 @@ public sealed record ReplicationSettings
     {
         RaftSettings.CheckPositive(MaxEntriesPerMessage, "raft.replication.max-entries-per-message");
         RaftSettings.CheckPositive(MaxBytesPerMessage, "raft.replication.max-bytes-per-message");
-        RaftSettings.CheckPositive(MaxMessagesInFlight, "raft.replication.max-messages-in-flight");
-        RaftSettings.CheckPositive(ResponseTimeout, "raft.replication.response-timeout");
     }
 }

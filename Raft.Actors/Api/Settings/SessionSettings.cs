@@ -20,7 +20,6 @@ public sealed record SessionSettings
     {
         Timeout = ReadDuration(raft, "sessions.timeout");
         MaxSessions = ReadInt(raft, "sessions.max-sessions");
-        MaxResults = ReadInt(raft, "sessions.max-results");
         MaxResultBytes = (int)ReadByteSize(raft, "sessions.max-result-bytes", int.MaxValue);
         MaxRetainedBytes = ReadByteSize(raft, "sessions.max-retained-bytes", long.MaxValue);
     }
@@ -40,11 +39,8 @@ public sealed record SessionSettings
     /// </summary>
     public int MaxSessions { get; init; }
 
-    /// <summary>
-    /// The maximum number of results retained per session, which also limits the session's commands in flight
-    /// (<c>max-results</c>). Must be positive. The default is 1024.
-    /// </summary>
-    public int MaxResults { get; init; }
+    /// <summary>The maximum number of results retained per session, which also limits its commands in flight.</summary>
+    internal int MaxResults { get; init; } = 1024;
 
     /// <summary>
     /// The maximum size of a retained result, in bytes (<c>max-result-bytes</c>). A larger result is returned once, and
@@ -63,7 +59,6 @@ public sealed record SessionSettings
     {
         RaftSettings.Check(Timeout >= TimeSpan.FromSeconds(1), "raft.sessions.timeout", Timeout, "must be at least 1 s");
         RaftSettings.CheckPositive(MaxSessions, "raft.sessions.max-sessions");
-        RaftSettings.CheckPositive(MaxResults, "raft.sessions.max-results");
         RaftSettings.CheckPositive(MaxResultBytes, "raft.sessions.max-result-bytes");
         RaftSettings.Check(
             MaxRetainedBytes >= MaxResultBytes, "raft.sessions.max-retained-bytes", MaxRetainedBytes,

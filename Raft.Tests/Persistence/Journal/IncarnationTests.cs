@@ -241,7 +241,7 @@ public sealed class IncarnationTests(EntityGroup group)
     [Fact]
     public async Task Queued_writes_are_batched_into_one_command_and_limited_by_bytes()
     {
-        await using var proxy = new FaultInjectingProxy(group, "max-batches-in-flight = 1, max-waiting-bytes = 1MiB");
+        await using var proxy = new FaultInjectingProxy(group, "max-waiting-bytes = 1MiB", maxBatchesInFlight: 1);
         var entities = await Task.WhenAll(
             Enumerable.Range(0, 11).Select(number => proxy.Application.StartAsync($"{_id}{number}")));
         proxy.DropCommands();

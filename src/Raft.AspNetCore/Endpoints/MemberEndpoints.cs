@@ -14,7 +14,7 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
 {
     /// <summary>
     /// The timeout for a membership change. Adding a voter completes only after it has caught up, so this exceeds the default
-    /// of <c>raft.membership.catch-up-timeout</c>.
+    /// of <c>AddVoter.CatchUpTimeout</c>.
     /// </summary>
     public static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(90);
 

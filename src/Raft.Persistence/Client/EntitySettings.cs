@@ -4,7 +4,7 @@ using Raft.Settings;
 namespace Raft.Persistence.Client;
 
 /// <summary>The section <c>raft.persistence</c>, validated. reference.conf describes each setting.</summary>
-internal sealed class EntitySettings
+internal sealed record EntitySettings
 {
     public const string Path = "raft.persistence";
 
@@ -26,13 +26,11 @@ internal sealed class EntitySettings
         WriteTimeout = Duration("write-timeout");
         ReadTimeout = Duration("read-timeout");
         ResendAfter = Duration("resend-after");
-        MaxBatchesInFlight = Read("max-batches-in-flight", key => _section.GetInt(key));
         MaxCommandBytes = GroupSections.Read(config, Group, ReadMaxCommandBytes);
         RejectsChangedPayloads = Read("reject-changed-payloads", key => _section.GetBoolean(key));
         MaxWaitingBytes = Bytes("max-waiting-bytes", MaxCommandBytes, 1 << 30);
         PageBytes = Bytes("page-bytes", 1 << 10, Math.Min(MaxCommandBytes / 2, Messages.EntityLimits.MaxPageBytes));
 
-        Check(MaxBatchesInFlight is >= 1 and <= 64, "max-batches-in-flight", MaxBatchesInFlight, "use 1 to 64");
         Check(
             ResendAfter < WriteTimeout && ResendAfter < ReadTimeout, "resend-after", ResendAfter,
             "must be below write-timeout and read-timeout");
@@ -58,7 +56,8 @@ internal sealed class EntitySettings
 
     public TimeSpan ResendAfter { get; }
 
-    public int MaxBatchesInFlight { get; }
+    /// <summary>The limit per group. Each batch takes all waiting writes, so a low limit yields large batches.</summary>
+    public int MaxBatchesInFlight { get; init; } = 2;
 
     public int MaxCommandBytes { get; }
 

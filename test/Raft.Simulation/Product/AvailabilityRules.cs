@@ -12,7 +12,7 @@ internal sealed class AvailabilityRules(Service service)
     // raft.health.max-lag, some heartbeats, and a leadership transfer.
     private static readonly TimeSpan DetectionTime = TimeSpan.FromSeconds(4.5);
 
-    // Less than raft.replication.response-timeout, after which lost entries are sent again anyway.
+    // Less than ReplicationSettings.ResponseTimeout, after which lost entries are sent again anyway.
     private static readonly TimeSpan PromptTime = TimeSpan.FromMilliseconds(700);
 
     private readonly SeededRandom _random = SeededRandom.Stream(service.Cluster.World.Seed, "availability");

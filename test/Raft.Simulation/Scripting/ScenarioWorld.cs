@@ -95,7 +95,10 @@ internal sealed class ScenarioWorld
         Replication = settings.Replication with
         {
             MaxBackoff = raft.GetTimeSpan("replication.max-backoff", settings.Replication.MaxBackoff),
+            MaxMessagesInFlight = raft.GetInt("replication.max-messages-in-flight", settings.Replication.MaxMessagesInFlight),
+            ResponseTimeout = raft.GetTimeSpan("replication.response-timeout", settings.Replication.ResponseTimeout),
         },
+        Sessions = settings.Sessions with { MaxResults = raft.GetInt("sessions.max-results", settings.Sessions.MaxResults) },
         Snapshots = settings.Snapshots with
         {
             ChunkBytes = (int?)raft.GetByteSize("snapshots.chunk-bytes", null) ?? settings.Snapshots.ChunkBytes,

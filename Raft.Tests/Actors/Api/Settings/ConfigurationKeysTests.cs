@@ -23,6 +23,17 @@ public sealed class ConfigurationKeysTests
     }
 
     [Theory]
+    [InlineData("raft.membership.catch-up-timeout")]
+    [InlineData("raft.replication.max-messages-in-flight")]
+    [InlineData("raft.replication.response-timeout")]
+    [InlineData("raft.sessions.max-results")]
+    public void Internal_limit_is_reported_as_unknown(string key)
+    {
+        var config = ConfigurationFactory.ParseString($"{key} = 1").WithFallback(RaftSettings.DefaultConfig());
+        Assert.Equal(key, Assert.Single(ConfigurationKeys.FindUnknown(config)).Key);
+    }
+
+    [Theory]
     [InlineData("")]
     [InlineData("akka.whatever = 1")]
     [InlineData("raft { heartbeat-timeout = 2s, node-dispatcher.dedicated-threads.count = 3, node-mailbox.own = 1 }")]

@@ -27,8 +27,6 @@ public sealed class RaftSettingsTests
         { "raft.leader-lease-timeout", "199 ms", Valid with { LeaderLeaseTimeout = Milliseconds(199) } },
         { "raft.replication.max-entries-per-message", "0", Valid with { Replication = new() { MaxEntriesPerMessage = 0 } } },
         { "raft.replication.max-bytes-per-message", "-1", Valid with { Replication = new() { MaxBytesPerMessage = -1 } } },
-        { "raft.replication.max-messages-in-flight", "0", Valid with { Replication = new() { MaxMessagesInFlight = 0 } } },
-        { "raft.replication.response-timeout", "0 ms", Valid with { Replication = new() { ResponseTimeout = default } } },
         { "raft.admission.max-command-bytes", "0", Valid with { Admission = new() { MaxCommandBytes = 0 } } },
         { "raft.admission.max-bytes-in-flight", "5", Valid with { Admission = new() { MaxBytesInFlight = 5 } } },
         { "raft.admission.enqueue-timeout", "-1 ms", Valid with { Admission = new() { EnqueueTimeout = Milliseconds(-1) } } },
