@@ -46,12 +46,13 @@ public sealed class ActorHandlerTests() : Akka.TestKit.Xunit2.TestKit("akka.logl
         var running = handler.AskAsync("running", First with { Recalled = recall.Token }, default);
         var waiting = handler.AskAsync("waiting", First with { Recalled = recall.Token }, default);
 
+        ExpectMsg("running", TimeSpan.FromSeconds(30));
         await recall.CancelAsync();
         await Assert.ThrowsAsync<DeliveryRecalledException>(() => waiting.WaitAsync(TimeSpan.FromSeconds(30)));
         work.SetResult();
         await Task.WhenAll(running, handler.AskAsync("later", First, default));
 
-        Assert.Equal(["running", "later"], ReceiveN(2));
+        ExpectMsg("later");
     }
 
     [Fact]
@@ -70,6 +71,21 @@ public sealed class ActorHandlerTests() : Akka.TestKit.Xunit2.TestKit("akka.logl
         second.Tell(new Status.Success(null));
 
         await attempts;
+    }
+
+    [Fact]
+    public async Task Messages_fail_during_and_after_the_termination_of_the_actor_system()
+    {
+        var handler = HandlerOf(TestActor);
+        var delivery = First with { Timeout = TimeSpan.FromHours(1) };
+        var running = handler.AskAsync("running", delivery, default);
+        ExpectMsg("running", TimeSpan.FromSeconds(30));
+
+        await Sys.Terminate();
+        var late = handler.AskAsync("late", delivery, default);
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => running.WaitAsync(TimeSpan.FromSeconds(30)));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => late.WaitAsync(TimeSpan.FromSeconds(30)));
     }
 
     private static ActorHandler HandlerOf(IActorRef actor) => new(_ => Task.FromResult(actor));
