@@ -128,10 +128,10 @@ internal sealed class TypedReplica : IReplicaLayer
             case ThrottleBackgroundWork throttle:
                 _backfill.IsThrottled = throttle.IsThrottled;
                 return true;
-            case UpkeepEnded ended:
+            case MaintenanceEnded ended:
                 _backfill.OnEnded(ended);
                 return true;
-            case TypedTick.Upkeep:
+            case TypedTick.Maintenance:
                 _backfill.OnTick();
                 return true;
             case TypedTick.CheckHandlers:

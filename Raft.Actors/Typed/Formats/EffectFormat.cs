@@ -17,7 +17,7 @@ internal static class EffectFormat
 {
     // Neither JSON nor a slot's envelope starts with these.
     private const byte FireTimerTag = 0xE1;
-    private const byte UpkeepTag = 0xE4;
+    private const byte MaintenanceTag = 0xE4;
     private const byte ListTablesTag = 0xE5;
     private const byte SchemaTag = 0xEC;
 
@@ -37,7 +37,7 @@ internal static class EffectFormat
         [FireTimerTag, ..] => ReadFireTimer(bytes.ToArray()) is not null,
         [EffectChangeFormat.ChangeTag, ..] => EffectChangeFormat.ReadChanges(bytes.ToArray()) is not null,
         [EffectChangeFormat.PauseTag, ..] => EffectChangeFormat.ReadPause(bytes) is not null,
-        [UpkeepTag, 0 or 1] => true,
+        [MaintenanceTag, 0 or 1] => true,
         _ => false,
     };
 
@@ -47,7 +47,7 @@ internal static class EffectFormat
         [FireTimerTag, ..] => "(timer)",
         [EffectChangeFormat.ChangeTag, ..] => "(attempts)",
         [EffectChangeFormat.PauseTag, ..] => "(pause or resume)",
-        [UpkeepTag, 1] => "(backfill)",
+        [MaintenanceTag, 1] => "(backfill)",
         _ => "(epoch)",
     };
 
@@ -61,10 +61,11 @@ internal static class EffectFormat
         TryRead<(TimerId, string)?>(FireTimerTag, bytes, static reader => (ReadTimerId(reader), ReadString(reader)));
 
     /// <summary>Writes the command for the next step of the backfill, or else for a due epoch and new schemas.</summary>
-    public static byte[] WriteUpkeep(bool isBackfill) => [UpkeepTag, isBackfill ? (byte)1 : (byte)0];
+    public static byte[] WriteMaintenance(bool isBackfill) => [MaintenanceTag, isBackfill ? (byte)1 : (byte)0];
 
     /// <summary>Returns whether such a command is for the backfill; null for any other command.</summary>
-    public static bool? ReadUpkeep(ReadOnlyMemory<byte> bytes) => bytes.Span is [UpkeepTag, var kind] ? kind == 1 : null;
+    public static bool? ReadMaintenance(ReadOnlyMemory<byte> bytes) =>
+        bytes.Span is [MaintenanceTag, var kind] ? kind == 1 : null;
 
     public static ReadOnlyMemory<byte> WriteTables(IReadOnlyCollection<TableListEntry> tables) =>
         Write(ListTablesTag, writer => WriteAll(writer, tables, static (writer, table) =>

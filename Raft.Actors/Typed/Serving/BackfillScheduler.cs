@@ -6,8 +6,8 @@ using Raft.Actors.Typed.Formats;
 
 namespace Raft.Actors.Typed.Serving;
 
-/// <summary>To the state machine actor: the node's response to a step of the upkeep.</summary>
-internal sealed record UpkeepEnded(string Step, long Attempt, object Response) : IDeadLetterSuppression;
+/// <summary>To the state machine actor: the node's response to a step of the maintenance.</summary>
+internal sealed record MaintenanceEnded(string Step, long Attempt, object Response) : IDeadLetterSuppression;
 
 /// <summary>
 /// Proposes the transactions that no client asks for, while this server leads: the start of an epoch, and the backfill of indexes
@@ -38,7 +38,7 @@ internal sealed class BackfillScheduler(
         if (!state.IsLeader || condition is not { Fault: null, IsUnavailable: false })
         {
             _failed.Clear();
-            faults.SetUpkeepFailure(null);
+            faults.SetMaintenanceFailure(null);
             OnTick();
         }
         else if (!_isWaiting && (hasChecked || _checkedIndex != state.LastApplied))
@@ -54,7 +54,7 @@ internal sealed class BackfillScheduler(
         _checkedIndex = null;
     }
 
-    public void OnEnded(UpkeepEnded ended)
+    public void OnEnded(MaintenanceEnded ended)
     {
         switch (ended.Response)
         {
@@ -71,11 +71,11 @@ internal sealed class BackfillScheduler(
 
         if (ended.Attempt == _attempt && _isBackfilling && IsThrottled)
         {
-            replica.Timers.StartSingleTimer(TypedTick.Upkeep, TypedTick.Upkeep, ThrottledInterval);
+            replica.Timers.StartSingleTimer(TypedTick.Maintenance, TypedTick.Maintenance, ThrottledInterval);
         }
         else if (ended.Attempt == _attempt)
         {
-            replica.Timers.Cancel(TypedTick.Upkeep);
+            replica.Timers.Cancel(TypedTick.Maintenance);
             OnTick();
         }
     }
@@ -86,7 +86,7 @@ internal sealed class BackfillScheduler(
     {
         foreach (var (machine, slot, _) in typed.Slots.Targets)
         {
-            if (machine.FindUpkeep(typed.Level, mayBackfill: checker.SchemaConflict is null) is { } step)
+            if (machine.FindMaintenance(typed.Level, mayBackfill: checker.SchemaConflict is null) is { } step)
             {
                 yield return step with { Extensions = typed.Slots.GetExtensions(slot) };
             }
@@ -110,21 +110,22 @@ internal sealed class BackfillScheduler(
         if (isAnyDue)
         {
             _isWaiting = true;
-            replica.Timers.StartSingleTimer(TypedTick.Upkeep, TypedTick.Upkeep, RetryInterval);
+            replica.Timers.StartSingleTimer(TypedTick.Maintenance, TypedTick.Maintenance, RetryInterval);
         }
         else
         {
             _failed.Clear();
         }
 
-        faults.SetUpkeepFailure(_failed.Count == 0 ? null : _failed.First().Value.Reason);
+        faults.SetMaintenanceFailure(_failed.Count == 0 ? null : _failed.First().Value.Reason);
     }
 
     private void Propose(Apply step)
     {
         var attempt = ++_attempt;
-        _isBackfilling = EffectFormat.ReadUpkeep((byte[])step.Command) == true;
-        var replyTo = new WrappingRef(replica.Self, "upkeep", response => new UpkeepEnded(Identify(step), attempt, response));
+        _isBackfilling = EffectFormat.ReadMaintenance((byte[])step.Command) == true;
+        var replyTo = new WrappingRef(
+            replica.Self, "maintenance", response => new MaintenanceEnded(Identify(step), attempt, response));
         replica.Node.Tell(new CommandDue(step), replyTo);
     }
 }

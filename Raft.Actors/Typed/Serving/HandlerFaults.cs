@@ -16,7 +16,7 @@ internal sealed class HandlerFaults(ReplicaContext replica)
 
     private readonly LogRateLimiter _logLimiter = new();
     private readonly List<(string Command, int Slot, string? Timer, HandlerWatch Watch)> _hanging = [];
-    private string? _upkeepFailure;
+    private string? _maintenanceFailure;
 
     /// <summary>Returns why a handler must not run while earlier ones hang; null if it may.</summary>
     public string? FindObstacle(CommandRun run, int slot)
@@ -82,11 +82,11 @@ internal sealed class HandlerFaults(ReplicaContext replica)
         Report();
     }
 
-    public void SetUpkeepFailure(string? reason)
+    public void SetMaintenanceFailure(string? reason)
     {
-        if (reason != _upkeepFailure)
+        if (reason != _maintenanceFailure)
         {
-            _upkeepFailure = reason;
+            _maintenanceFailure = reason;
             Report();
         }
     }
@@ -95,10 +95,10 @@ internal sealed class HandlerFaults(ReplicaContext replica)
 
     private string? Describe()
     {
-        if (_upkeepFailure is not null)
+        if (_maintenanceFailure is not null)
         {
             return "the leader fails to store the initial state, run OnEpochStarted, build an index or migrate a table, and "
-                + $"keeps trying; fix the code or the row: {_upkeepFailure}";
+                + $"keeps trying; fix the code or the row: {_maintenanceFailure}";
         }
 
         if (_hanging.Count > 0)

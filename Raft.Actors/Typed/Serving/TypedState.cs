@@ -10,7 +10,7 @@ namespace Raft.Actors.Typed.Serving;
 /// <summary>The messages that the typed layer sends to its actor, and the keys of their timers.</summary>
 internal enum TypedTick
 {
-    Upkeep,
+    Maintenance,
     CheckHandlers,
     CheckData,
     RefreshFitness,

@@ -75,7 +75,7 @@ internal sealed class CommandRun
             return new TimerFiring(open, timer);
         }
 
-        if (EffectFormat.ReadUpkeep(open.Input.Command.Bytes) is { } isBackfill)
+        if (EffectFormat.ReadMaintenance(open.Input.Command.Bytes) is { } isBackfill)
         {
             return isBackfill ? new BackfillStep(open) : new EpochStart(open);
         }

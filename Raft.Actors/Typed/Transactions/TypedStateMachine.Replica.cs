@@ -152,15 +152,15 @@ public abstract partial class TypedStateMachine
     /// <summary>Returns the library's command that is due, which begins an epoch or is a step of a backfill; or null.</summary>
     /// <param name="level">How this server stores rows.</param>
     /// <param name="mayBackfill">False for a release with a schema conflict, which must leave the data as it is.</param>
-    internal Apply? FindUpkeep(SchemaLevel level, bool mayBackfill)
+    internal Apply? FindMaintenance(SchemaLevel level, bool mayBackfill)
     {
         Rows.AreSchemasRecorded = Rows.AreSchemasRecorded || !Schema.IsUnrecorded(Rows.Store);
         if (IsEpochDue || (mayBackfill && !Rows.AreSchemasRecorded))
         {
-            return new Apply(EffectFormat.WriteUpkeep(isBackfill: false));
+            return new Apply(EffectFormat.WriteMaintenance(isBackfill: false));
         }
 
-        return mayBackfill && IsBackfillDue(level) ? new Apply(EffectFormat.WriteUpkeep(isBackfill: true)) : null;
+        return mayBackfill && IsBackfillDue(level) ? new Apply(EffectFormat.WriteMaintenance(isBackfill: true)) : null;
     }
 
     /// <summary>Returns why this release cannot use the rows as they are stored; null if it can.</summary>

@@ -186,7 +186,7 @@ public sealed class GeneratedDeployTests
         {
             if (Leader.GetBackfill(Leader.Level).IsDue)
             {
-                var outcome = Evaluate(Codec.Encode(EffectFormat.WriteUpkeep(isBackfill: true)), maxBytes: 1000);
+                var outcome = Evaluate(Codec.Encode(EffectFormat.WriteMaintenance(isBackfill: true)), maxBytes: 1000);
                 Append(outcome, _latest);
             }
         }
