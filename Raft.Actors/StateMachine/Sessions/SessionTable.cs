@@ -400,7 +400,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         {
             return SessionVerdict.Reply(new SessionLimitReached(
                 $"session {session.Id} has {session.Count} unacknowledged results starting at command "
-                + $"{session.LowestPendingSequence} and has reached raft.sessions.max-results"));
+                + $"{session.LowestPendingSequence} and has reached the limit; acknowledge them first"));
         }
 
         if (RetainedBytes >= _limits.MaxRetainedBytes)
