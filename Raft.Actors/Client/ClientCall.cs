@@ -56,6 +56,12 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <inheritdoc cref="ClientRequest.RequiredSession"/>
     public long RequiredSession { get; init; }
 
+    /// <inheritdoc cref="ClientRequest.Cancellation"/>
+    public CancellationToken Cancellation { get; init; }
+
+    /// <inheritdoc cref="Read.Id"/>
+    public long ReadId { get; init; }
+
     /// <summary>How long the request allows the server to wait before it responds.</summary>
     public TimeSpan ServerWait => _request is ReadChanges read ? read.Wait : TimeSpan.Zero;
 
@@ -116,8 +122,13 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <summary>Returns the request of an attempt. A read expires at the server when its caller stops waiting.</summary>
     public IRaftRequest CreateAttempt(TimeSpan now)
     {
+        if (_request is not Read read)
+        {
+            return Request;
+        }
+
         var remaining = deadline > now ? deadline - now : TimeSpan.Zero;
-        return _request is Read read && !(read.Timeout <= remaining) ? read with { Timeout = remaining } : Request;
+        return read with { Id = ReadId, Timeout = read.Timeout <= remaining ? read.Timeout : remaining };
     }
 
     /// <summary>Records that an attempt was sent to a server.</summary>
@@ -234,7 +245,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     {
         if (Attempts > 0)
         {
-            return "no server responded";
+            return RunningUntil > TimeSpan.Zero
+                ? "the query was still running or queued; see the server's log, and pass a longer timeout"
+                : "no server responded";
         }
 
         if (mode == SendMode.InSession)

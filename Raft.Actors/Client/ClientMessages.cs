@@ -35,6 +35,9 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
     /// <summary>The only session in which the command may be sent; 0 for any.</summary>
     internal long RequiredSession { get; init; }
 
+    /// <summary>Ends a read, also at its server. Other requests go on, so that their outcome is settled.</summary>
+    internal CancellationToken Cancellation { get; init; }
+
     /// <summary>Returns the reference through which the request's sender gets its response.</summary>
     internal IActorRef ResponseRefOf(IActorRef sender) => Context is null ? sender : WithContext(sender, Context);
 

@@ -290,6 +290,11 @@ public sealed partial class RaftClient
             request = request with { Request = command with { IsFromEffect = true } };
         }
 
+        if (request.Request is Read read && (cancellationToken.CanBeCanceled || Traces.Current is not null))
+        {
+            request = request with { Request = read with { TraceParent = Traces.Current }, Cancellation = cancellationToken };
+        }
+
         object response;
         using var linked = cancellationToken.CanBeCanceled
             ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, stopped)

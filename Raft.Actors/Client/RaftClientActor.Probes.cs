@@ -122,6 +122,8 @@ internal sealed partial class RaftClientActor
             ProbeRound(_servers.All);
         }
 
+        EndCancelledReads();
+
         if (_calls.All.Count > 0)
         {
             ScheduleCheck();

@@ -30,6 +30,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private readonly CallSchedule _calls = new();
     private readonly SortedSet<ClientCall> _queued = new(ArrivalOrder);
     private readonly long _frameBytes = FrameSizeCheck.GetMaxFrameSize(Context.System);
+    private readonly long _firstReadId;
     private (string Address, IActorRef Server)? _lastRemote;
     private long _lastNumber;
     private int _inFlight;
@@ -49,6 +50,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         _settings = settings.Validate();
         _resolve = resolve;
         _random = new Random(seed);
+        _firstReadId = new Random(seed).NextInt64(long.MaxValue / 8);
         _servers = new KnownServers(
             contacts ?? (() => settings.Contacts),
             _random.Next(Math.Max(1, settings.Contacts.Length)),
@@ -152,6 +154,11 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         PeerWatch.Of(Context.System).Unwatch(Self);
         foreach (var call in _calls.All)
         {
+            if (call.RunningUntil > TimeSpan.Zero)
+            {
+                CancelAtServer(call);
+            }
+
             call.ReplyTo?.Close();
         }
 
@@ -186,6 +193,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         var call = new ClientCall(++_lastNumber, request, mode, caller, Now + timeout)
         {
             Poll = options?.Poll,
+            ReadId = _firstReadId + _lastNumber,
+            Cancellation = options?.Cancellation ?? default,
             ReportsRetry = options?.ReportsRetry ?? false,
             RequiredSession = options?.RequiredSession ?? 0,
         };
@@ -393,6 +402,31 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         else
         {
             Send(call);
+        }
+    }
+
+    private void EndCancelledReads()
+    {
+        foreach (var call in _calls.All.Where(static call => call.Cancellation.IsCancellationRequested).ToArray())
+        {
+            CancelAtServer(call);
+            Finish(call, new DeadlineExceeded(RaftOutcome.NotDone, call.Attempts, "its caller has cancelled it"));
+        }
+    }
+
+    private void CancelAtServer(ClientCall call)
+    {
+        if (!call.IsAwaitingResponse)
+        {
+            return;
+        }
+
+        _resolve(call.Address).Tell(new CancelRead(call.ReadId), call.ReplyTo);
+
+        // A follower may have forwarded the read.
+        if (call.IsForLeader && _servers.Leader is { } leader && leader != call.Address)
+        {
+            _resolve(leader).Tell(new CancelRead(call.ReadId), call.ReplyTo);
         }
     }
 

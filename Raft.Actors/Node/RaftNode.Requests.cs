@@ -66,6 +66,9 @@ internal sealed partial class RaftNode
             case Read read when RequestRules.Of(read).ServedBy == ServedBy.AnyServer:
                 _followerReads.OnRead(read);
                 break;
+            case CancelRead cancel:
+                _machine.Queries.Cancel(cancel.Id);
+                break;
             case ReadChanges { From: 0 }:
                 OnWatchFromNow();
                 break;

@@ -1,5 +1,4 @@
 using Raft.Actors.Storage.Log;
-using Raft.Actors.Typed.Formats;
 
 namespace Raft.Actors.Protocol;
 
@@ -54,7 +53,7 @@ internal enum EntryKind : byte
     EraseResults = 14,
 
     /// <summary>
-    /// The outcome of a typed state machine's command, as a <see cref="TransactionRecord"/>. It has no data if the leader expects
+    /// The outcome of a typed state machine's command, as a <see cref="TransactionLink"/>. It has no data if the leader expects
     /// that the command's session will not admit it.
     /// </summary>
     Transaction = 15,

@@ -11,11 +11,4 @@ internal static class OperatorQuery
     /// state machine.
     /// </summary>
     public static bool MayBeIn(ReadOnlySpan<byte> request) => request.IndexOf(Signature) >= 0;
-
-    public static bool Is(object query) => query switch
-    {
-        EncodedPayload { Format: PayloadFormat.Bytes } encoded => encoded.Bytes.Span.StartsWith(Signature),
-        ReadOnlyMemory<byte> bytes => bytes.Span.StartsWith(Signature),
-        _ => query is byte[] array && array.AsSpan().StartsWith(Signature),
-    };
 }

@@ -1,6 +1,11 @@
+using Akka.Event;
 using Raft.Settings;
 
 namespace Raft.Actors.Protocol;
+
+/// <summary>From a client: nobody waits for a read any more. It is a hint, and only that read gets a response.</summary>
+/// <param name="Id">See <see cref="Read.Id"/>.</param>
+internal sealed record CancelRead(long Id) : IRaftRequest, IDeadLetterSuppression;
 
 /// <summary>A request that is waiting for leadership to be confirmed.</summary>
 /// <param name="Query">The query; null if a client or another server requested only the confirmation.</param>
@@ -11,6 +16,9 @@ internal sealed record PendingRead(object? Query, IActorRef Client, TimeSpan Sin
 {
     /// <summary>The retry delay suggested to a client whose read was rejected because too many are pending.</summary>
     public static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>The client's request, if it is a query.</summary>
+    public Read? Origin { get; init; }
 
     /// <summary>The maximum staleness of the result; null if the read must be linearizable.</summary>
     public TimeSpan? MaxStaleness { get; init; }
@@ -35,6 +43,7 @@ internal sealed record PendingRead(object? Query, IActorRef Client, TimeSpan Sin
         var timeout = read.Timeout is { } requested && requested < settings.Timeout ? requested : settings.Timeout;
         return new PendingRead(read.Query, client, now, now + timeout)
         {
+            Origin = read,
             MaxStaleness = read.Consistency == ReadConsistency.Bounded ? read.MaxStaleness ?? settings.MaxStaleness : null,
         };
     }

@@ -46,7 +46,7 @@ internal readonly record struct RequestRules(
         GetConfiguration or CheckRestore or PrepareRestore => new(ServedBy.AddressedServer, RequestEffect.None),
 
         OpenExport open => new(ServedBy.AddressedServer, RequestEffect.None, Bytes: open.Selection.Length),
-        ReadExport or ReadWitness or EraseDeleted => new(ServedBy.AddressedServer, RequestEffect.None),
+        ReadExport or ReadWitness or EraseDeleted or CancelRead => new(ServedBy.AddressedServer, RequestEffect.None),
 
         // These requests act on the server that receives them. A retry may reach a different server, so they count as
         // non-idempotent.

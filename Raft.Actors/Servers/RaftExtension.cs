@@ -130,7 +130,7 @@ public sealed class RaftExtension : IExtension
         var environment = new RaftEnvironment(settings, CreatePeerResolver(settings.Group), CreateStateMachine, _codec, NewSeed())
         {
             Changes = changes,
-            Layer = new TypedLayer { Outbox = outbox, RowMemory = RowMemory.OfProcess },
+            Layer = TypedLayer.OfProcess with { Outbox = outbox },
             HeartbeatCoalescer = GetHeartbeatCoalescer(settings),
             StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
             ArePeersAuthenticated = ArePeersAuthenticated(),

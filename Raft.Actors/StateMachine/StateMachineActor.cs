@@ -279,9 +279,6 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             case ReplicaTick.ContinueQueries:
                 _queries.OnContinue();
                 break;
-            case ReplicaTick.RetryQueries:
-                _queries.RetryWaiting();
-                break;
             case ReplicaTick.ExpireQueries:
                 _held.ExpireQueries();
                 break;

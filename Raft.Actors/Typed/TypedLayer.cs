@@ -1,6 +1,7 @@
 using Raft.Actors.Node;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Queries;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Schemas;
 using Raft.Actors.Typed.Serving;
@@ -12,6 +13,9 @@ namespace Raft.Actors.Typed;
 /// <summary>Puts the typed model on top of a server's replica (docs/internals/typed-layer.md).</summary>
 internal sealed record TypedLayer : IReplicaLayerFactory
 {
+    /// <summary>The layer of a real server.</summary>
+    public static TypedLayer OfProcess { get; } = new() { RowMemory = RowMemory.OfProcess, Queries = QueryWorkers.OnThreads };
+
     /// <summary>Where the outbox is delivered. By default every attempt fails for lack of a handler.</summary>
     public OutboxTarget? Outbox { get; init; }
 
@@ -20,6 +24,9 @@ internal sealed record TypedLayer : IReplicaLayerFactory
 
     /// <summary>What the partition map allows this server's release; null outside of a partition.</summary>
     public ReleaseApproval? Approval { get; init; }
+
+    /// <summary>Runs the queries. By default they run at once, because a simulation has no threads.</summary>
+    public QueryWorkers Queries { get; init; } = new();
 
     public int ApprovedVersion => Approval?.Version ?? int.MaxValue;
 
@@ -36,6 +43,6 @@ internal sealed record TypedLayer : IReplicaLayerFactory
 
         TypedStateMachine.Attach(state.Machine, replica.Changes);
         var outbox = Outbox ?? OutboxHandlers.NoneFor(replica.Settings.Group);
-        return new TypedReplica(replica, condition, state, new TypedState(replica, state, outbox, RowMemory, Approval));
+        return new TypedReplica(replica, condition, state, new TypedState(replica, state, outbox, RowMemory, Approval), Queries);
     }
 }

@@ -1,9 +1,11 @@
+using Raft.Actors.StateMachine.Querying;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Inspection;
 using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Queries;
 using Raft.Actors.Typed.Serving;
 using Raft.Actors.Typed.Timers;
 
@@ -23,9 +25,11 @@ internal sealed class TypedReplica : IReplicaLayer
     private readonly ClaimedTimers _timers;
     private readonly OutboxRelay _relay;
     private readonly DataInspector _inspector;
+    private readonly QueryScheduler _queries;
     private DrainEffects? _awaitedDrain;
 
-    public TypedReplica(ReplicaContext replica, StateCondition condition, AppliedState state, TypedState typed)
+    public TypedReplica(
+        ReplicaContext replica, StateCondition condition, AppliedState state, TypedState typed, QueryWorkers workers)
     {
         _replica = replica;
         _condition = condition;
@@ -38,27 +42,33 @@ internal sealed class TypedReplica : IReplicaLayer
         var effects = new SlotEffects(typed.Slots);
         _timers = new(replica, condition, state, effects);
         _relay = new(replica, state, effects, typed.Outbox, typed.OutboxMemory);
-        _inspector = new(replica, state, typed.Slots);
+        _inspector = new(replica, state, typed.Slots, typed.Requests);
+        _queries = new(replica, condition, state, typed, _faults, workers);
     }
 
     public bool CanEvaluate => _evaluator.CanEvaluate;
+
+    private bool IsTrusted => _condition is { Fault: null, IsUnavailable: false };
 
     public CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
         _typed.Slots.GetRoute(command, extensions);
 
     public void Evaluate(ITransactionChain chain) => _evaluator.RunBatch(chain);
 
-    public bool TryBeginQuery(ClientQuery request, ReadResult response, LogView? log, out IRaftReply? reply)
+    public ImmutableArray<ClientQuery> BeginQueries(RunQueries batch)
     {
-        if (DataFormat.ReadQuery(request.Query!) is { } data)
+        if (!IsTrusted)
         {
-            reply = _inspector.Run(data, log!, response, request.Client);
-            return true;
+            return batch.Queries;
         }
 
-        _checker.PrepareQuery();
-        reply = null;
-        return false;
+        var others = batch.Queries.RemoveAll(request =>
+        {
+            var query = new QueuedQuery(request, batch.Group, _state.LastApplied);
+            return request.Query is not null && (_queries.TryEnqueue(query) || TryInspect(query, batch.Log!));
+        });
+        _queries.Run();
+        return others;
     }
 
     public ITimerQueue? RefreshTimers()
@@ -76,7 +86,7 @@ internal sealed class TypedReplica : IReplicaLayer
 
     public void FollowUp()
     {
-        if (_state.IsLeader && _condition is { Fault: null, IsUnavailable: false })
+        if (_state.IsLeader && IsTrusted)
         {
             _relay.Run();
         }
@@ -92,6 +102,7 @@ internal sealed class TypedReplica : IReplicaLayer
         }
 
         var hasChecked = _checker.Run();
+        _queries.Run();
         _backfill.Run(hasChecked);
     }
 
@@ -99,6 +110,12 @@ internal sealed class TypedReplica : IReplicaLayer
     {
         switch (message)
         {
+            case QueryBatch batch:
+                _queries.OnEnded(batch);
+                return true;
+            case TypedTick.WatchQueries:
+                _queries.OnTick();
+                return true;
             case RelayMessage relayed:
                 _relay.Handle(relayed);
                 return true;
@@ -148,11 +165,44 @@ internal sealed class TypedReplica : IReplicaLayer
     public void Dispose()
     {
         _relay.Stop();
+        _queries.Stop();
         _typed.Quota.SetUsed(0);
         _typed.Quota.SetPlanned(0);
         _typed.Effects.SetMemoryUsed(0);
         _replica.Metrics.HandlerProblem = null;
         _replica.Metrics.ReleaseConflict = null;
         _replica.Metrics.Effects = null;
+    }
+
+    private bool TryInspect(QueuedQuery query, LogView log)
+    {
+        if (!DataFormat.IsQuery(query.Request.Query!))
+        {
+            return false;
+        }
+
+        _replica.Queries.Remove();
+        if (Inspect(query, log) is { } response)
+        {
+            query.Request.Client.Tell(response);
+        }
+
+        return true;
+    }
+
+    private IRaftReply? Inspect(QueuedQuery query, LogView log)
+    {
+        var request = query.Request;
+        var now = _replica.Clock.HighResMonotonicClock;
+        try
+        {
+            return request.Deadline < now
+                ? new ReadTimedOut(now - request.Since)
+                : _inspector.Run(DataFormat.ReadQuery(request.Query!)!, log, query.CreateResponse(_state), request.Client);
+        }
+        catch (Exception exception)
+        {
+            return QueryRunner.ToQueryFailure(exception, _replica.Self);
+        }
     }
 }

@@ -39,7 +39,8 @@ public sealed class SimulationTests(ITestOutputHelper output)
         HashSet<string> expected =
         [
             "move committed", "backup confirmed", "restored", "recover", "check Outvoted", "leader killed for good",
-            "command failed", "timer failed", "transaction rejected", "backfill step", "rollback",
+            "command failed", "timer failed", "transaction rejected", "backfill step", "rollback", "query on a view",
+            "query preempted",
         ];
         Assert.Superset(expected, results.SelectMany(static result => result.Faults.Keys).ToHashSet());
         Assert.All(results.Take(6), result => Assert.Equal(result.Hash, Run.Run(result.Seed, options).Hash));

@@ -149,10 +149,17 @@ public sealed record Read(object Query, ReadConsistency Consistency = ReadConsis
     public TimeSpan? MaxStaleness { get; init; }
 
     /// <summary>
-    /// How long the read may wait for confirmation and for its turn, from its arrival at the node, before it fails with
-    /// <see cref="ReadTimedOut"/>. Null uses <c>raft.reads.timeout</c>, which is also the maximum: a longer value is capped.
+    /// The time from the read's arrival at the node after which it fails with <see cref="ReadTimedOut"/>. It waits for
+    /// confirmation and for its turn for at most <c>raft.reads.timeout</c>. Only a typed query can be ended while it runs; with
+    /// null, that happens after a minute.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
+
+    /// <summary>The number by which its client may cancel it; 0 if there is none.</summary>
+    internal long Id { get; init; }
+
+    /// <inheritdoc cref="Apply.TraceParent"/>
+    internal string? TraceParent { get; init; }
 
     /// <summary>Returns a description with the query's type but not its content.</summary>
     public override string ToString() => $"{nameof(Read)} ({Consistency}) of {PayloadName.Of(Query)}";

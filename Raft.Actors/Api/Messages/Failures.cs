@@ -333,7 +333,7 @@ public sealed record ReadTimedOut(TimeSpan Waited) : RaftFailure(RaftOutcome.Not
 {
     /// <inheritdoc />
     public override string Message =>
-        $"the read did not start within {Waited.TotalMilliseconds:0} ms: the server is busy with slow queries or commands, or "
+        $"the read did not end within {Waited.TotalMilliseconds:0} ms: the server is busy with slow queries or commands, or "
         + "is partitioned from the group; retry, or use another server";
 }
 

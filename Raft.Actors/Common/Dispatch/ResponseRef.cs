@@ -12,6 +12,9 @@ internal interface IResponseRef
     /// The client on whose behalf the request is sent. The leader's admission control gives each client its own share.
     /// </summary>
     ActorPath Client { get; }
+
+    /// <summary>Whether a response is known to have an open way to the client now.</summary>
+    bool IsOpen { get; }
 }
 
 /// <summary>
@@ -31,6 +34,9 @@ internal sealed class ResponseRef(IActorRef requester, object request, ActorPath
 
     /// <inheritdoc />
     public ActorPath Client => client;
+
+    /// <inheritdoc />
+    public bool IsOpen => !Volatile.Read(ref _isClosed);
 
     /// <summary>
     /// The temporary actor path of this reference. It is registered lazily, because only remote senders need it.

@@ -175,6 +175,18 @@ internal static class Instruments
     public static Counter<long> CommandFailures { get; } = Meter.CreateCounter<long>(
         "raft.command.failures", "{command}", "The number of commands and timers that failed, and were rolled back.");
 
+    public static Counter<long> CommandRows { get; } = Meter.CreateCounter<long>(
+        "raft.command.rows", "{row}", "The number of rows and index entries that the handlers of commands have read.");
+
+    public static Histogram<double> QueryDuration { get; } = Meter.CreateHistogram(
+        "raft.query.duration", "s", "The time that a server takes to run a typed query.", advice: LatencyBuckets);
+
+    public static Counter<long> QueryRows { get; } = Meter.CreateCounter<long>(
+        "raft.query.rows", "{row}", "The number of rows and index entries that typed queries have read.");
+
+    public static Counter<long> QueryFailures { get; } = Meter.CreateCounter<long>(
+        "raft.query.failures", "{query}", "The number of typed queries that threw, or were ended while they ran.");
+
     public static Counter<long> OutboxFailures { get; } = Meter.CreateCounter<long>(
         "raft.outbox.failures", "{attempt}", "The number of failed attempts to deliver an outbox message. They are retried.");
 

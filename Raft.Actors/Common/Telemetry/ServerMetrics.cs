@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.Metrics;
 
 namespace Raft.Actors.Common.Telemetry;
 
@@ -120,6 +121,16 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>Removes the stopped server from the gauges.</summary>
     public void End() => MeasuredServers.Remove(this);
 
+    private void RecordHandler(Histogram<double> durations, Counter<long> counts, string type, TimeSpan duration, long rows)
+    {
+        if (durations.Enabled || counts.Enabled)
+        {
+            var tags = TagsWith("type", type);
+            durations.Record(duration.TotalSeconds, tags);
+            counts.Add(rows, tags);
+        }
+    }
+
     /// <summary>Returns the group and server tags, plus an optional additional tag.</summary>
     public TagList TagsWith(string? name = null, object? value = null)
     {
@@ -170,14 +181,13 @@ internal sealed class ServerMetrics(string group, ServerId server)
 
     public void RecordCommandFailure(string type) => Instruments.CommandFailures.Add(1, TagsWith("type", type));
 
-    /// <summary>Records how long a command's handler has run.</summary>
-    public void RecordCommand(string type, TimeSpan since)
-    {
-        if (Instruments.CommandDuration.Enabled)
-        {
-            Instruments.CommandDuration.Record((Now - since).TotalSeconds, TagsWith("type", type));
-        }
-    }
+    public void RecordCommand(string type, TimeSpan duration, long rows) =>
+        RecordHandler(Instruments.CommandDuration, Instruments.CommandRows, type, duration, rows);
+
+    public void RecordQuery(string type, TimeSpan duration, long rows) =>
+        RecordHandler(Instruments.QueryDuration, Instruments.QueryRows, type, duration, rows);
+
+    public void RecordQueryFailure(string type) => Instruments.QueryFailures.Add(1, TagsWith("type", type));
 
     /// <summary>Sets the integrity status that the gauges report.</summary>
     public void SetIntegrity(IntegrityStatus integrity) => Integrity = integrity;

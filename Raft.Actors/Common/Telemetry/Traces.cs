@@ -12,6 +12,8 @@ internal static class Traces
     public const int TraceParentLength = 55;
 
     public const string CommandTypeTag = "raft.command.type";
+    public const string QueryTypeTag = "raft.query.type";
+    public const string RowsReadTag = "raft.rows_read";
 
     public static ActivitySource Source { get; } = new(RaftTelemetry.ActivitySourceName, RaftTelemetry.Version);
 

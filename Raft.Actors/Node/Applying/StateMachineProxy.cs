@@ -228,6 +228,13 @@ internal sealed class StateMachineProxy(
     /// <summary>Compares this replica's progress with the applied index of another.</summary>
     public void CompareWith(long appliedByOther)
     {
+        // A slow handler keeps committed entries waiting, but it would do so on any leader.
+        if (Busy.IsEvaluating)
+        {
+            Lag.Compare(appliedByOther, appliedByOther);
+            return;
+        }
+
         // Replicas report only whole batches, and form different ones. n1 applies the slow entries 1 to 20 together, and n2 has
         // finished 1 to 5. Then n1 may be just as far.
         var batchEnd = Busy.BatchEnd;
@@ -254,7 +261,7 @@ internal sealed class StateMachineProxy(
     public void Tell(object message) => effects.Tell(_actor, message);
 
     /// <summary>Runs a query after all dispatched entries have been applied.</summary>
-    public void Serve(PendingRead read) => Run([new ClientQuery(read.Query, read.Client, read.Since, read.Deadline)]);
+    public void Serve(PendingRead read) => Run([ClientQuery.Of(read)]);
 
     /// <summary>
     /// Runs a bounded-staleness read. Returns false, and does nothing, if this server's staleness is unknown or exceeds the
@@ -267,7 +274,7 @@ internal sealed class StateMachineProxy(
             return false;
         }
 
-        Run([new ClientQuery(read.Query!, read.Client, read.Since, read.Deadline, knownStaleness)]);
+        Run([ClientQuery.Of(read, knownStaleness)]);
         return true;
     }
 
@@ -290,13 +297,13 @@ internal sealed class StateMachineProxy(
                         new ReadIndexResponse(state.HeaderTo(request.Header.From), request.Sequence, state.CommitIndex));
                     break;
                 case { IsWatchStart: true }:
-                    queries.Add(new ClientQuery(null, read.Client, read.Since, read.Deadline));
+                    queries.Add(ClientQuery.Of(read));
                     break;
                 case { Query: null }:
                     effects.Tell(read.Client, new LeaderVerified(state.Term, state.CommitIndex));
                     break;
-                case { MaxStaleness: null, Query: { } query }:
-                    queries.Add(new ClientQuery(query, read.Client, read.Since, read.Deadline));
+                case { MaxStaleness: null }:
+                    queries.Add(ClientQuery.Of(read));
                     break;
                 case { MaxStaleness: { } bound }:
                     if (!TryServeBounded(read, staleness))

@@ -148,7 +148,6 @@ internal sealed class LeadershipTransferInitiator(
 
     private bool IsMuchSlower(FollowerActors follower) => follower.State?.Pace.IsMuchSlowerThan(machine.Pace) == true;
 
-    // Only a leader runs a typed state machine's handlers. A voter that has not led counts as fast, and so gets one try.
     private bool IsMuchFaster(FollowerActors follower) =>
         follower.HealthySince is not null && OwnPace.IsMuchSlowerThan(follower.Pace) && !IsMuchSlower(follower)
         && follower.State?.LeaderPriority > 0;

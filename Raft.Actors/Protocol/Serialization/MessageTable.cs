@@ -67,6 +67,7 @@ internal static class MessageTable
         Request<ApplyBarrier>("q.b", (ref f, m) => new() { EnqueueTimeout = f.OptionalTime(m?.EnqueueTimeout) }),
         Request<VerifyLeader>("q.v"),
         Request<Read>("q.r", RequestFormat.Write, RequestFormat.ReadRead),
+        Request<CancelRead>("q.cr", (ref f, m) => new(f.Index(m?.Id))),
         Request<GetLeader>("q.l"),
         Request<GetStatus>("q.s"),
         Request<Shutdown>(

@@ -70,6 +70,8 @@ internal static class RequestFormat
             writer.Byte((byte)message.Consistency);
             writer.Duration(message.MaxStaleness);
             writer.Duration(message.Timeout);
+            writer.Index(message.Id);
+            writer.OptionalText(message.TraceParent);
         }
     }
 
@@ -86,7 +88,13 @@ internal static class RequestFormat
 
         // An object is decoded when the query runs, so that its cost counts toward the queries' share of time.
         var query = payload.IsObject ? payload : codec.Decode(payload)!;
-        return new Read(query, consistency) { MaxStaleness = maxStaleness, Timeout = timeout };
+        return new Read(query, consistency)
+        {
+            MaxStaleness = maxStaleness,
+            Timeout = timeout,
+            Id = reader.Index(),
+            TraceParent = reader.TraceParent(),
+        };
     }
 
     private static bool WritePayload(ref WireWriter writer, object? value, PayloadCodec codec)

@@ -26,7 +26,7 @@ internal static class SenderRules
     private static readonly Type[] ReadRequests =
     [
         typeof(Read), typeof(ReadChanges), typeof(GetLeader), typeof(GetStatus), typeof(GetConfiguration), typeof(VerifyLeader),
-        typeof(DescribeServer),
+        typeof(DescribeServer), typeof(CancelRead),
     ];
 
     private static readonly Type[] WriteRequests =

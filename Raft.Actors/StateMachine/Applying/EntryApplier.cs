@@ -68,10 +68,7 @@ internal sealed class EntryApplier(
             replayHashes.RecordIfStopIsOverdue(committed);
             state.ScheduleCommit();
             replica.Metrics.RecordApplied(elapsed, commands);
-            if (state.Layer is null)
-            {
-                replica.Busy.Commands.Record(elapsed, commands, replica.Clock.HighResMonotonicClock);
-            }
+            replica.Busy.Commands.Record(elapsed, commands, replica.Clock.HighResMonotonicClock);
 
             replica.Metrics.LogTimeOffset = state.Sessions.Timestamp - state.Sessions.Time;
             timedCommands.Schedule();

@@ -1,3 +1,4 @@
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
 
@@ -7,7 +8,27 @@ namespace Raft.Actors.StateMachine.Querying;
 /// <param name="Request">The query.</param>
 /// <param name="Group">The group's identity at its arrival.</param>
 /// <param name="ReadIndex">The applied index at its arrival. Any later state is as good, and any earlier one stale.</param>
-internal readonly record struct QueuedQuery(ClientQuery Request, GroupIdentity Group, long ReadIndex);
+internal readonly record struct QueuedQuery(ClientQuery Request, GroupIdentity Group, long ReadIndex)
+{
+    /// <summary>Returns why the state cannot serve the query; null if it can.</summary>
+    public RaftFailure? FindObstacle(StateCondition condition, AppliedState state, IActorRef self)
+    {
+        if (condition.IsUnavailable || state.LastApplied < ReadIndex)
+        {
+            return new Unavailable(condition.Isolation?.Reason ?? "it is waiting for its state to be restored");
+        }
+
+        return condition.Fault is null ? null : QueryRunner.ToQueryFailure(condition.Fault.Cause, self);
+    }
+
+    /// <summary>Returns the response from the present state, but for its result.</summary>
+    public ReadResult CreateResponse(AppliedState state) => new(state.LastApplied, null)
+    {
+        Staleness = Request.Staleness,
+        RevisionOffset = state.Sessions.RevisionOffset,
+        Source = new ChangeSource(Group),
+    };
+}
 
 /// <summary>
 /// The queries that wait for the state machine, served round-robin by process and type. A burst of reports thus delays a lookup

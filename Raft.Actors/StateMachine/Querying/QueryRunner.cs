@@ -24,10 +24,6 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
     private readonly List<DiskWork> _startedQueries = [];
     private readonly List<(IActorRef Client, IRaftReply Response)> _queryResponses = [];
 
-    // The queries that wait for the start of an epoch or for the check of an index, and the applied index at which they last ran.
-    private readonly List<QueuedQuery> _waiting = [];
-    private long _waitingAt;
-
     // The time that queries have taken in this slice, and since when some have been queued.
     private TimeSpan _spent;
     private TimeSpan _queuedSince;
@@ -64,25 +60,10 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
     }
 
     /// <summary>Called after each message that is not for queries.</summary>
-    public void OnOtherWork()
-    {
-        _hasOtherWork = true;
-        if (_waiting.Count > 0 && _waitingAt != state.LastApplied)
-        {
-            RetryWaiting();
-        }
-    }
-
-    public void RetryWaiting()
-    {
-        _waiting.ForEach(Enqueue);
-        _waiting.Clear();
-        RunQueued();
-    }
+    public void OnOtherWork() => _hasOtherWork = true;
 
     public void RefuseWaiting()
     {
-        _waiting.ForEach(Enqueue);
         while (_queue.Count > 0)
         {
             _queue.Dequeue(Now).Request.Client.Tell(new Unavailable("its state machine has stopped"));
@@ -91,12 +72,12 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
 
     public void OnQueries(RunQueries batch)
     {
-        foreach (var request in batch.Queries)
+        foreach (var request in state.Layer?.BeginQueries(batch) ?? batch.Queries)
         {
             var query = new QueuedQuery(request, batch.Group, state.LastApplied);
             if ((_yieldingUntil is null && _queue.Count == 0) || !MayWait(request))
             {
-                Run(query, batch.Log);
+                Run(query);
             }
             else
             {
@@ -121,9 +102,8 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         RunQueued();
     }
 
-    // An unavailable state has not applied the query's entries. A new watch and an operator's query refer to the present log.
-    private bool MayWait(ClientQuery request) => !condition.IsUnavailable && request.Query is not null
-        && !(state.Layer is not null && OperatorQuery.Is(request.Query));
+    // An unavailable state has not applied the query's entries. A new watch refers to the present log.
+    private bool MayWait(ClientQuery request) => !condition.IsUnavailable && request.Query is not null;
 
     private void Enqueue(QueuedQuery query)
     {
@@ -151,7 +131,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
     {
         while (_yieldingUntil is null && _queue.Count > 0)
         {
-            Run(_queue.Dequeue(Now), log: null);
+            Run(_queue.Dequeue(Now));
         }
 
         var isDelaying = _queue.Count > 0 && Now - _queuedSince > NotableDelay;
@@ -163,7 +143,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         }
     }
 
-    private void Run(QueuedQuery query, LogView? log)
+    private void Run(QueuedQuery query)
     {
         replica.Queries.Remove();
         var request = query.Request;
@@ -177,7 +157,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         var startedAt = replica.ReadApplyClock();
         replica.Busy.Since = now;
         replica.Busy.QuerySince = now;
-        if (RunOrStartQuery(query, log) is { } response)
+        if (RunOrStartQuery(query) is { } response)
         {
             _queryResponses.Add((request.Client, response));
         }
@@ -238,24 +218,12 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         _queryResponses.Clear();
     }
 
-    private ReadResult ResponseTo(ClientQuery request, GroupIdentity group) => new(state.LastApplied, null)
+    private IRaftReply? RunOrStartQuery(QueuedQuery queued)
     {
-        Staleness = request.Staleness,
-        RevisionOffset = state.Sessions.RevisionOffset,
-        Source = new ChangeSource(group),
-    };
-
-    private IRaftReply? RunOrStartQuery(QueuedQuery queued, LogView? log)
-    {
-        var (request, group, readIndex) = queued;
-        if (condition.IsUnavailable || state.LastApplied < readIndex)
+        var (request, group, _) = queued;
+        if (queued.FindObstacle(condition, state, replica.Self) is { } obstacle)
         {
-            return new Unavailable(condition.Isolation?.Reason ?? "it is waiting for its state to be restored");
-        }
-
-        if (condition.Fault is not null)
-        {
-            return ToQueryFailure(condition.Fault.Cause, replica.Self);
+            return obstacle;
         }
 
         if (request.Query is null)
@@ -275,21 +243,14 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
 
         try
         {
-            if (state.Layer is { } layer && layer.TryBeginQuery(request, ResponseTo(request, group), log, out var reply))
-            {
-                return reply;
-            }
-
             if (state.Disk?.BeginQuery(query) is { } work)
             {
-                _startedQueries.Add(CreateQueryWork(work, ResponseTo(request, group), request));
+                _startedQueries.Add(CreateQueryWork(work, queued.CreateResponse(state), request));
                 return null;
             }
 
-            // A lazy result still uses indexes when it is copied.
-            using var culture = state.Layer is null ? default : InvariantCultureScope.Enter();
             var result = state.Machine.Query(query);
-            var response = ResponseTo(request, group);
+            var response = queued.CreateResponse(state);
             if ((state.Machine as IRevisionSource)?.GetRevision(query) is { } revision)
             {
                 response = response with { RevisionOffset = revision - response.Index };
@@ -297,34 +258,10 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
 
             return replica.Decoder.WithResult(response, result);
         }
-        catch (CommandRefusedException refused)
-        {
-            return TryWait(queued) ? null : refused.Refusal;
-        }
         catch (Exception exception)
         {
             return ToQueryFailure(exception, replica.Self);
         }
-    }
-
-    private bool TryWait(QueuedQuery query)
-    {
-        // The last retry before the deadline responds with the cause, which a timeout would not name.
-        var interval = replica.Settings.HeartbeatInterval;
-        if (query.Request.Deadline <= Now + (2 * interval))
-        {
-            return false;
-        }
-
-        if (_waiting.Count == 0)
-        {
-            replica.Timers.StartSingleTimer(ReplicaTick.RetryQueries, ReplicaTick.RetryQueries, interval);
-        }
-
-        replica.Queries.Add();
-        _waiting.Add(query);
-        _waitingAt = state.LastApplied;
-        return true;
     }
 
     /// <summary>

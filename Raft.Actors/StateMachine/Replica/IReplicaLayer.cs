@@ -33,8 +33,8 @@ internal interface IReplicaLayer : IDisposable
     /// <exception cref="StateDamagedException">The state is damaged. The current command is not decided.</exception>
     void Evaluate(ITransactionChain chain);
 
-    /// <summary>Begins a query, and returns false if the state machine's own <c>Query</c> serves it.</summary>
-    bool TryBeginQuery(ClientQuery request, ReadResult response, LogView? log, out IRaftReply? reply);
+    /// <summary>Begins the queries that the layer responds to, and returns those for the state machine's <c>Query</c>.</summary>
+    ImmutableArray<ClientQuery> BeginQueries(RunQueries batch);
 
     /// <summary>Returns the timers that may fire now, or null. Called whenever the state or the leadership has changed.</summary>
     ITimerQueue? RefreshTimers();

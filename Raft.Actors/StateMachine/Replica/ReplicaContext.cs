@@ -113,7 +113,6 @@ internal enum ReplicaTick
     FetchTimeout,
     Scrub,
     ExpireQueries,
-    RetryQueries,
     ContinueQueries,
     Evaluate,
 }

@@ -27,6 +27,8 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
     /// <inheritdoc />
     public override bool IsLocal => false;
 
+    public bool IsConnected => Connection() is not null;
+
     /// <summary>Wraps a reference of Akka.Remote, and returns any other unchanged.</summary>
     public static IActorRef Wrap(ActorSystem system, IActorRef actor) =>
         actor is RemoteActorRef && RaftSerialization.FindCodecOf(actor) is { } codec

@@ -23,6 +23,9 @@ internal sealed class RemoteResponseRef(byte[] path, FastPathActorRef client, IA
     public ActorPath Client => client.Path;
 
     /// <inheritdoc />
+    public bool IsOpen => client.IsConnected;
+
+    /// <inheritdoc />
     public override ActorPath Path => Remote.Path;
 
     private IActorRef Remote => _remote ??= provider.ResolveCurrent(Encoding.UTF8.GetString(path));

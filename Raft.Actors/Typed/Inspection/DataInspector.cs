@@ -7,7 +7,7 @@ using Raft.Actors.Typed.Transactions;
 namespace Raft.Actors.Typed.Inspection;
 
 /// <summary>Serves the operators' data queries. Commands wait meanwhile, so each query does a limited amount of work.</summary>
-internal sealed class DataInspector(ReplicaContext replica, AppliedState state, ITypedSlots served)
+internal sealed class DataInspector(ReplicaContext replica, AppliedState state, ITypedSlots served, RequestLog requests)
 {
     private const int MaxPageBytes = 256 * 1024;
     private const int MaxScannedRows = 4096;
@@ -46,7 +46,8 @@ internal sealed class DataInspector(ReplicaContext replica, AppliedState state, 
         {
             if (query.Subject != DataSubject.History)
             {
-                return response with { Result = query.Subject == DataSubject.Summary ? Summarize(slots) : Scan(slots, page) };
+                var result = query.Subject == DataSubject.Summary ? Summarize(slots, query) : Scan(slots, page);
+                return response with { Result = result };
             }
 
             var rows = slots.Select(static slot => slot.FindTracedRow()).OfType<TracedRow>();
@@ -60,8 +61,14 @@ internal sealed class DataInspector(ReplicaContext replica, AppliedState state, 
         }
     }
 
-    private byte[] Summarize(List<SlotData> slots) =>
-        DataFormat.Write(DataSummary.Sum(slots.ConvertAll(slot => slot.Summarize(replica.Settings))));
+    private byte[] Summarize(List<SlotData> slots, DataQuery query)
+    {
+        // A partition is asked once for each of its ranges of slots, but must count only once.
+        var firstSlot = served.Targets.FirstOrDefault().Slot;
+        var isFirstRange = query.FirstSlot <= firstSlot && firstSlot <= query.LastSlot;
+        var summary = DataSummary.Sum(slots.ConvertAll(slot => slot.Summarize(replica.Settings)));
+        return DataFormat.Write(summary with { Requests = isFirstRange ? requests.Summarize() : [] });
+    }
 
     private byte[] Scan(List<SlotData> slots, PageBuilder page)
     {

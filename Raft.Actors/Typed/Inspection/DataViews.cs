@@ -13,6 +13,9 @@ namespace Raft.Actors.Typed.Inspection;
 /// <param name="Outbox">The undelivered messages.</param>
 internal sealed record DataSummary(List<TableSummary> Tables, long Bytes, EffectSummary Timers, EffectSummary Outbox)
 {
+    /// <summary>The handlers that the responding servers have run, the most expensive first.</summary>
+    public List<RequestSummary> Requests { get; init; } = [];
+
     public static DataSummary Sum(IReadOnlyCollection<DataSummary> parts)
     {
         var tables = parts.SelectMany(static part => part.Tables)
@@ -20,11 +23,17 @@ internal sealed record DataSummary(List<TableSummary> Tables, long Bytes, Effect
             .OrderBy(static same => same.Key, StringComparer.Ordinal)
             .Select(static same => same.Aggregate(static (sum, next) =>
                 sum with { Rows = sum.Rows + next.Rows, Bytes = sum.Bytes + next.Bytes }));
+        var requests = parts.SelectMany(static part => part.Requests)
+            .GroupBy(static one => one.Type, static (_, same) => same.Aggregate(RequestSummary.Add))
+            .OrderByDescending(static one => one.TotalSeconds);
         return new DataSummary(
             [.. tables],
             parts.Sum(static part => part.Bytes),
             parts.Select(static part => part.Timers).Aggregate(EffectSummary.Add),
-            parts.Select(static part => part.Outbox).Aggregate(EffectSummary.Add));
+            parts.Select(static part => part.Outbox).Aggregate(EffectSummary.Add))
+        {
+            Requests = [.. requests],
+        };
     }
 }
 

@@ -118,6 +118,10 @@ internal sealed class DataCheck : ILocalIndexes
         return isUnchecked ? RowCheck.Run(_schema, applied, long.MaxValue).LocalKeys : _corrections.FindKeys(key);
     }
 
+    /// <summary>Adds what is known now to a view of the applied rows.</summary>
+    public CheckedView Extend(IStoreView rows) =>
+        new(rows, HasCorrections ? _corrections.TakeView(rows) : null, this, _schema.Tables);
+
     /// <summary>Estimates the number of the tables' rows that are left to check.</summary>
     public long CountUnchecked(TableSizes sizes)
     {

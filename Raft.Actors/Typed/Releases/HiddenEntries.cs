@@ -15,10 +15,14 @@ internal sealed class HiddenEntries(IRowReader store) : IRowReader
 
     public long Bytes => _ranges.Bytes;
 
-    public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
+    public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode) => Seek(store, _ranges, key, mode);
+
+    public IStoreView TakeView() => _ranges.TakeView();
+
+    public static StoredRow? Seek(IRowReader store, IRowReader ranges, ReadOnlySpan<byte> key, SeekMode mode)
     {
         var row = store.Seek(key, mode);
-        while (row is { } found && FindRange(found.KeySpan) is { } range)
+        while (row is { } found && FindRange(ranges, found.KeySpan) is { } range)
         {
             row = mode switch
             {
@@ -34,7 +38,7 @@ internal sealed class HiddenEntries(IRowReader store) : IRowReader
     /// <summary>Hides a stored entry, and the gap up to the next one.</summary>
     public void Hide(ReadOnlySpan<byte> key)
     {
-        if (FindRange(key) is not null)
+        if (FindRange(_ranges, key) is not null)
         {
             return;
         }
@@ -65,7 +69,7 @@ internal sealed class HiddenEntries(IRowReader store) : IRowReader
     /// <summary>Shows a stored entry. Each new entry must pass here, because it may lie in a hidden gap.</summary>
     public void Reveal(ReadOnlySpan<byte> key)
     {
-        if (FindRange(key) is { } range)
+        if (FindRange(_ranges, key) is { } range)
         {
             _ranges.Remove(range.KeySpan);
             AddUnlessEmpty(store.Seek(range.KeySpan, SeekMode.AtOrAfter), end: key);
@@ -81,9 +85,9 @@ internal sealed class HiddenEntries(IRowReader store) : IRowReader
         }
     }
 
-    private StoredRow? FindRange(ReadOnlySpan<byte> key)
+    private static StoredRow? FindRange(IRowReader ranges, ReadOnlySpan<byte> key)
     {
-        var candidate = _ranges.Seek(key, SeekMode.At) ?? _ranges.Seek(key, SeekMode.Before);
+        var candidate = ranges.Seek(key, SeekMode.At) ?? ranges.Seek(key, SeekMode.Before);
         return candidate is { } range && key.SequenceCompareTo(range.Value.Span) < 0 ? range : null;
     }
 }

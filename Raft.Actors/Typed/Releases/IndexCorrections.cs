@@ -23,18 +23,11 @@ internal sealed class IndexCorrections(IRowReader store) : IRowReader
     /// <summary>The IDs of the indexes that have needed a correction, even if its row was rewritten since.</summary>
     public IReadOnlySet<ulong> Differing => _differing;
 
-    public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
-    {
-        var stored = _hidden.Seek(key, mode);
-        if (_added.Seek(key, mode) is not { } added)
-        {
-            return stored;
-        }
+    public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode) =>
+        Nearer(_hidden.Seek(key, mode), _added.Seek(key, mode), mode);
 
-        var order = stored?.KeySpan.SequenceCompareTo(added.KeySpan);
-        var isStoredNearer = mode == SeekMode.Before ? order > 0 : order < 0;
-        return isStoredNearer ? stored : added;
-    }
+    /// <summary>Opens a view of the corrections as they are now, on top of a view of the store.</summary>
+    public View TakeView(IRowReader storeView) => new(storeView, _hidden.TakeView(), _added.TakeView(), _keysByRow.TakeView());
 
     /// <summary>Returns this build's index keys of a row; null if the row has no correction.</summary>
     public ReadOnlyMemory<byte>[]? FindKeys(ReadOnlySpan<byte> key) =>
@@ -88,6 +81,36 @@ internal sealed class IndexCorrections(IRowReader store) : IRowReader
             {
                 _hidden.Reveal([.. indexKey.Span, .. rowKey]);
             }
+        }
+    }
+
+    private static StoredRow? Nearer(StoredRow? stored, StoredRow? local, SeekMode mode)
+    {
+        if (local is not { } added)
+        {
+            return stored;
+        }
+
+        var order = stored?.KeySpan.SequenceCompareTo(added.KeySpan);
+        var isStoredNearer = mode == SeekMode.Before ? order > 0 : order < 0;
+        return isStoredNearer ? stored : added;
+    }
+
+    public sealed class View(IRowReader store, IStoreView hidden, IStoreView added, IStoreView keysByRow)
+        : IRowReader, IDisposable
+    {
+        public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode) =>
+            Nearer(HiddenEntries.Seek(store, hidden, key, mode), added.Seek(key, mode), mode);
+
+        /// <inheritdoc cref="IndexCorrections.FindKeys"/>
+        public ReadOnlyMemory<byte>[]? FindKeys(ReadOnlySpan<byte> key) =>
+            keysByRow.Seek(key, SeekMode.At) is { } row ? RowValue.Decode(row.Value).IndexKeys : null;
+
+        public void Dispose()
+        {
+            hidden.Dispose();
+            added.Dispose();
+            keysByRow.Dispose();
         }
     }
 }

@@ -18,6 +18,8 @@ internal sealed class RowSet : IRowReader
 
     public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode) => _rows?.Seek(key, mode);
 
+    public IStoreView TakeView() => (_rows ?? new MemoryRowStore()).TakeView();
+
     public bool Contains(ReadOnlySpan<byte> key) => Seek(key, SeekMode.At) is not null;
 
     public StoredRow? FindFirst(ReadOnlySpan<byte> prefix) =>

@@ -18,7 +18,7 @@ internal interface IRowReader
 }
 
 /// <summary>The rows of a store at one moment. Until it is disposed, changes of the store cost more.</summary>
-internal interface IStoreView : IDisposable
+internal interface IStoreView : IRowReader, IDisposable
 {
     /// <summary>Returns all rows in order, without verifying their values.</summary>
     /// <exception cref="StateDamagedException">A key is damaged.</exception>

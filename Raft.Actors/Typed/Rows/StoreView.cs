@@ -49,6 +49,23 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
         }
     }
 
+    public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
+    {
+        // Each row that is newer than the view is a step of its own, so that the store's writer never waits for many.
+        var row = SeekAny(key, mode);
+        while (row is { IsTombstone: true } newer)
+        {
+            if (mode == SeekMode.At)
+            {
+                return null;
+            }
+
+            row = SeekAny(newer.KeySpan, mode == SeekMode.Before ? SeekMode.Before : SeekMode.After);
+        }
+
+        return row;
+    }
+
     public IEnumerable<StoredRow> Read()
     {
         var batch = new List<StoredRow>();
@@ -84,6 +101,22 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
 
         rows.Current.VerifyKey();
         return rows.Current;
+    }
+
+    private StoredRow? SeekAny(ReadOnlySpan<byte> key, SeekMode mode)
+    {
+        lock (storeLock)
+        {
+            var original = (_undo ?? throw CreateClosedException()).Seek(key, mode);
+            if (current.Seek(key, mode) is not { } row)
+            {
+                return original;
+            }
+
+            var order = original?.KeySpan.SequenceCompareTo(row.KeySpan);
+            var isOriginalNearest = mode == SeekMode.Before ? order >= 0 : order <= 0;
+            return isOriginalNearest ? original : unpack(row);
+        }
     }
 
     private void Charge(long bytes)

@@ -69,21 +69,6 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         }
     }
 
-    /// <summary>
-    /// Gives each state its check before a query runs. Until then, a replay marks no writes, because it usually ends with a stamp
-    /// that makes their check unnecessary.
-    /// </summary>
-    public void PrepareQuery()
-    {
-        if (_examined?.Position != state.Position)
-        {
-            foreach (var target in typed.Slots.Targets)
-            {
-                target.Machine.GetCheck(typed.Level.Build);
-            }
-        }
-    }
-
     /// <summary>Checks the next data, if any is due. Called after each message.</summary>
     /// <returns>Whether the result may have changed.</returns>
     /// <exception cref="StateDamagedException">A row is damaged.</exception>

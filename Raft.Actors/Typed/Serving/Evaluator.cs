@@ -1,6 +1,7 @@
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Inspection;
 using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.Typed.Serving;
@@ -46,6 +47,7 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
         var (command, run, slot) = _running!.Value;
         faults.OnAbandoned(run, slot, watch);
         var limit = replica.Settings.Transactions.Timeout;
+        Record(run, limit, hasFailed: true);
         var cause = new TimeoutException(
             $"the handler did not return within {limit.TotalSeconds:0.###} s (raft.transactions.timeout); let it wait for "
             + "nothing, and split long work into several commands");
@@ -85,7 +87,6 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
         }
 
         var startedAt = _clock.HighResMonotonicClock;
-        var simulatedStart = replica.ApplyClock?.Invoke();
         var handler = watch.Enter();
         Evaluation evaluation;
         bool isInTime;
@@ -98,16 +99,16 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
             isInTime = watch.TryExit(handler);
         }
 
-        replica.Metrics.RecordCommand(run.Name, startedAt);
         if (isInTime)
         {
-            var now = _clock.HighResMonotonicClock;
-            var elapsed = (replica.ApplyClock?.Invoke() - simulatedStart) ?? (now - startedAt);
-            replica.Busy.Commands.Record(elapsed, commands: 1, now);
+            Record(run, _clock.HighResMonotonicClock - startedAt, hasFailed: evaluation is FailedEvaluation);
         }
 
         return isInTime ? evaluation : null;
     }
+
+    private void Record(CommandRun run, TimeSpan duration, bool hasFailed) =>
+        typed.Requests.Record(new RequestSample(run.Name, IsQuery: false, duration, run.RowsRead, hasFailed));
 
     private TransactionInput CreateInput(ChainedCommand command, TransactionTarget target)
     {

@@ -17,6 +17,7 @@ internal sealed class HandlerFaults(ReplicaContext replica)
     private readonly LogRateLimiter _logLimiter = new();
     private readonly List<(string Command, int Slot, string? Timer, HandlerWatch Watch)> _hanging = [];
     private string? _maintenanceFailure;
+    private List<string> _hangingQueries = [];
 
     /// <summary>Returns why a handler must not run while earlier ones hang; null if it may.</summary>
     public string? FindObstacle(CommandRun run, int slot)
@@ -91,6 +92,13 @@ internal sealed class HandlerFaults(ReplicaContext replica)
         }
     }
 
+    /// <summary>Records the type of each query that was ended, but has not returned.</summary>
+    public void SetHangingQueries(List<string> types)
+    {
+        _hangingQueries = types;
+        Report();
+    }
+
     private void Report() => replica.Metrics.HandlerProblem = Describe();
 
     private string? Describe()
@@ -101,10 +109,11 @@ internal sealed class HandlerFaults(ReplicaContext replica)
                 + $"keeps trying; fix the code or the row: {_maintenanceFailure}";
         }
 
-        if (_hanging.Count > 0)
+        List<string> types = [.. _hanging.Select(static one => one.Command), .. _hangingQueries];
+        if (types.Count > 0)
         {
-            var commands = string.Join(", ", _hanging.Select(static one => one.Command).Distinct());
-            return $"{_hanging.Count} handlers of {commands} have timed out, but still occupy a thread each; fix them, and "
+            var names = string.Join(", ", types.Distinct());
+            return $"{types.Count} handlers of {names} have timed out, but still occupy a thread each; fix them, and "
                 + "restart the server";
         }
 

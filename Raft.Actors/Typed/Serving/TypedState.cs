@@ -1,4 +1,5 @@
 using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.Typed.Inspection;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Schemas;
@@ -14,6 +15,7 @@ internal enum TypedTick
     CheckHandlers,
     CheckData,
     RefreshFitness,
+    WatchQueries,
 }
 
 /// <summary>What the components of a replica's typed layer share.</summary>
@@ -32,6 +34,8 @@ internal sealed class TypedState(
     public ReleaseApproval? Approval => approval;
 
     public EffectUsage Effects { get; } = new(replica, memory.Outbox);
+
+    public RequestLog Requests { get; } = new(replica);
 
     public RowQuota Quota { get; } = new(replica.Settings.Transactions.Quota, memory);
 

@@ -13,6 +13,8 @@ internal sealed class Transaction : IRowReader
     private const long MaxLoadedBytes = 16 * 1024 * 1024;
     private const int BytesPerLoadedRow = 128;
 
+    private const int CostPerRow = 512;
+
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private readonly RowTree _writes = new();
     private readonly List<OpenTable> _tables = [];
@@ -20,6 +22,7 @@ internal sealed class Transaction : IRowReader
     private readonly long _maxBytes;
     private Dictionary<object, (RowType Type, RowValue Row)>? _loaded;
     private long _loadedBytes;
+    private long _readCost;
     private volatile bool _hasEnded;
 
     /// <param name="rows">The rows before the transaction.</param>
@@ -43,6 +46,15 @@ internal sealed class Transaction : IRowReader
     /// <summary>Whether this only holds the rows of a table outside of any state, which any thread may use.</summary>
     public bool IsDetached { get; init; }
 
+    /// <summary>The number of the tables' rows and index entries that were read.</summary>
+    public long RowsRead { get; private set; }
+
+    /// <summary>The bytes of rows, plus an overhead for each, beyond which reading counts as long.</summary>
+    public long LongReadCost { get; set; }
+
+    /// <summary>Called once, when that much has been read. It may abort the transaction.</summary>
+    public Action<Transaction>? OnLongRead { get; set; }
+
     /// <summary>The size of the writes and the result.</summary>
     public long Bytes { get; private set; }
 
@@ -63,11 +75,11 @@ internal sealed class Transaction : IRowReader
         RequireActive();
         try
         {
-            return _rows.Seek(key, mode);
+            return Count(_rows.Seek(key, mode));
         }
-        catch (StateDamagedException damage)
+        catch (Exception cause) when (cause is StateDamagedException or IOException)
         {
-            AbortCause = damage;
+            AbortCause = cause;
             throw;
         }
     }
@@ -195,5 +207,23 @@ internal sealed class Transaction : IRowReader
         {
             throw new InvalidOperationException("a query tried to change the state; make the change in a command");
         }
+    }
+
+    private StoredRow? Count(StoredRow? read)
+    {
+        if (read is not { } row || RowKeys.KindOf(row.KeySpan) is not (RowKind.Table or RowKind.Index))
+        {
+            return read;
+        }
+
+        RowsRead++;
+        _readCost += row.Length + CostPerRow;
+        if (_readCost > LongReadCost && OnLongRead is { } notify)
+        {
+            OnLongRead = null;
+            notify(this);
+        }
+
+        return read;
     }
 }

@@ -34,6 +34,9 @@ internal sealed class CommandRun
     /// <summary>The type of the command, or of the timer's command.</summary>
     public string Name => _body.Name;
 
+    /// <inheritdoc cref="Transaction.RowsRead"/>
+    public long RowsRead => _transaction.RowsRead;
+
     /// <summary>The name of the timer that it fires; null for any other command.</summary>
     public string? TimerName => (_body as TimerFiring)?.Timer.Name;
 
@@ -46,6 +49,7 @@ internal sealed class CommandRun
         _body.Context?.TraceParent = span is { Recorded: true } ? span.Id : null;
         using var culture = InvariantCultureScope.Enter();
         var evaluation = Run();
+        span?.SetTag(Traces.RowsReadTag, RowsRead);
         if (evaluation is FailedEvaluation { Exception: var failure })
         {
             span?.SetStatus(ActivityStatusCode.Error).SetTag("error.type", failure.GetType().FullName);

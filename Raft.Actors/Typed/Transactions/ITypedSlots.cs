@@ -32,6 +32,15 @@ internal interface ITypedSlots
     /// <summary>Returns the state for a command's extensions; null if this group does not serve it.</summary>
     TransactionTarget? FindTarget(ReadOnlySpan<byte> extensions);
 
+    /// <summary>Returns a query's slot, and the query for that slot's state; null if it is for no slot.</summary>
+    (int Slot, object Query)? UnwrapQuery(object query) => (0, query);
+
+    /// <summary>Returns the result of such a query as its client expects it. Any thread may call this.</summary>
+    object? WrapResult(object? result) => result;
+
+    /// <summary>Creates another instance of the application's class; null if the replica's own factory does that.</summary>
+    IStateMachine? CreateMachine() => null;
+
     /// <inheritdoc cref="RaftStatus.SchemaDigest"/>
     static ulong GetSchemaDigest(ITypedSlots slots) =>
         slots.Targets.Select(static one => one.Machine.Rows.Catalog.Id).Distinct().Aggregate(1UL, static (sum, id) => sum + id);

@@ -101,23 +101,10 @@ public abstract partial class TypedStateMachine
             return (declared ?? SchemaRows.Find(Rows.Store, id))?.Bytes;
         }
 
-        var handler = Handlers.FindQuery(query) ?? throw new InvalidOperationException(Handlers.DescribeMissing("query", query));
-        if (IsEpochDue)
-        {
-            throw new CommandRefusedException(new Unavailable(
-                "the leader has yet to store the initial state, or to run OnEpochStarted; if that lasts, see its log"));
-        }
-
-        // The transaction stays open until the next one begins, because a lazy result reads rows when it is copied.
-        var transaction = BeginRead();
-        try
-        {
-            return handler(query);
-        }
-        finally
-        {
-            transaction.ThrowIfAborted();
-        }
+        // Servers run the application's queries on views. Only the test kits query a state machine itself.
+        return FindQueryObstacle() is { } obstacle
+            ? throw new CommandRefusedException(obstacle)
+            : RunQuery(query, BeginRead(Rows.Reader, Rows.Check, Rows.Header.IsInitialized));
     }
 
     IStateMachineSnapshot IStateMachine.TakeSnapshot() => new RowSnapshot(Rows.Store.TakeView());
@@ -126,8 +113,7 @@ public abstract partial class TypedStateMachine
 
     void IRestoreObserver.OnEpochStarted(Epoch epoch) => Rows.StartEpoch(epoch);
 
-    // The last transaction would keep the replaced rows in memory.
-    void IRestoreObserver.OnRestored(long revision) => Begin(new Transaction(Rows.Store, LocalLevel)).End();
+    void IRestoreObserver.OnRestored(long revision) => ReleaseRows();
 
     bool IDiskReserveRule.MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
         command is not IRaftCommand typed || MayUseDiskReserve(typed);
@@ -250,11 +236,16 @@ public abstract partial class TypedStateMachine
         return transaction;
     }
 
-    /// <summary>Begins a read-only transaction on the applied rows.</summary>
-    internal Transaction BeginRead()
+    /// <summary>Returns why no query can run yet; null if they can.</summary>
+    internal Unavailable? FindQueryObstacle() => IsEpochDue
+        ? new Unavailable("the leader has yet to store the initial state, or to run OnEpochStarted; if that lasts, see its log")
+        : null;
+
+    /// <summary>Begins a read-only transaction on the rows of this instance, or of another.</summary>
+    internal Transaction BeginRead(IRowReader rows, ILocalIndexes? indexes, bool isInitialized)
     {
-        var transaction = Begin(new Transaction(Rows.Reader, LocalLevel) { LocalIndexes = Rows.Check });
-        if (!Rows.Header.IsInitialized)
+        var transaction = Begin(new Transaction(rows, LocalLevel) { LocalIndexes = indexes });
+        if (!isInitialized)
         {
             Schema.WriteInitialState(transaction);
         }
@@ -262,6 +253,23 @@ public abstract partial class TypedStateMachine
         transaction.IsReadOnly = true;
         return transaction;
     }
+
+    /// <summary>Runs a query's handler. The transaction stays open, because a lazy result reads rows when it is copied.</summary>
+    internal object? RunQuery(object query, Transaction transaction)
+    {
+        var handler = Handlers.FindQuery(query) ?? throw new InvalidOperationException(Handlers.DescribeMissing("query", query));
+        try
+        {
+            return handler(query);
+        }
+        finally
+        {
+            transaction.ThrowIfAborted();
+        }
+    }
+
+    /// <summary>Drops the last transaction, which would keep its rows in memory after they were replaced.</summary>
+    internal void ReleaseRows() => Begin(new Transaction(Rows.Store, LocalLevel)).End();
 
     /// <summary>Stores the initial state and calls <see cref="OnEpochStarted"/>, unless an earlier transaction has.</summary>
     internal void RunDueEpoch(Transaction transaction, in TransactionInput input)

@@ -24,7 +24,7 @@ internal static class TableEndpoints
         foreach (var group in request.Groups)
         {
             var summary = await group.SummarizeAsync(request.Aborted);
-            listed.Add(new { group.Name, summary.Bytes, summary.Tables, summary.Timers, summary.Outbox });
+            listed.Add(new { group.Name, summary.Bytes, summary.Tables, summary.Timers, summary.Outbox, summary.Requests });
         }
 
         return new { Groups = listed };

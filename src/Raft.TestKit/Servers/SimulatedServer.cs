@@ -1,5 +1,6 @@
 using Raft.Actors.Node;
 using Raft.Actors.Storage.Log;
+using Raft.Actors.Typed;
 using Raft.TestKit.Journal;
 using Raft.TestKit.World;
 
@@ -87,6 +88,7 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
             {
                 Observer = node => incarnation.Node = node,
                 Software = "simulated",
+                Layer = WithReaders(environment),
                 FixedBuild = environment.FixedBuild ?? "simulated",
                 ApplyClock = () => incarnation.ApplyTime += SimulatedApplyTime + CommandTime,
                 SkippedTime = () => world.Skipped,
@@ -136,6 +138,21 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
         if (Incarnation is { } incarnation)
         {
             incarnation.ClockOffset = ClockOffset;
+        }
+    }
+
+    /// <summary>The instances that run queries must not be taken for the server's <see cref="StateMachine"/>.</summary>
+    private TypedLayer WithReaders(RaftEnvironment environment)
+    {
+        var layer = TypedLayer.Of(environment);
+        return layer with { Queries = layer.Queries with { Factory = CreateReader } };
+
+        IStateMachine CreateReader()
+        {
+            var current = StateMachine;
+            var reader = environment.StateMachine();
+            StateMachine = current;
+            return reader;
         }
     }
 }

@@ -146,6 +146,8 @@ internal sealed class RowTarget : IFuzzTarget
 
     private sealed class ForgedView(IEnumerable<StoredRow> rows) : IStoreView
     {
+        public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode) => throw new NotSupportedException("a snapshot only scans");
+
         public IEnumerable<StoredRow> Read() => rows;
 
         public void Dispose()

@@ -10,6 +10,9 @@ internal sealed record AppendLabelled(string Key, long Write, string Label) : IR
 
 internal sealed record GetWrites(string Key) : IRaftQuery<long[]>;
 
+/// <summary>Reads a key's list, and compares the index with the table.</summary>
+internal sealed record Audit(string Key) : IRaftQuery<long[]>;
+
 /// <summary>The second type of message. It is so large that a few fill the outbox.</summary>
 internal sealed record Memo(string Key, long Write, bool IsReply)
 {
@@ -79,6 +82,7 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
         Command<ReplyToMemo>(static (reply, context) =>
             context.Send(new Memo(reply.Key, reply.Write, IsReply: true), orderingKey: $"{reply.Write}"));
         Query<GetWrites, long[]>(query => [.. State.Folders.GetValueOrDefault(query.Key)?.Writes ?? []]);
+        Query<Audit, long[]>(OnAudit);
         Command<SetPermit>(set => OnSetPermit(set, defect));
         DeclarePermits(defect);
         if (release > 0)
@@ -179,6 +183,16 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
         }
     }
 
+    private long[] OnAudit(Audit audit)
+    {
+        for (var color = 0; color < Colors; color++)
+        {
+            CompareIndexWithTable(color);
+        }
+
+        return [.. State.Folders.GetValueOrDefault(audit.Key)?.Writes ?? []];
+    }
+
     private void MayThrow(double rate)
     {
         if (!_service.Cluster.IsHealed && Random.Chance(rate))
@@ -225,9 +239,10 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
         State.Cards[id] = new Card(Random.Next(Colors), Random.Pick(seats), _service.Padding);
     }
 
-    private void CompareIndexWithTable()
+    private void CompareIndexWithTable() => CompareIndexWithTable(Random.Next(Colors));
+
+    private void CompareIndexWithTable(int color)
     {
-        var color = Random.Next(Colors);
         var cards = State.Cards.Reverse().ToList();
         var expected = cards.Where(card => card.Value.Color == color).Select(static card => card.Key).Reverse();
         HandlerCheck.Require(cards.Count == State.Cards.Count, "a table's count is wrong");

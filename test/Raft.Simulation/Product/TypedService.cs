@@ -19,7 +19,10 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     public const int MigratingRelease = 3;
 
     private static readonly Type[] FirstTypes =
-        [typeof(AppendWrite), typeof(ReplyToMemo), typeof(SetPermit), typeof(GetWrites), typeof(Receipt), typeof(long[])];
+    [
+        typeof(AppendWrite), typeof(ReplyToMemo), typeof(SetPermit), typeof(GetWrites), typeof(Receipt), typeof(long[]),
+        typeof(Audit),
+    ];
 
     private static readonly Type[] SecondTypes = [.. FirstTypes, typeof(AppendLabelled)];
 
@@ -57,6 +60,8 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
 
     /// <summary>The fault that lets a handler kill its process; null while there is none.</summary>
     public Poison? Poison { get; set; }
+
+    private LongQueries Audits => field ??= new LongQueries(this);
 
     private TransactionRules Transactions => field ??= new TransactionRules(this);
 
@@ -182,7 +187,11 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     {
         Codec = TypedPayloads.CodecOf(Releases[replica.Id] == 0 ? FirstTypes : SecondTypes),
         FixedBuild = $"{environment.FixedBuild}.{Releases[replica.Id]}{Unfit.BuildOf(replica.Id)}",
-        Layer = TypedLayer.Of(environment) with { Outbox = Couriers.CreateTarget(replica) },
+        Layer = TypedLayer.Of(environment) with
+        {
+            Outbox = Couriers.CreateTarget(replica),
+            Queries = Audits.CreateWorkers(replica),
+        },
         Settings = environment.Settings with
         {
             StateMachineMaxVersion = Releases[replica.Id] < MigratingRelease ? 0 : null,
@@ -203,6 +212,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         AddKeys();
         _clients.AddRange(Enumerable.Range(0, Callers).Select(_ => Connect(ClientSettings)));
         Cluster.Spawn(Operator.RunAsync);
+        Cluster.Spawn(() => Audits.RunAsync(_clients[0]));
         Cluster.Spawn(Permits.RunAsync);
         Cluster.Spawn(Permits.WatchMigrationAsync);
         Cluster.Spawn(async () =>

@@ -65,7 +65,14 @@ internal sealed record PreparationRequested(long RestoreId, IActorRef Client);
 /// <param name="Deadline">When the read fails unless it has started.</param>
 /// <param name="Staleness">The upper bound on the result's age that is reported to the client.</param>
 internal readonly record struct ClientQuery(
-    object? Query, IActorRef Client, TimeSpan Since, TimeSpan Deadline, TimeSpan? Staleness = null);
+    object? Query, IActorRef Client, TimeSpan Since, TimeSpan Deadline, TimeSpan? Staleness = null)
+{
+    /// <inheritdoc cref="PendingRead.Origin"/>
+    public Read? Origin { get; init; }
+
+    public static ClientQuery Of(PendingRead read, TimeSpan? staleness = null) =>
+        new(read.Query, read.Client, read.Since, read.Deadline, staleness) { Origin = read.Origin };
+}
 
 /// <summary>To the node: the state machine has applied all entries up to an index.</summary>
 /// <param name="Index">The index of the last applied entry.</param>

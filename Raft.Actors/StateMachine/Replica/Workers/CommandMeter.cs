@@ -1,7 +1,8 @@
 namespace Raft.Actors.StateMachine.Replica.Workers;
 
 /// <summary>
-/// Measures the time that the application's code needs per command. The state machine records, and the node reads.
+/// Measures the time to apply a command. The state machine records, and the node reads. All replicas apply the same entries, so
+/// their times can be compared; that of a handler which only the leader runs cannot.
 /// </summary>
 internal sealed class CommandMeter
 {
@@ -9,7 +10,6 @@ internal sealed class CommandMeter
 
     private static readonly TimeSpan MinWindow = TimeSpan.FromSeconds(2);
 
-    // Only a leader runs a typed state machine's handlers, so a follower cannot find out that it has become fast again.
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(10);
 
     private volatile Window _last = new(TimeSpan.Zero, TimeSpan.Zero, TimeSpan.Zero);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Raft.Actors.Common.Dispatch;
 
 namespace Raft.Actors.StateMachine.Replica.Workers;
@@ -8,24 +9,54 @@ namespace Raft.Actors.StateMachine.Replica.Workers;
 /// </summary>
 internal sealed class QueryBacklog
 {
+    private const int MaxCancellations = 4096;
+
+    private readonly ConcurrentQueue<long> _cancelled = new();
     private int _count;
     private volatile Dictionary<Address, TimeSpan>? _oldest;
+    private volatile Dictionary<Address, TimeSpan>? _oldestInLayer;
 
     public int Count => Volatile.Read(ref _count);
 
-    /// <summary>Whether queries have been waiting for one another for many time slices.</summary>
-    public bool IsDelaying => _oldest is not null;
+    /// <summary>Whether queries have been waiting or running for many time slices.</summary>
+    public bool IsDelaying => _oldest is not null || _oldestInLayer is not null;
 
     public static Address ProcessOf(IActorRef client) => (client is IResponseRef one ? one.Client : client.Path).Address;
 
     /// <summary>Publishes when the oldest query of each process arrived, or null if none is delayed.</summary>
     public void SetDelayed(Dictionary<Address, TimeSpan>? oldest) => _oldest = oldest;
 
+    /// <summary>Publishes the same for the queries that the replica's layer has begun.</summary>
+    public void SetDelayedInLayer(Dictionary<Address, TimeSpan>? oldest) => _oldestInLayer = oldest;
+
     /// <summary>Returns when the oldest delayed query of a client's process arrived, or null.</summary>
-    public TimeSpan? FindOldest(IActorRef client) =>
-        _oldest is { } oldest && oldest.TryGetValue(ProcessOf(client), out var since) ? since : null;
+    public TimeSpan? FindOldest(IActorRef client) => Find(_oldestInLayer, client) ?? Find(_oldest, client);
+
+    /// <summary>Records a <see cref="CancelRead"/>. In a flood, the oldest are forgotten, and their reads run on.</summary>
+    public void Cancel(long id)
+    {
+        _cancelled.Enqueue(id);
+        if (_cancelled.Count > MaxCancellations)
+        {
+            _cancelled.TryDequeue(out _);
+        }
+    }
+
+    public HashSet<long> TakeCancelled()
+    {
+        var ids = new HashSet<long>();
+        for (var count = 0; count < MaxCancellations && _cancelled.TryDequeue(out var id); count++)
+        {
+            ids.Add(id);
+        }
+
+        return ids;
+    }
 
     public void Add() => Interlocked.Increment(ref _count);
 
     public void Remove() => Interlocked.Decrement(ref _count);
+
+    private static TimeSpan? Find(Dictionary<Address, TimeSpan>? oldest, IActorRef client) =>
+        oldest is not null && oldest.TryGetValue(ProcessOf(client), out var since) ? since : null;
 }

@@ -103,7 +103,9 @@ public sealed class MetricNamesTests
         server.RecordRefused(new Overloaded(1, TimeSpan.Zero));
         server.RecordLost(1);
         server.RecordRestart();
-        server.RecordCommand("Order", TimeSpan.Zero);
+        server.RecordCommand("Order", TimeSpan.Zero, rows: 1);
+        server.RecordQuery("GetOrder", TimeSpan.Zero, rows: 1);
+        server.RecordQueryFailure("GetOrder");
         server.RecordCommandFailure("Order");
         server.RecordOutboxFailure("Mail");
         server.Effects = new EffectStatus();

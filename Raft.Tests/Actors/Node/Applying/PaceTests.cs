@@ -33,10 +33,10 @@ public sealed class PaceTests
         });
 
     [Theory]
-    [InlineData("ledger", 0)]
-    [InlineData("typed", 2)]
+    [InlineData("ledger")]
+    [InlineData("typed")]
     [Trait("Category", LongTest.Category)]
-    public void Commands_that_are_slow_everywhere_cost_at_most_one_try_per_voter(string feature, int tries) =>
+    public void Commands_that_are_slow_everywhere_move_no_leader(string feature) =>
         Run(feature, 0, seconds: 140, script: async (cluster, service) =>
         {
             var elections = service.Root.Elections;
@@ -44,7 +44,7 @@ public sealed class PaceTests
             service.Root.Voters.ForEach(static voter => voter.Server.CommandTime = SlowCommand);
             await cluster.DelayAsync(TimeSpan.FromMinutes(2));
 
-            Assert.Equal(elections + tries, service.Root.Elections);
+            Assert.Equal(elections, service.Root.Elections);
             Assert.Null((await service.Deployment.SurveyAsync(service.Root, N1)).Problem);
         });
 

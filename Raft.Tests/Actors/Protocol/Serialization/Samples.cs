@@ -159,6 +159,7 @@ internal static class Samples
         ("LeadershipTransferFailed", new LeadershipTransferFailed("n2 was not elected in time", RaftOutcome.Unknown)),
         ("LeadershipTransferFailed/redundant", new LeadershipTransferFailed("leads", RaftOutcome.NotDone) { IsRedundant = true }),
         ("Bootstrap", new Bootstrap(Servers)),
+        ("CancelRead", new CancelRead(7)),
         ("GetConfiguration", new GetConfiguration()),
         ("AddVoter",
             new AddVoter(new ServerId("n4"), "akka.tcp://raft@10.0.0.4:4053")

@@ -161,7 +161,8 @@ public sealed class DeclaredSchemaTests
             return Task.CompletedTask;
         });
         var outbox = handlers.ForGroup("test") with { DeliverAsync = handlers.DeliverAsync };
-        var group = new ScriptedGroup(1, static () => new Scripted<int>(), environment => environment with { Layer = new TypedLayer { Outbox = outbox } });
+        var group = new ScriptedGroup(
+            1, static () => new Scripted<int>(), environment => environment with { Layer = new TypedLayer { Outbox = outbox } });
 
         group.Do<Scripted<int>>(static (_, context) =>
         {

@@ -218,7 +218,8 @@ public sealed class TransactionTests
             attempts.Add(Convert.ToHexString(delivery.Payload.Bytes.Span));
             return attempts.Count == 1 ? Task.FromException(new IOException()) : Task.CompletedTask;
         });
-        var group = new ScriptedGroup(3, static () => new Depot(), environment => environment with { Layer = new TypedLayer { Outbox = failingOnce } });
+        var group = new ScriptedGroup(
+            3, static () => new Depot(), environment => environment with { Layer = new TypedLayer { Outbox = failingOnce } });
         group.Do(static (Depot _, CommandContext context) => context.Send(new Letter("intact")));
 
         MemoryMarshal.AsMemory(Assert.Single(group.RowsOf(RowKind.Outbox)).Value).Span[^3] ^= 1;

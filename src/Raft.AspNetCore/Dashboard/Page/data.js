@@ -84,6 +84,20 @@ function showTables() {
   find('note').textContent = `${bytes(group.bytes)} in total, including indexes, timers and messages.`;
 }
 
+function showRequests() {
+  const number = value => Number(value.rawJSON ?? value);
+  const milliseconds = seconds => `${(1000 * seconds).toFixed(2)} ms`;
+  showItems('Requests', group.requests, {
+    Type: one => one.type,
+    Runs: one => one.count.toLocaleString(),
+    Failed: one => one.failures.toLocaleString(),
+    Mean: one => milliseconds(number(one.totalSeconds) / one.count),
+    Longest: one => milliseconds(number(one.maxSeconds)),
+    'Rows per run': one => Math.round(one.rows / one.count).toLocaleString(),
+  });
+  find('note').textContent = 'The handlers that the leader has run since it started, by their total time.';
+}
+
 async function showRows() {
   showFilters({ key: 'Key' });
   const { items } = await readPage(`tables/${encodeURIComponent(table)}/rows`, 'rows');
@@ -194,6 +208,7 @@ function showViews() {
   const suffix = summary => summary.isPaused || summary.isPausedBySetting ? ' (paused)' : '';
   find('views').replaceChildren(
     entry('Tables', group.tables.length, 'tables'),
+    entry('Requests', group.requests.length, 'requests'),
     entry(`Timers${suffix(group.timers)}`, group.timers.count, 'timers'),
     entry('Parked timers', group.timers.parked, 'timers', 'true'),
     entry(`Outbox${suffix(group.outbox)}`, group.outbox.count, 'outbox'),
@@ -201,7 +216,7 @@ function showViews() {
 }
 
 async function load() {
-  const views = { rows: showRows, history: showHistory, timers: showEffects, outbox: showEffects };
+  const views = { rows: showRows, history: showHistory, timers: showEffects, outbox: showEffects, requests: showRequests };
   try {
     // Only the named group is asked, so that another one's outage does not hide it.
     const { groups } = await request('GET', '/tables');

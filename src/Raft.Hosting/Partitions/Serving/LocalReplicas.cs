@@ -106,7 +106,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
                 RaftExtension.NewSeed())
             {
                 Changes = changes,
-                Layer = new TypedLayer { Outbox = Outbox, Approval = _approval, RowMemory = RowMemory.OfProcess },
+                Layer = TypedLayer.OfProcess with { Outbox = Outbox, Approval = _approval },
                 StateDirectory = () => _directories.CreateStateDirectory(partition),
                 HeartbeatCoalescer = RaftExtension.Get(_system).GetHeartbeatCoalescer(_settings),
                 Elections = RaftExtension.Get(_system).Process.Elections,

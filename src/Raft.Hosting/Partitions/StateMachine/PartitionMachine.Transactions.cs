@@ -59,6 +59,14 @@ internal sealed partial class PartitionMachine : ITypedSlots
         return new TransactionTarget(FindTyped(slot.Machine ?? _blank)!, number, slot.TimeOffset);
     }
 
+    public (int Slot, object Query)? UnwrapQuery(object query) => ((IQueryEnvelope)this).Unwrap(query) is { } payload
+        ? (SlotEnvelope.SlotOf(SlotEnvelope.BytesOf(query)!.Value.Span)!.Value, payload)
+        : null;
+
+    public object? WrapResult(object? result) => SlotEnvelope.WrapResult(result);
+
+    public IStateMachine CreateMachine() => _factory();
+
     private static TypedStateMachine? FindTyped(IStateMachine? machine) => (machine as ITypedSlots)?.Prototype;
 
     private static IStateMachine InitializeLazily(IStateMachine machine)

@@ -1,0 +1,73 @@
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.StateMachine.Querying;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.StateMachine.Replica.Workers;
+
+namespace Raft.Actors.Typed.Queries;
+
+/// <summary>A typed query from its arrival to its response. It may need several runs.</summary>
+/// <param name="queued">The request.</param>
+/// <param name="slot">Its hash slot; 0 in an unpartitioned group.</param>
+/// <param name="payload">The application's query, not yet decoded.</param>
+/// <param name="queue">The queue of its type.</param>
+/// <param name="backlog">Counts it until it has its response.</param>
+internal sealed class PendingQuery(QueuedQuery queued, int slot, object payload, QueryTypeQueue queue, QueryBacklog backlog)
+{
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(1);
+
+    private readonly bool _wasOpen = queued.Request.Client is IResponseRef { IsOpen: true };
+    private bool _hasResponse;
+    private bool _isCancelled;
+
+    public QueuedQuery Queued => queued;
+
+    public ClientQuery Request => queued.Request;
+
+    public int Slot => slot;
+
+    public object Payload => payload;
+
+    public QueryTypeQueue Queue => queue;
+
+    public Address Process { get; } = QueryBacklog.ProcessOf(queued.Request.Client);
+
+    /// <summary>Whether it was found to read many rows. From then on, only its own timeout limits its wait.</summary>
+    public bool IsLong { get; set; }
+
+    public bool HasResponse => Volatile.Read(ref _hasResponse);
+
+    private bool HasCallerGone => Request.Client switch
+    {
+        IResponseRef client => _wasOpen && !client.IsOpen,
+        ActorRefWithCell actor => actor.Underlying.IsTerminated,
+        _ => false,
+    };
+
+    /// <summary>Returns the response if its time is up; otherwise null.</summary>
+    public ReadTimedOut? FindTimeout(TimeSpan now, bool isRunning)
+    {
+        var age = now - Request.Since;
+        var isOver = isRunning || IsLong ? age > (Request.Origin?.Timeout ?? DefaultTimeout) : now > Request.Deadline;
+        return isOver ? new ReadTimedOut(age) : null;
+    }
+
+    public void NoteCancellation(HashSet<long> cancelled) =>
+        _isCancelled |= Request.Origin is { Id: not 0 and var id } && cancelled.Contains(id);
+
+    /// <summary>Returns the response if nobody waits any more; otherwise null. A client that only reconnects retries.</summary>
+    public Unavailable? FindCancellation(HashSet<long> cancelled)
+    {
+        NoteCancellation(cancelled);
+        return _isCancelled || HasCallerGone ? new Unavailable("it has ended the query, whose caller was gone") : null;
+    }
+
+    /// <summary>Sends a response, unless the query has had one. Any thread may call this.</summary>
+    public void Respond(IRaftReply response, IActorRef sender)
+    {
+        if (!Interlocked.Exchange(ref _hasResponse, true))
+        {
+            backlog.Remove();
+            Request.Client.Tell(response, sender);
+        }
+    }
+}

@@ -1,0 +1,154 @@
+using System.Diagnostics;
+using Raft.Actors.Common.Logging;
+using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Serialization.Schemas;
+using Raft.Actors.StateMachine.Querying;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.Typed.Releases;
+using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Transactions;
+
+namespace Raft.Actors.Typed.Queries;
+
+/// <summary>What a worker needs of its replica. Unlike the actor's context, any thread may use it.</summary>
+internal sealed record QueryServices(
+    IActorRef Self, ServerId Server, IScheduler Clock, PayloadDecoder Decoder, ITypedSlots Slots, long LongReadCost);
+
+/// <summary>How a <see cref="QueryRun"/> has ended.</summary>
+internal abstract record QueryOutcome
+{
+    /// <summary>The client gets a response, which may report an exception.</summary>
+    public sealed record Responded(IRaftReply Response, Exception? Exception = null) : QueryOutcome;
+
+    /// <summary>The state cannot serve the query yet.</summary>
+    public sealed record NotReady(RaftFailure Reason) : QueryOutcome;
+
+    /// <summary>The query reads many rows, and must wait until fewer of its type do.</summary>
+    public sealed record Preempted : QueryOutcome;
+}
+
+/// <summary>One run of a query's handler, on one view of the state.</summary>
+/// <param name="query">The query.</param>
+/// <param name="view">The rows.</param>
+/// <param name="isInitialized">Whether they include the initial state.</param>
+/// <param name="response">The response, but for its result. Its revision is that of the view.</param>
+internal sealed class QueryRun(PendingQuery query, CheckedView view, bool isInitialized, ReadResult response)
+{
+    private const int Short = 0;
+    private const int Long = 1;
+    private const int Released = 2;
+
+    private volatile Transaction? _transaction;
+    private volatile QueryOutcome? _outcome;
+    private int _admission = query.IsLong ? Long : Short;
+    private bool _isPreempted;
+
+    public PendingQuery Query => query;
+
+    public CheckedView View => view;
+
+    /// <summary>The last entry that the view includes.</summary>
+    public long Index => response.Index;
+
+    /// <summary>Null until the handler has returned.</summary>
+    public QueryOutcome? Outcome => _outcome;
+
+    /// <summary>Whether the query is of a type that the application has declared, and its handler was begun.</summary>
+    public bool HasBegun => _transaction is not null;
+
+    public long RowsRead => _transaction?.RowsRead ?? 0;
+
+    public TimeSpan Duration { get; private set; }
+
+    /// <summary>Runs on a worker. Whatever the application throws becomes the outcome.</summary>
+    public void Execute(TypedStateMachine reader, QueryServices services)
+    {
+        var startedAt = services.Clock.HighResMonotonicClock;
+        using var span = Traces.Continue("raft.query", query.Request.Origin?.TraceParent);
+        span?.SetTag(Traces.QueryTypeTag, query.Queue.Type);
+        QueryOutcome outcome;
+        try
+        {
+            outcome = new QueryOutcome.Responded(Run(reader, services));
+        }
+        catch (Exception exception)
+        {
+            outcome = Classify(_transaction?.AbortCause ?? exception, services.Self);
+        }
+
+        _transaction?.End();
+        span?.SetTag(Traces.RowsReadTag, RowsRead);
+        if (outcome is QueryOutcome.Responded { Exception: { } failure })
+        {
+            span?.SetStatus(ActivityStatusCode.Error).SetTag("error.type", failure.GetType().FullName);
+        }
+
+        Duration = services.Clock.HighResMonotonicClock - startedAt;
+        _outcome = outcome;
+    }
+
+    /// <summary>Lets the next long query run. If this handler still runs, its next use of the state throws.</summary>
+    public void Release()
+    {
+        _transaction?.End();
+        if (Interlocked.Exchange(ref _admission, Released) == Long)
+        {
+            query.Queue.ExitLong();
+        }
+    }
+
+    private IRaftReply Run(TypedStateMachine reader, QueryServices services)
+    {
+        object decoded;
+        try
+        {
+            decoded = services.Decoder.DecodeQuery(query.Payload);
+        }
+        catch (PayloadException cause)
+        {
+            return new InvalidRequest($"{LogText.Sanitize(cause.Message)} (on server {services.Server})");
+        }
+
+        // A lazy result still reads rows and uses indexes when it is copied.
+        using var culture = InvariantCultureScope.Enter();
+        var transaction = reader.BeginRead(view.Rows, view, isInitialized);
+        transaction.LongReadCost = services.LongReadCost;
+        transaction.OnLongRead = query.IsLong ? null : EnterLong;
+        _transaction = transaction;
+        var result = services.Slots.WrapResult(reader.RunQuery(decoded, transaction));
+        var reply = services.Decoder.WithResult(response, result);
+        transaction.ThrowIfAborted();
+        return reply;
+    }
+
+    private void EnterLong(Transaction transaction)
+    {
+        if (!query.Queue.TryEnterLong())
+        {
+            _isPreempted = true;
+            transaction.End();
+            throw transaction.Abort(new OperationCanceledException("the query will run again, once fewer long ones do"));
+        }
+
+        if (Interlocked.CompareExchange(ref _admission, Long, Short) == Released)
+        {
+            query.Queue.ExitLong();
+        }
+    }
+
+    private QueryOutcome Classify(Exception cause, IActorRef self)
+    {
+        if (_isPreempted)
+        {
+            return new QueryOutcome.Preempted();
+        }
+
+        if (cause is CommandRefusedException refused)
+        {
+            return new QueryOutcome.NotReady(refused.Refusal);
+        }
+
+        var failure = QueryRunner.ToQueryFailure(cause, self);
+        return new QueryOutcome.Responded(failure, failure is Unavailable ? null : Exceptions.MakeReadable(cause));
+    }
+}
