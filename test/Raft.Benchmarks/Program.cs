@@ -15,6 +15,7 @@ using Raft.Benchmarks.Partitioned;
 using Raft.Benchmarks.Peers;
 using Raft.Benchmarks.Processes;
 using Raft.Benchmarks.Snapshots;
+using Raft.Benchmarks.Tpcc;
 
 // Terminate the child server processes when this process exits, for whatever reason.
 var isChild = args is [var first, ..] && (first == "hog" || first.EndsWith("node", StringComparison.Ordinal));
@@ -43,10 +44,13 @@ try
         ["partition-failover", .. var options] => await PartitionFailoverCommand.RunAsync(options),
         ["orders", .. var options] => await OrdersCommand.RunAsync(options),
         ["orders-quota", .. var options] => await QuotaCommand.RunAsync(options),
+        ["tpcc", .. var options] => await TpccCommand.RunAsync(options),
         ["deploy", .. var options] => await DeployCommand.RunAsync(options),
         ["registry-node", .. var settings] => await RegistryProcesses.RunNodeAsync(settings),
         ["shop-node", .. var settings] => await RaftShopNode.RunAsync(settings),
         ["postgres-shop-node", var connectionString] => await PostgresShopNode.RunAsync(connectionString),
+        ["tpcc-node", .. var settings] => await RaftTpccNode.RunAsync(settings),
+        ["postgres-tpcc-node", var connectionString] => await PostgresTpccNode.RunAsync(connectionString),
         ["application-node", var way, var file] => await ApplicationNode.RunAsync(way, file),
         ["move-node", .. var settings] => await MoveNode.RunAsync(settings),
         ["partition-node", .. var settings] => await PartitionNode.RunAsync(settings),
@@ -107,6 +111,9 @@ static int Usage()
                     [--orders N,N] [--sides raft,indexed,postgres,raft@EXECUTABLE] [--phases payments,snapshot,restart]
                     [--clients N] [--warm-up S] [--turns N] [--seconds S] [--repeat N of the last two phases] [--output PATH]
           orders-quota  fills the tables' quota, and then deletes, takes a snapshot and a backup, and catches up [--memory 1GiB]
+          tpcc      a mix derived from TPC-C versus PostgreSQL with two standbys; loading, a report and point reads; 7 minutes
+                    [--warehouses N] [--sides raft,postgres,raft@EXECUTABLE] [--phases report,mix,reads] [--turns N]
+                    [--seconds S] [--warm-up S] [--serial N requests whose results are compared]
           deploy    rolling deploys under load: a new unique index, its rollback, a bad row and a migration [--rows N]
           partition-failover  failover and rebalancing of 16 partitions after a kill [--rounds N] [--hocon TEXT]
 

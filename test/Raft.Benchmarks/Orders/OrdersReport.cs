@@ -3,7 +3,7 @@ using Raft.Benchmarks.Compare;
 namespace Raft.Benchmarks.Orders;
 
 /// <summary>Collects the figures of all turns, and renders their medians as a table and as charts.</summary>
-internal sealed class OrdersReport(string[] sides)
+internal sealed class OrdersReport(string[] sides, string unit = "Orders")
 {
     public const string Throughput = "Payments/s";
     public const string Latency = "p99, ms";
@@ -21,13 +21,13 @@ internal sealed class OrdersReport(string[] sides)
     {
         _figures.AddRange(figures.Select(figure => (orders, side, figure.Name, figure.Value)));
         var values = figures.Select(static figure => $"{figure.Name} {Format(figure.Value)}");
-        Console.Error.WriteLine($"{orders:N0} orders, {sides[side]}: {string.Join("; ", values)}");
+        Console.Error.WriteLine($"{unit} {orders:N0}, {sides[side]}: {string.Join("; ", values)}");
     }
 
     /// <summary>Renders the table. A ratio is the first side's figure over another side's, turn by turn.</summary>
     public IEnumerable<string> ToTable()
     {
-        string[] header = ["Orders", "Figure", .. sides, .. sides.Skip(1).Select(side => $"{sides[0]} / {side}")];
+        string[] header = [unit, "Figure", .. sides, .. sides.Skip(1).Select(side => $"{sides[0]} / {side}")];
         yield return RowOf(header);
         yield return RowOf(header.Select(static _ => "---"));
         foreach (var (orders, name) in _figures.Select(static figure => (figure.Orders, figure.Name)).Distinct())

@@ -22,17 +22,23 @@ internal sealed class RaftShopNode(RaftClient client) : ShopNode
     {
         var builder = WebApplication.CreateBuilder(settings);
         var hasIndex = builder.Configuration.GetValue<bool>("Index");
+        builder.Services.AddRaft(raft => raft.AddGroup("shop", () => new Shop(hasIndex)));
+        await using var application = await StartAsync(builder);
+        await new RaftShopNode(application.Services.GetRequiredService<RaftClient>()).ServeAsync();
+        return 0;
+    }
 
+    /// <summary>Starts an application with the endpoints that <see cref="RaftShopProcesses"/> uses.</summary>
+    public static async Task<WebApplication> StartAsync(WebApplicationBuilder builder)
+    {
         // Standard output carries the responses.
         builder.Logging.AddConsole(static console => console.LogToStandardErrorThreshold = LogLevel.Trace);
         builder.Logging.SetMinimumLevel(LogLevel.Error);
         builder.Services.AddAuthorizationBuilder().AddPolicy(Anyone, static policy => policy.RequireAssertion(static _ => true));
-        builder.Services.AddRaft(raft => raft.AddGroup("shop", () => new Shop(hasIndex)));
-        await using var application = builder.Build();
+        var application = builder.Build();
         application.MapRaft(read: Anyone, operate: Anyone);
         await application.StartAsync();
-        await new RaftShopNode(application.Services.GetRequiredService<RaftClient>()).ServeAsync();
-        return 0;
+        return application;
     }
 
     protected override async Task<string> HandleAsync(string[] command) => command switch

@@ -6,7 +6,7 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Orders;
 
-/// <summary>Three <see cref="RaftShopNode"/> processes with default settings. The clients run in the leader's.</summary>
+/// <summary>Three server processes with default settings. The clients run in the leader's.</summary>
 internal sealed class RaftShopProcesses(string directory, string executable) : ShopProcesses(directory, Servers)
 {
     private const int Servers = 3;
@@ -33,10 +33,21 @@ internal sealed class RaftShopProcesses(string directory, string executable) : S
     {
         StartAll();
         await Task.WhenAll(Enumerable.Range(0, Servers).Select(UntilReadyAsync));
-        var status = await StatusAsync(0);
-        Leader = status.GetProperty("leader").GetString()![1] - '1';
-        _term = status.GetProperty("term").GetInt64();
+        await FindLeaderAsync();
+        _term = (await StatusAsync(Leader)).GetProperty("term").GetInt64();
     }
+
+    /// <summary>Waits until a leader is known, and moves the clients there.</summary>
+    public Task FindLeaderAsync() => HttpHosts.UntilAsync(async () =>
+    {
+        if (!(await StatusAsync(0)).TryGetProperty("leader", out var leader) || leader.GetString() is not [_, var number])
+        {
+            return false;
+        }
+
+        Leader = number - '1';
+        return true;
+    });
 
     /// <summary>Returns how far the term has risen since the start.</summary>
     public async Task<long> CountElectionsAsync() => (await StatusAsync(Leader)).GetProperty("term").GetInt64() - _term;
@@ -66,7 +77,7 @@ internal sealed class RaftShopProcesses(string directory, string executable) : S
         .. RuntimeSettings,
         .. Variables,
         executable,
-        "shop-node",
+        $"{Workload}-node",
         $"ContentRoot={AppContext.BaseDirectory}",
         $"Urls=http://127.0.0.1:{_httpPorts[index]}",
         $"Index={HasIndex}",

@@ -4,7 +4,7 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Orders;
 
-/// <summary>The processes of one side of the orders benchmark.</summary>
+/// <summary>The processes of one side of a comparison with PostgreSQL.</summary>
 internal abstract class ShopProcesses(string directory, int count) : ProcessGroup(directory, count)
 {
     private static readonly TimeSpan IdleWindow = TimeSpan.FromMilliseconds(200);
@@ -13,6 +13,9 @@ internal abstract class ShopProcesses(string directory, int count) : ProcessGrou
     /// The runtime settings of a web project without dynamic PGO, as arguments of <c>env</c>. The environment overrides them.
     /// </summary>
     protected static string[] RuntimeSettings { get; } = [Variable("DOTNET_gcServer", "1"), Variable("DOTNET_TieredPGO", "0")];
+
+    /// <summary>The name of the application, in the commands that start its processes.</summary>
+    public string Workload { get; init; } = "shop";
 
     /// <summary>The process that runs the clients.</summary>
     public abstract NodeProcess Clients { get; }
