@@ -125,9 +125,11 @@ internal sealed class JsonFormat : IObjectFormat
         try
         {
             // Reading back costs several times as much as writing, and is wasted on an object that is too large.
-            var json = Contract.Write(value, type?.Type ?? throw PayloadException.NotListed(actual));
+            var plain = Contract.FindPlainCodec(type?.Type ?? throw PayloadException.NotListed(actual));
+            var plainJson = plain?.TryWrite(value);
+            var json = plainJson ?? Contract.Write(value, type.Type);
             type.RequireFits(json, maxBytes);
-            var copy = Contract.Verify(value, type.Type, json, isResult);
+            var copy = plainJson is null ? Contract.Verify(value, type.Type, json, isResult) : plain!.TryRead(json)!;
             var isFullyKnown = !isResult && JsonUsage.FindUnreadable(json, type.Shape) is null;
             var suffix = isResult ? null : FindRequestSchema(type.Type)?.Suffix;
             return (type.ToPayload(json, maxBytes, suffix), copy, isFullyKnown);

@@ -89,7 +89,13 @@ internal static class FieldWrites
                 OperandType.InlineSwitch => 4 + (4 * BinaryPrimitives.ReadInt32LittleEndian(body.AsSpan(offset))),
                 _ => 4,
             };
-            yield return (code, size == 4 ? BinaryPrimitives.ReadInt32LittleEndian(body.AsSpan(offset)) : 0);
+            var operand = size switch
+            {
+                1 => body[offset],
+                4 => BinaryPrimitives.ReadInt32LittleEndian(body.AsSpan(offset)),
+                _ => 0,
+            };
+            yield return (code, operand);
             offset += size;
         }
     }

@@ -41,6 +41,7 @@ internal sealed class JsonContract
     private static readonly ConcurrentBag<JsonContract> Contracts = [];
 
     private readonly ConcurrentDictionary<Type, JsonShape> _shapes = [];
+    private readonly ConcurrentDictionary<Type, PlainCodec?> _plainCodecs = [];
     private readonly JsonSerializerOptions _options;
     private readonly bool _isState;
     private readonly Type? _root;
@@ -76,6 +77,7 @@ internal sealed class JsonContract
         foreach (var contract in Contracts)
         {
             contract._shapes.Clear();
+            contract._plainCodecs.Clear();
         }
     }
 
@@ -147,6 +149,10 @@ internal sealed class JsonContract
     /// <summary>Returns the structure of a type's JSON.</summary>
     public JsonShape ShapeOf(Type type) =>
         _shapes.GetOrAdd(type, static (type, contract) => JsonShape.Build(contract.GetTypeInfo(type), []), this);
+
+    /// <summary>Returns the fast path for a type; null if it has none.</summary>
+    public PlainCodec? FindPlainCodec(Type type) =>
+        _plainCodecs.GetOrAdd(type, static (type, contract) => PlainTypes.CreateCodec(contract.GetTypeInfo(type)), this);
 
     /// <summary>Returns whether a copy behaves as a value does.</summary>
     public bool IsKeptIn(object value, object copy, Type type) =>

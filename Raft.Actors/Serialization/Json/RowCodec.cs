@@ -48,6 +48,8 @@ internal sealed class RowCodec
 
     public JsonShape Shape => _contract.ShapeOf(_type);
 
+    public PlainCodec? Plain => _contract.FindPlainCodec(_type);
+
     /// <summary>Returns the codec of a table's rows.</summary>
     /// <exception cref="NotSupportedException">No value of the type can be stored, or it contains a table.</exception>
     public static RowCodec Of(Type type) => Codecs.GetOrAdd((type, false), Create);
@@ -69,10 +71,20 @@ internal sealed class RowCodec
     /// <exception cref="JsonException">
     /// The row has a derived type or an enum member that this release lacks, or a property of another type.
     /// </exception>
-    public object Read(ReadOnlySpan<byte> json)
+    public object Read(ReadOnlySpan<byte> json) => Read(json, out _);
+
+    /// <summary>Decodes a row, and reports whether <see cref="Plain"/> has read it, so that nothing in it is unknown.</summary>
+    public object Read(ReadOnlySpan<byte> json, out bool isPlain)
     {
         try
         {
+            if (Plain?.TryRead(json) is { } plain)
+            {
+                isPlain = true;
+                return plain;
+            }
+
+            isPlain = false;
             var value = _contract.Read(json, _type);
             var shape = Shape;
             var reason = JsonUsage.FindUnreadable(json, shape)
@@ -97,13 +109,13 @@ internal sealed class RowCodec
     public void AddOrigins(object value, ReadOnlySpan<byte> stored, RowMatcher origins) =>
         origins.AddOrigins(Parse(stored), Parse(WriteUnverified(value)).Bind(value));
 
-    /// <summary>Encodes a new row, and verifies that <see cref="Read"/> returns an equal value.</summary>
+    /// <summary>Encodes a new row, and verifies that reading it returns an equal value.</summary>
     /// <exception cref="RoundTripException">It does not. The message names the member, and the remedy.</exception>
     public byte[] Write(object value, RowMatcher? origins = null) =>
-        KeepUnknown(value, Verify(value, WriteUnverified(value)), stored: null, origins);
+        KeepUnknown(value, Plain?.TryWrite(value) ?? Verify(value, _contract.Write(value, _type)), stored: null, origins);
 
     /// <summary>Encodes a value for a comparison or a copy. The result must not be stored.</summary>
-    public byte[] WriteUnverified(object value) => _contract.Write(value, _type);
+    public byte[] WriteUnverified(object value) => Plain?.TryWrite(value) ?? _contract.Write(value, _type);
 
     /// <summary>Encodes a value that replaces a row, and keeps the row's properties that this release lacks.</summary>
     /// <returns>The new row, or null if the value is what this release reads from the stored one.</returns>
@@ -111,7 +123,18 @@ internal sealed class RowCodec
     /// <exception cref="JsonException">This release cannot read the stored row.</exception>
     public byte[]? Rewrite(object value, ReadOnlySpan<byte> stored, RowMatcher? origins = null)
     {
-        var previous = Read(stored);
+        var plainJson = Plain?.TryWrite(value);
+        if (plainJson is not null && stored.SequenceEqual(plainJson))
+        {
+            return null;
+        }
+
+        var previous = Read(stored, out var isPlain);
+        if (plainJson is not null && isPlain && stored.SequenceEqual(Plain!.TryWrite(previous)))
+        {
+            return KeepUnknown(value, plainJson, stored: null, origins);
+        }
+
         var json = _contract.Write(value, _type);
         var previousJson = stored.SequenceEqual(json) ? json : _contract.Write(previous, _type);
         RequireUnaltered(stored, previousJson);
@@ -135,13 +158,19 @@ internal sealed class RowCodec
     /// <param name="value">The new value.</param>
     /// <param name="original">The result of <see cref="Remember"/> for the value that was read from the stored row.</param>
     /// <param name="stored">The stored row.</param>
+    /// <param name="isPlain">Whether <see cref="Plain"/> has read that row.</param>
     /// <returns>The new row, or null if the change is of another kind.</returns>
     /// <exception cref="RoundTripException">The value cannot be stored.</exception>
-    public byte[]? TryUpdate(object value, object original, ReadOnlySpan<byte> stored)
+    public byte[]? TryUpdate(object value, object original, ReadOnlySpan<byte> stored, bool isPlain = false)
     {
         if (value.GetType() != original.GetType() || !ValueModel.Of(value.GetType()).HasChangedPrimitive(value, original))
         {
             return null;
+        }
+
+        if (isPlain && Plain?.TryWrite(value) is { } plainJson)
+        {
+            return plainJson;
         }
 
         var json = _contract.Write(value, _type);

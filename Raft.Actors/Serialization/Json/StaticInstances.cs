@@ -30,6 +30,9 @@ internal sealed class StaticInstances
             .FirstOrDefault(static method => method?.ReturnType == typeof(bool));
     }
 
+    /// <summary>Whether <see cref="Resolve"/> or <see cref="IsLost"/> may apply to a value of the class.</summary>
+    public bool AffectCopies => _instances.Length > 1 || CanResolve;
+
     // A mutable instance is never handed out, because a change to it could not be rolled back.
     private bool CanResolve => _instances.Length > 0 && _model is { IsImmutable: true, HasTables: false }
         && (_equality is null || !HasValueEquality(_model.Type, []));

@@ -16,6 +16,9 @@ internal sealed class CompositeKey : KeyCodec
     private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
     private const int MaxSamplesPerPart = 24;
 
+    // The eighth part of a tuple is another tuple, which ITuple hides.
+    private const int MaxFlatTupleParts = 7;
+
     private readonly ConstructorInvoker _constructor;
     private readonly Part[] _parts;
 
@@ -117,6 +120,17 @@ internal sealed class CompositeKey : KeyCodec
     public override void Write(List<byte> bytes, object? key)
     {
         RequireNotNull(key);
+        if (IsTuple && _parts.Length <= MaxFlatTupleParts)
+        {
+            var tuple = (ITuple)key;
+            for (var i = 0; i < _parts.Length; i++)
+            {
+                _parts[i].Codec.Write(bytes, tuple[i]);
+            }
+
+            return;
+        }
+
         using var culture = IsTuple ? default : InvariantCultureScope.Enter();
         var values = Array.ConvertAll(_parts, part => part.Get(key));
         for (var i = 0; i < _parts.Length; i++)

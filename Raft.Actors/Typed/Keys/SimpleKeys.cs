@@ -133,6 +133,12 @@ internal static class SimpleKeys
 
         public override void Write(List<byte> bytes, object? key)
         {
+            if (key is int or long)
+            {
+                WriteInteger(bytes, key is int small ? small : (long)key);
+                return;
+            }
+
             var number = encode(key!);
             Span<byte> digits = stackalloc byte[number.GetByteCount()];
             _ = number.TryWriteBytes(digits, out var length, isBigEndian: true);
@@ -144,6 +150,18 @@ internal static class SimpleKeys
         {
             var length = Math.Abs(Take(ref bytes, 1)[0] - Middle);
             return decode(new BigInteger(Take(ref bytes, length), isBigEndian: true));
+        }
+
+        /// <summary>Writes the most common parts without a <see cref="BigInteger"/>, which takes several times as long.</summary>
+        private static void WriteInteger(List<byte> bytes, long number)
+        {
+            var bits = 64 - (int)long.LeadingZeroCount(number < 0 ? ~number : number);
+            var length = (bits / 8) + 1;
+            bytes.Add((byte)(number < 0 ? Middle - length : Middle + length));
+            for (var shift = 8 * (length - 1); shift >= 0; shift -= 8)
+            {
+                bytes.Add((byte)(number >> shift));
+            }
         }
     }
 

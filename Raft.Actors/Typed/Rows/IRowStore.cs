@@ -9,7 +9,9 @@ internal enum SeekMode
     Before,
 }
 
-/// <summary>Reads rows in the order of their keys' bytes. It has no cursors, so rows may change between two calls.</summary>
+/// <summary>
+/// Reads rows in the order of their keys' bytes. Rows may change between two calls, and a search near the last one is cheap.
+/// </summary>
 internal interface IRowReader
 {
     /// <summary>Returns the row at a key, or the nearest one in a direction; null if there is none.</summary>

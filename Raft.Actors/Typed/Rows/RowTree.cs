@@ -9,6 +9,10 @@ internal sealed class RowTree : IRowReader
 
     private TreeNode _root = new();
 
+    // The leaf of the last search. A scan, or a write after a read, continues there (finger search). Concurrent readers may
+    // overwrite it, and it may have left the tree, which empties it. Both are harmless, because it is only tried.
+    private TreeNode? _finger;
+
     public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
     {
         if (_root is { Count: 0, Children: null })
@@ -121,14 +125,7 @@ internal sealed class RowTree : IRowReader
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private (TreeNode Leaf, int Position, bool IsFound) Locate(ReadOnlySpan<byte> key)
     {
-        var node = _root;
-        var position = node.Search(key, out var isFound);
-        while (node.Children is { } children)
-        {
-            node = children[isFound ? position + 1 : position];
-            position = node.Search(key, out isFound);
-        }
-
+        var node = FindLeaf(key, out var position, out var isFound);
         if (isFound)
         {
             node[position].VerifyKey();
@@ -143,6 +140,31 @@ internal sealed class RowTree : IRowReader
         }
 
         return (node, position, false);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private TreeNode FindLeaf(ReadOnlySpan<byte> key, out int position, out bool isFound)
+    {
+        if (_finger is { } finger)
+        {
+            // Beyond a leaf's first and last row, only the separators know where a key belongs.
+            position = finger.Search(key, out isFound);
+            if (isFound || (position > 0 && position < finger.Count))
+            {
+                return finger;
+            }
+        }
+
+        var node = _root;
+        position = node.Search(key, out isFound);
+        while (node.Children is { } children)
+        {
+            node = children[isFound ? position + 1 : position];
+            position = node.Search(key, out isFound);
+        }
+
+        _finger = node == _root ? null : node;
+        return node;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]

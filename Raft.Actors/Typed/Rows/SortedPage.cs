@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 
 namespace Raft.Actors.Typed.Rows;
 
@@ -11,10 +10,11 @@ namespace Raft.Actors.Typed.Rows;
 /// </remarks>
 internal class SortedPage
 {
-    private readonly List<Entry> _entries = [];
+    // Each further object on the way to a row costs a cache miss too, so there is no List.
+    private Entry[] _entries = [];
     private byte[] _prefix = [];
 
-    public int Count => _entries.Count;
+    public int Count { get; private set; }
 
     /// <summary>Gets a row, or replaces it by one with the same key.</summary>
     public StoredRow this[int position]
@@ -23,7 +23,7 @@ internal class SortedPage
         set => Entries[position].Row = value;
     }
 
-    private Span<Entry> Entries => CollectionsMarshal.AsSpan(_entries);
+    private Span<Entry> Entries => _entries.AsSpan(0, Count);
 
     /// <summary>Returns the position at which a key is, or would be inserted.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -70,12 +70,14 @@ internal class SortedPage
     public void Insert(int position, StoredRow row)
     {
         // Doubling would leave a large table's pages half empty.
-        if (Count == _entries.Capacity)
+        if (Count == _entries.Length)
         {
-            _entries.Capacity = Count + Math.Clamp(Count, 2, 32);
+            Array.Resize(ref _entries, Count + Math.Clamp(Count, 2, 32));
         }
 
-        _entries.Insert(position, new Entry(Abbreviate(row.KeySpan), row));
+        Entries[position..].CopyTo(_entries.AsSpan(position + 1));
+        _entries[position] = new Entry(Abbreviate(row.KeySpan), row);
+        Count++;
         if (!row.KeySpan.StartsWith(_prefix))
         {
             UpdatePrefix();
@@ -84,21 +86,23 @@ internal class SortedPage
 
     public void RemoveAt(int position)
     {
-        _entries.RemoveAt(position);
-        if (Count + 64 < _entries.Capacity)
+        Entries[(position + 1)..].CopyTo(Entries[position..]);
+        Count--;
+        _entries[Count] = default;
+        if (Count + 64 < _entries.Length)
         {
-            _entries.Capacity = Count + 16;
+            Array.Resize(ref _entries, Count + 16);
         }
     }
 
     /// <summary>Moves the rows from a position on to the end of another page.</summary>
     public void MoveTo(SortedPage target, int from)
     {
-        target._entries.Capacity = target.Count + Count - from;
-        target._entries.AddRange(Entries[from..]);
+        target._entries = [.. target.Entries, .. Entries[from..]];
+        target.Count = target._entries.Length;
         target.UpdatePrefix();
-        _entries.RemoveRange(from, Count - from);
-        _entries.TrimExcess();
+        _entries = _entries[..from];
+        Count = from;
         UpdatePrefix();
     }
 

@@ -104,6 +104,8 @@ internal readonly struct StoredRow(byte[] array, int offset, int length)
 
     public bool IsSameInstance(StoredRow other) => _array == other._array && _offset == other._offset;
 
+    public bool HasSameBytes(StoredRow other) => Span.SequenceEqual(other.Span);
+
     public StoredRow Copy() => new(Span.ToArray());
 
     /// <summary>Returns a copy of which only the key can be read.</summary>

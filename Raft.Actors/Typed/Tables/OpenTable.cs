@@ -19,6 +19,10 @@ internal sealed class OpenTable
     private ChangeTracker[] _changes = [];
     private CatalogEntry? _catalog;
     private bool _isHistoryObsolete;
+    private int? _recordedVersion;
+
+    // Null until a row is added or removed. It is written once, with the rows.
+    private int? _changedCount;
 
     /// <exception cref="NotSupportedException">This release would misread the stored table.</exception>
     public OpenTable(Transaction transaction, TableDefinition definition)
@@ -41,12 +45,14 @@ internal sealed class OpenTable
 
     public OpenIndexes Indexes { get; }
 
-    public int Count => _transaction.Seek(Definition.CountKey, SeekMode.At) is { } row
-        ? BinaryPrimitives.ReadInt32LittleEndian(row.Value.Span)
-        : 0;
+    public int Count => _changedCount ?? StoredCount;
 
     /// <summary>The number of times that the transaction has added a row.</summary>
     public int Additions { get; private set; }
+
+    private int StoredCount => _transaction.Seek(Definition.CountKey, SeekMode.At) is { } row
+        ? BinaryPrimitives.ReadInt32LittleEndian(row.Value.Span)
+        : 0;
 
     public bool Contains(byte[] key) => _transaction.Seek(key, SeekMode.At) is not null;
 
@@ -76,12 +82,12 @@ internal sealed class OpenTable
             return tracked.Value;
         }
 
-        var value = Decode(row);
+        var value = Decode(row, out var stored);
         if (!_transaction.IsReadOnly)
         {
-            tracked = new TrackedRow(row.Key, value, RowState.Loaded) { Stored = RowValue.Decode(row.Value) };
+            tracked = new TrackedRow(row.Key, value, RowState.Loaded) { Stored = stored };
             tracked.AsLoaded = Definition.Rows.Codec.Remember(value);
-            _transaction.OnLoaded(value, Definition.Rows, tracked.Stored.Value);
+            _transaction.OnLoaded(value, Definition.Rows, stored);
             _tracked.Add(row.Key, tracked);
             MarkPossiblyMoved(tracked);
         }
@@ -90,11 +96,14 @@ internal sealed class OpenTable
     }
 
     /// <summary>Returns a new object for a row that is saved.</summary>
-    public object Decode(StoredRow row)
+    public object Decode(StoredRow row, out RowValue stored)
     {
         try
         {
-            return Definition.Rows.Read(RowValue.Decode(row.Value));
+            stored = RowValue.Decode(row.Value);
+            var value = Definition.Rows.Read(stored, out var isPlain);
+            stored = stored with { IsPlain = isPlain };
+            return value;
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
@@ -111,8 +120,16 @@ internal sealed class OpenTable
             _tracked.Add(key, tracked);
         }
 
-        tracked.OnAssigned(value, _transaction.FindOrigin(value, Definition.Rows));
-        MarkPossiblyMoved(tracked);
+        Assign(tracked, value);
+    }
+
+    /// <summary>Adds a row whose key the caller has found unused, without searching for it again.</summary>
+    public void Insert(byte[] key, object value)
+    {
+        _transaction.RequireWritable();
+        var tracked = Add(key, value);
+        _tracked.Add(key, tracked);
+        Assign(tracked, value);
     }
 
     public bool Remove(ReadOnlyMemory<byte> key)
@@ -135,7 +152,7 @@ internal sealed class OpenTable
         }
 
         _transaction.Delete(key.Span);
-        AddToCount(-1);
+        _changedCount = Count - 1;
         return true;
     }
 
@@ -148,6 +165,16 @@ internal sealed class OpenTable
             {
                 Save(row);
             }
+        }
+    }
+
+    public void SaveCount()
+    {
+        if (_changedCount is { } count)
+        {
+            Span<byte> bytes = stackalloc byte[sizeof(int)];
+            BinaryPrimitives.WriteInt32LittleEndian(bytes, count);
+            _transaction.Put(Definition.CountKey, bytes);
         }
     }
 
@@ -215,9 +242,15 @@ internal sealed class OpenTable
 
         // The handler may still change the object, so an empty row holds its position in ranges until it is saved.
         _transaction.Put(key, []);
-        AddToCount(1);
+        _changedCount = checked(Count + 1);
         Additions++;
         return new TrackedRow(key, value, RowState.Added) { Addition = Additions };
+    }
+
+    private void Assign(TrackedRow row, object value)
+    {
+        row.OnAssigned(value, _transaction.FindOrigin(value, Definition.Rows));
+        MarkPossiblyMoved(row);
     }
 
     private void MarkPossiblyMoved(TrackedRow row)
@@ -303,15 +336,12 @@ internal sealed class OpenTable
 
     private void RecordSchema(RowValue written)
     {
-        Definition.Schemas.Record(_transaction, written.Version, _isHistoryObsolete);
-        _isHistoryObsolete = false;
-    }
-
-    private void AddToCount(int change)
-    {
-        Span<byte> count = stackalloc byte[sizeof(int)];
-        BinaryPrimitives.WriteInt32LittleEndian(count, checked(Count + change));
-        _transaction.Put(Definition.CountKey, count);
+        if (_recordedVersion != written.Version)
+        {
+            Definition.Schemas.Record(_transaction, written.Version, _isHistoryObsolete);
+            _recordedVersion = written.Version;
+            _isHistoryObsolete = false;
+        }
     }
 
     private void RecordKeyType()

@@ -66,7 +66,10 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     /// <summary>Returns the version in which rows are written at one of the group's versions.</summary>
     public int GetWrittenVersion(int groupVersion) => VersionOf(StageAt(groupVersion));
 
-    public object Read(RowValue row) => Migrate(CodecOf(row).Read(row.Json.Span), row);
+    public object Read(RowValue row) => Read(row, out _);
+
+    /// <summary>Returns the object of a row, and its <see cref="RowValue.IsPlain"/>.</summary>
+    public object Read(RowValue row, out bool isPlain) => Migrate(CodecOf(row).Read(row.Json.Span, out isPlain), row);
 
     /// <summary>Converts the object of a row from its stored type to the one that handlers see.</summary>
     public object Migrate(object value, RowValue row)
@@ -127,7 +130,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     /// <summary>Serializes an object like <see cref="Write"/>, and faster if <see cref="RowCodec.TryUpdate"/> can.</summary>
     public RowValue? Update(object value, object? original, RowValue? replaced, int groupVersion, RowMatcher? origins) =>
         origins is null && original is not null && replaced is { } old && old.Version == LatestVersion
-        && Codec.TryUpdate(value, original, old.Json.Span) is { } json
+        && Codec.TryUpdate(value, original, old.Json.Span, old.IsPlain) is { } json
             ? new RowValue(LatestVersion, [], json)
             : Write(value, replaced, groupVersion, origins);
 

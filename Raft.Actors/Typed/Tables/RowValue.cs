@@ -11,6 +11,9 @@ namespace Raft.Actors.Typed.Tables;
 /// <param name="Json">The object.</param>
 internal readonly record struct RowValue(int Version, ReadOnlyMemory<byte>[] IndexKeys, ReadOnlyMemory<byte> Json)
 {
+    /// <summary>Whether the JSON is known to have exactly this release's properties. It is not stored.</summary>
+    public bool IsPlain { get; init; }
+
     public static RowValue Decode(ReadOnlyMemory<byte> bytes)
     {
         var reader = new WireReader(bytes);

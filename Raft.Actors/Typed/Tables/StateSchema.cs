@@ -238,7 +238,7 @@ internal sealed class StateSchema
     {
         _rootSchemas!.Check(transaction);
         var row = transaction.Seek(RowKeys.Root, SeekMode.At);
-        if (_tablesOnlyRoot is var (decodedRow, decoded) && row?.IsSameInstance(decodedRow) == true)
+        if (_tablesOnlyRoot is var (decodedRow, decoded) && row?.HasSameBytes(decodedRow) == true)
         {
             transaction.RootAsLoaded = decoded;
             return WithTables(decoded);

@@ -78,12 +78,14 @@ public sealed class Table<TKey, TRow> : RowRange<TKey, TKey, TRow>, IReadOnlyDic
     /// <inheritdoc cref="Add" path="/param"/>
     public bool TryAdd(TKey key, TRow row)
     {
-        if (ContainsKey(key))
+        var table = Handle.Open();
+        var encoded = Encode(key);
+        if (table.Contains(encoded))
         {
             return false;
         }
 
-        this[key] = row;
+        table.Insert(encoded, row ?? throw new ArgumentNullException(nameof(row)));
         return true;
     }
 

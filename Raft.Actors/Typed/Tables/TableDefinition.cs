@@ -53,7 +53,7 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
         }
 
         var last = _lastRead;
-        if (last is null || !last.Row.IsSameInstance(row))
+        if (last is null || !last.Row.HasSameBytes(row))
         {
             _lastRead = last = new DecodedEntry(row, CatalogEntry.Decode(row.Value));
         }

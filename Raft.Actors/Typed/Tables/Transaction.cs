@@ -127,7 +127,8 @@ internal sealed class Transaction : IRowReader
     /// <summary>Lets a row's unknown properties follow its objects, wherever the handler stores them.</summary>
     public void AddOrigins(object value, RowType type, RowValue row)
     {
-        if (!IsReadOnly && type.Codec.MayChangeInPlace && row.Version == type.LatestVersion && type.FindUnknown(row) is not null)
+        if (!IsReadOnly && !row.IsPlain && type.Codec.MayChangeInPlace && row.Version == type.LatestVersion
+            && type.FindUnknown(row) is not null)
         {
             Origins ??= new RowMatcher();
             type.Codec.AddOrigins(value, row.Json.Span, Origins);
@@ -162,6 +163,7 @@ internal sealed class Transaction : IRowReader
             _tables[i].Indexes.RequireUnique();
         }
 
+        SaveCounts();
         _tables.Clear();
     }
 
@@ -169,6 +171,7 @@ internal sealed class Transaction : IRowReader
     public StoredRow[] GetWrites()
     {
         ThrowIfAborted();
+        SaveCounts();
         return [.. _writes.Scan()];
     }
 
@@ -226,4 +229,6 @@ internal sealed class Transaction : IRowReader
 
         return read;
     }
+
+    private void SaveCounts() => _tables.ForEach(static table => table.SaveCount());
 }

@@ -7,6 +7,17 @@ public sealed class KeyCodecTests
     private static readonly DateTimeOffset Noon = new(2026, 1, 1, 12, 0, 0, TimeSpan.Zero);
 
     [Fact]
+    public void Long_has_the_bytes_of_a_wider_integer_at_each_change_of_length()
+    {
+        var numbers = Enumerable.Range(0, 64).SelectMany(static bit => new[] { 1L << bit, (1L << bit) - 1 });
+
+        Assert.All(
+            numbers.SelectMany(static number => new[] { number, ~number }),
+            static number => Assert.Equal(
+                KeyCodec.Of(typeof(Int128)).Encode((Int128)number), KeyCodec.Of(typeof(long)).Encode(number)));
+    }
+
+    [Fact]
     public void Keys_are_read_back_and_their_bytes_sort_as_they_do()
     {
         AssertAscending(long.MinValue, -32769, -257, -256, -129, -128, -1, 0, 1, 127, 128, 255, 256, long.MaxValue);

@@ -1,0 +1,81 @@
+namespace Raft.Actors.Serialization.Json;
+
+/// <summary>
+/// The fast path of a <see cref="JsonContract"/>, for a type that <see cref="PlainTypes"/> has found to be mere data. It writes
+/// the contract's own bytes, and what it writes needs no reading back. It declines every value and every JSON to which one of the
+/// contract's rules applies, so those rules and their errors exist only once. Thread-safe.
+/// </summary>
+internal abstract class PlainCodec
+{
+    /// <summary>Returns a value's JSON; null if it is declined.</summary>
+    public abstract byte[]? TryWrite(object value);
+
+    /// <summary>Returns the value of JSON that has exactly the type's properties, in their order; otherwise null.</summary>
+    public abstract object? TryRead(ReadOnlySpan<byte> json);
+}
+
+/// <inheritdoc/>
+internal abstract class PlainCodec<T> : PlainCodec
+{
+    private const int StackBytes = 1024;
+
+    public abstract T Read(ref PlainReader reader);
+
+    public abstract void Write(ref PlainWriter writer, T value);
+
+    public sealed override byte[]? TryWrite(object value)
+    {
+        if (value is not T typed)
+        {
+            return null;
+        }
+
+        var writer = new PlainWriter(stackalloc byte[StackBytes], root: value);
+        Write(ref writer, typed);
+        return writer.Finish();
+    }
+
+    public sealed override object? TryRead(ReadOnlySpan<byte> json)
+    {
+        var reader = new PlainReader(json);
+        var value = Read(ref reader);
+        return reader.IsComplete ? value : null;
+    }
+}
+
+internal sealed class PlainNullable<T>(PlainCodec<T> inner) : PlainCodec<T?>
+    where T : struct
+{
+    public override T? Read(ref PlainReader reader) => reader.TrySkip("null"u8) ? null : inner.Read(ref reader);
+
+    public override void Write(ref PlainWriter writer, T? value)
+    {
+        if (value is { } present)
+        {
+            inner.Write(ref writer, present);
+        }
+        else
+        {
+            writer.Append("null"u8);
+        }
+    }
+}
+
+/// <summary>Adds null to the codec of a class, which by itself declines it.</summary>
+internal sealed class PlainOptional<T>(PlainCodec<T> inner) : PlainCodec<T?>
+    where T : class
+{
+    public override T? Read(ref PlainReader reader) => reader.TrySkip("null"u8) ? null : inner.Read(ref reader);
+
+    public override void Write(ref PlainWriter writer, T? value)
+    {
+        if (value is not null)
+        {
+            inner.Write(ref writer, value);
+        }
+        else
+        {
+            writer.Append("null"u8);
+        }
+    }
+}

@@ -1,0 +1,113 @@
+using System.Linq.Expressions;
+using System.Reflection;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Raft.Actors.Serialization.Json;
+
+/// <summary>A property of a <see cref="PlainObject{T}"/>.</summary>
+/// <param name="Info">The property.</param>
+/// <param name="Label">The JSON before its value, such as <c>,"Name":</c>.</param>
+/// <param name="Codec">The codec of its value.</param>
+/// <param name="Parameter">The position of the constructor's parameter that sets it; null if its setter does.</param>
+internal sealed record PlainProperty(PropertyInfo Info, byte[] Label, PlainCodec Codec, int? Parameter);
+
+/// <summary>Converts an object with compiled code, which neither looks up names nor boxes values.</summary>
+/// <param name="info">The type's contract.</param>
+/// <param name="constructor">The constructor; null for a struct's default.</param>
+/// <param name="properties">The properties, in the contract's order.</param>
+internal sealed class PlainObject<T>(JsonTypeInfo info, ConstructorInfo? constructor, PlainProperty[] properties) : PlainCodec<T>
+{
+    private readonly bool _hasIdentity = ValueModel.Of(typeof(T)).HasIdentity;
+
+    private readonly Func<object, object?> _findStatedDefaults =
+        info.Properties.Single(static property => property.Name == JsonDefaults.PropertyName).Get!;
+
+    private delegate T Reader(ref PlainReader reader);
+
+    private delegate void Writer(ref PlainWriter writer, T value);
+
+    private Reader ReadProperties => field ??= CompileReader();
+
+    private Writer WriteProperties => field ??= CompileWriter();
+
+    public override T Read(ref PlainReader reader)
+    {
+        var value = ReadProperties(ref reader);
+        reader.Expect("}"u8);
+        return value;
+    }
+
+    public override void Write(ref PlainWriter writer, T value)
+    {
+        if (value?.GetType() != typeof(T))
+        {
+            writer.Decline();
+            return;
+        }
+
+        if (_hasIdentity)
+        {
+            writer.RequireUnshared(value);
+        }
+
+        WriteProperties(ref writer, value);
+        writer.Append("}"u8);
+        if (!writer.IsDeclined && StatesDefaults(value))
+        {
+            writer.Decline();
+        }
+    }
+
+    private static UnaryExpression LabelOf(PlainProperty property) =>
+        Expression.Convert(Expression.Constant(property.Label), typeof(ReadOnlySpan<byte>));
+
+    private static MethodCallExpression Call(Expression target, string method, params Expression[] arguments) =>
+        Expression.Call(target, target.Type.GetMethod(method)!, arguments);
+
+    private bool StatesDefaults(object value)
+    {
+        try
+        {
+            return _findStatedDefaults(value) is not null;
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            // The application's Equals has failed on a default. The contract meets the same error, and reports it with its path.
+            return true;
+        }
+    }
+
+    private Reader CompileReader()
+    {
+        var reader = Expression.Parameter(typeof(PlainReader).MakeByRefType());
+        var values = properties.ToDictionary(static one => one, static one => Expression.Variable(one.Info.PropertyType));
+        var steps = new List<Expression>();
+        foreach (var property in properties)
+        {
+            steps.Add(Call(reader, nameof(PlainReader.Expect), LabelOf(property)));
+            steps.Add(Expression.Assign(values[property], Call(Expression.Constant(property.Codec), nameof(Read), reader)));
+        }
+
+        var passed = properties.Where(static one => one.Parameter is not null).OrderBy(static one => one.Parameter);
+        var arguments = passed.Select(one => values[one]);
+        var creation = constructor is null ? Expression.New(typeof(T)) : Expression.New(constructor, arguments);
+        var assignments = properties.Except(passed).Select(one => Expression.Bind(one.Info, values[one]));
+        steps.Add(Expression.MemberInit(creation, assignments));
+        return Expression.Lambda<Reader>(Expression.Block(values.Values, steps), reader).Compile();
+    }
+
+    private Writer CompileWriter()
+    {
+        var writer = Expression.Parameter(typeof(PlainWriter).MakeByRefType());
+        var value = Expression.Parameter(typeof(T));
+        var steps = new List<Expression>();
+        foreach (var property in properties)
+        {
+            var read = Expression.Property(value, property.Info);
+            steps.Add(Call(writer, nameof(PlainWriter.Append), LabelOf(property)));
+            steps.Add(Call(Expression.Constant(property.Codec), nameof(Write), writer, read));
+        }
+
+        return Expression.Lambda<Writer>(Expression.Block(steps), writer, value).Compile();
+    }
+}

@@ -1,0 +1,156 @@
+using System.Buffers;
+using System.Buffers.Text;
+using System.Numerics;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Raft.Actors.Serialization.Json;
+
+/// <summary>Converts a scalar with the contract's converter. Subclasses handle the most common spellings themselves.</summary>
+internal class PlainScalar<T>(JsonTypeInfo<T> info) : PlainCodec<T>
+{
+    private readonly JsonConverter<T> _converter = (JsonConverter<T>)info.Converter;
+    private readonly bool _isQuoted = Type.GetTypeCode(typeof(T)) is TypeCode.String or TypeCode.DateTime or TypeCode.Object;
+
+    public override T Read(ref PlainReader reader)
+    {
+        // Only the serializer knows what null or a quoted number means.
+        if (reader.Rest is [var first, ..] && (_isQuoted ? first == '"' : (char)first is '-' or (>= '0' and <= '9'))
+            && TryConvert(reader.Rest, out var value, out var length) && IsPlain(value))
+        {
+            reader.Skip(length);
+            return value;
+        }
+
+        reader.Decline();
+        return default!;
+    }
+
+    public override void Write(ref PlainWriter writer, T value)
+    {
+        if (IsPlain(value))
+        {
+            writer.Append(JsonSerializer.SerializeToUtf8Bytes(value, info));
+        }
+        else
+        {
+            writer.Decline();
+        }
+    }
+
+    protected virtual bool IsPlain(T value) => value switch
+    {
+        null => false,
+        string text => JsonContract.IsWellFormed(text),
+        DateTime time => time.Kind != DateTimeKind.Local,
+        double number => double.IsFinite(number),
+        float number => float.IsFinite(number),
+        _ => true,
+    };
+
+    private bool TryConvert(ReadOnlySpan<byte> json, out T value, out int length)
+    {
+        try
+        {
+            var tokens = new Utf8JsonReader(json);
+            tokens.Read();
+            value = _converter.Read(ref tokens, typeof(T), info.Options)!;
+            length = (int)tokens.BytesConsumed;
+            return true;
+        }
+        catch (Exception cause) when (cause is JsonException or FormatException or InvalidOperationException)
+        {
+            // The contract reads the JSON again, and reports the error with its path.
+            value = default!;
+            length = 0;
+            return false;
+        }
+    }
+}
+
+internal sealed class PlainEnum<T>(JsonTypeInfo<T> info) : PlainScalar<T>(info)
+    where T : struct, Enum
+{
+    protected override bool IsPlain(T value) => Enum.IsDefined(value);
+}
+
+internal sealed class PlainBoolean : PlainCodec<bool>
+{
+    public override bool Read(ref PlainReader reader)
+    {
+        if (reader.TrySkip("true"u8))
+        {
+            return true;
+        }
+
+        reader.Expect("false"u8);
+        return false;
+    }
+
+    public override void Write(ref PlainWriter writer, bool value) => writer.Append(value ? "true"u8 : "false"u8);
+}
+
+internal sealed class PlainInteger<T>(JsonTypeInfo<T> info) : PlainScalar<T>(info)
+    where T : IBinaryInteger<T>, IMinMaxValue<T>
+{
+    public override T Read(ref PlainReader reader)
+    {
+        var json = reader.Rest;
+        var isNatural = json is [>= (byte)'1' and <= (byte)'9', ..] or [(byte)'0', < (byte)'0' or > (byte)'9', ..];
+        if (!isNatural || !Utf8Parser.TryParse(json, out ulong number, out var length)
+            || number > ulong.CreateTruncating(T.MaxValue))
+        {
+            return base.Read(ref reader);
+        }
+
+        reader.Skip(length);
+        return T.CreateTruncating(number);
+    }
+
+    public override void Write(ref PlainWriter writer, T value) => writer.AppendNumber(value);
+}
+
+internal sealed class PlainDecimal(JsonTypeInfo<decimal> info) : PlainScalar<decimal>(info)
+{
+    public override void Write(ref PlainWriter writer, decimal value) => writer.AppendNumber(value);
+}
+
+internal sealed class PlainString(JsonTypeInfo<string> info) : PlainScalar<string>(info)
+{
+    private static readonly SearchValues<byte> Unescaped = SearchValues.Create(
+        [.. Enumerable.Range(' ', '~' - ' ' + 1).Except(['"', '\\']).Select(static code => (byte)code)]);
+
+    public override string Read(ref PlainReader reader)
+    {
+        if (reader.Rest is [(byte)'"', .. var text] && text.IndexOfAnyExcept(Unescaped) is >= 0 and var end && text[end] == '"')
+        {
+            reader.Skip(end + 2);
+            return Encoding.Latin1.GetString(text[..end]);
+        }
+
+        return base.Read(ref reader);
+    }
+
+    public override void Write(ref PlainWriter writer, string value)
+    {
+        if (value is null)
+        {
+            writer.Decline();
+            return;
+        }
+
+        var quoted = writer.GetSpan(value.Length + 2);
+        var text = quoted[1..^1];
+        if (Ascii.FromUtf16(value, text, out _) != OperationStatus.Done || text.ContainsAnyExcept(Unescaped))
+        {
+            base.Write(ref writer, value);
+            return;
+        }
+
+        quoted[0] = (byte)'"';
+        quoted[^1] = (byte)'"';
+        writer.Advance(quoted.Length);
+    }
+}
