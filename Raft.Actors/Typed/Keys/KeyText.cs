@@ -25,6 +25,7 @@ internal static class KeyText
         ["decimal"] = Part<decimal>(),
         ["double"] = Part<double>(),
         ["float"] = Part<float>(),
+        ["Half"] = Part<Half>(),
         ["TimeSpan"] = Part<TimeSpan>(),
         ["TimeOnly"] = Part<TimeOnly>("HH:mm:ss.FFFFFFF"),
         ["DateOnly"] = Part<DateOnly>("O"),

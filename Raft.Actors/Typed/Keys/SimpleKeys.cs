@@ -33,6 +33,7 @@ internal static class SimpleKeys
         [typeof(decimal)] = Number<decimal>("decimal", FromDecimal, ToDecimal),
         [typeof(double)] = Number<double>("double", FromDouble, ToDouble),
         [typeof(float)] = Number<float>("float", static key => FromDouble(key), static number => (float)ToDouble(number)),
+        [typeof(Half)] = Number<Half>("Half", FromHalf, ToHalf),
         [typeof(TimeSpan)] = Number<TimeSpan>("TimeSpan", static key => key.Ticks, static ticks => new((long)ticks)),
         [typeof(TimeOnly)] = Number<TimeOnly>("TimeOnly", static key => key.Ticks, static ticks => new((long)ticks)),
         [typeof(DateOnly)] =
@@ -97,6 +98,12 @@ internal static class SimpleKeys
 
     private static double ToDouble(BigInteger number) =>
         number.Sign * BitConverter.Int64BitsToDouble((long)BigInteger.Abs(number));
+
+    // FromDouble refuses NaN. Its bits would not do, because every sample would be decoded as zero.
+    private static BigInteger FromHalf(Half key) => FromDouble((double)key).Sign * BitConverter.HalfToInt16Bits(Half.Abs(key));
+
+    private static Half ToHalf(BigInteger number) =>
+        (Half)number.Sign * BitConverter.Int16BitsToHalf((short)BigInteger.Abs(number));
 
     private static BigInteger FromDecimal(decimal key)
     {

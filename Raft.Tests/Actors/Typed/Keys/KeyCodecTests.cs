@@ -24,6 +24,8 @@ public sealed class KeyCodecTests
         AssertAscending(0UL, 1UL << 63, ulong.MaxValue);
         AssertAscending(decimal.MinValue, -1.5m, -1e-28m, 0m, 1e-28m, 0.1m, 2m, 10m, decimal.MaxValue);
         AssertAscending(double.NegativeInfinity, -1.5, -double.Epsilon, 0, double.Epsilon, 2, double.PositiveInfinity);
+        AssertAscending(Half.NegativeInfinity, Half.MinValue, Half.NegativeOne, -Half.Epsilon, Half.Zero);
+        AssertAscending(Half.Zero, Half.Epsilon, Half.One, Half.MaxValue, Half.PositiveInfinity);
         AssertAscending("", "\0", "\0\0", "\u0001", "\u0002", "\u0003", "B", "a", "a\0", "ab", "é");
         AssertAscending(DateTimeOffset.MinValue, Noon.ToOffset(TimeSpan.FromHours(9)), Noon.AddTicks(1), DateTimeOffset.MaxValue);
         AssertAscending(DateOnly.MinValue, new DateOnly(2026, 1, 1));
@@ -40,6 +42,7 @@ public sealed class KeyCodecTests
     {
         Assert.Equal(BytesOf(1.5m), BytesOf(1.500m));
         Assert.Equal(BytesOf(0.0), BytesOf(-0.0));
+        Assert.Equal(BytesOf(Half.Zero), BytesOf(Half.NegativeZero));
         Assert.Equal(BytesOf(Noon), BytesOf(Noon.ToOffset(TimeSpan.FromHours(2))));
         Assert.Equal(BytesOf(7L), BytesOf(new Hall(7)));
         Assert.Equal(KeyCodec.Of(typeof(long)).Signature, KeyCodec.Of(typeof(Hall)).Signature);
@@ -51,6 +54,7 @@ public sealed class KeyCodecTests
         Assert.Throws<ArgumentException>(() => BytesOf("a\uD83D"));
         Assert.Throws<ArgumentException>(() => BytesOf(Noon.LocalDateTime));
         Assert.Throws<ArgumentException>(() => BytesOf(double.NaN));
+        Assert.Throws<ArgumentException>(() => BytesOf(Half.NaN));
         Assert.Throws<NotSupportedException>(() => KeyCodec.Of(typeof(int[])));
         Assert.Throws<NotSupportedException>(() => KeyCodec.Of(typeof(Folder)));
     }

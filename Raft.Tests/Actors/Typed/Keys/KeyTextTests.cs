@@ -12,6 +12,7 @@ public sealed class KeyTextTests
         Check(" a\n", "\" a\\n\"");
         Check((-7, UInt128.MaxValue, DayOfWeek.Monday), $"-7,{UInt128.MaxValue},1");
         Check((1.25m, 0.1, 0.1f, true, ','), "1.25,0.1,0.1,True,\",\"");
+        Check(((Half)0.1, Half.NegativeInfinity), "0.1,-Infinity");
         Check((Guid.Empty, new DateOnly(2026, 1, 31)), $"{Guid.Empty},2026-01-31");
         Check((new TimeOnly(8, 0, 1, 5), TimeSpan.FromHours(25)), "08:00:01.005,1.01:00:00");
         Check(DateTime.UnixEpoch, "1970-01-01T00:00:00Z");
