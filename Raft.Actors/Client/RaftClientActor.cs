@@ -432,6 +432,12 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 
     private void Finish(ClientCall call, object response)
     {
+        if (call.Attempts > 1 && call.RunningUntil > TimeSpan.Zero)
+        {
+            // Another attempt of this slow read may still run.
+            CancelAtServer(call);
+        }
+
         _calls.Remove(call);
         _waitingForSession.Remove(call);
         _inFlight -= call.Mode == SendMode.Plain && !_queued.Remove(call) ? 1 : 0;

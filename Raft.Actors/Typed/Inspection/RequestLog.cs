@@ -64,6 +64,19 @@ internal sealed class RequestLog(ReplicaContext replica)
         }
     }
 
+    /// <summary>Logs a query that never got its turn, with the types of those that ran instead.</summary>
+    public void LogExpiredQuery(string type, IEnumerable<string> running)
+    {
+        if (_logLimiter.ShouldLog(_clock.HighResMonotonicClock, out var suppressed))
+        {
+            var cause = string.Join(", ", running.Distinct().DefaultIfEmpty("commands or short queries"));
+            _log.Warning(
+                "{Server} dropped a query ({Type}) that waited too long, while it ran {Running}{Suppressed}",
+                replica.Settings.PersistenceId, LogText.Sanitize(type), LogText.Sanitize(cause),
+                LogRateLimiter.FormatSuppressed(suppressed));
+        }
+    }
+
     public void LogFailedQuery(string type, Exception exception)
     {
         if (_logLimiter.ShouldLog((type, exception.GetType()), _clock.HighResMonotonicClock, out var suppressed))

@@ -17,7 +17,6 @@ internal sealed class PendingQuery(QueuedQuery queued, int slot, object payload,
 
     private readonly bool _wasOpen = queued.Request.Client is IResponseRef { IsOpen: true };
     private bool _hasResponse;
-    private bool _isCancelled;
 
     public QueuedQuery Queued => queued;
 
@@ -34,6 +33,8 @@ internal sealed class PendingQuery(QueuedQuery queued, int slot, object payload,
     /// <summary>Whether it was found to read many rows. From then on, only its own timeout limits its wait.</summary>
     public bool IsLong { get; set; }
 
+    public TimeSpan Timeout => Request.Origin?.Timeout ?? DefaultTimeout;
+
     public bool HasResponse => Volatile.Read(ref _hasResponse);
 
     private bool HasCallerGone => Request.Client switch
@@ -47,19 +48,15 @@ internal sealed class PendingQuery(QueuedQuery queued, int slot, object payload,
     public ReadTimedOut? FindTimeout(TimeSpan now, bool isRunning)
     {
         var age = now - Request.Since;
-        var isOver = isRunning || IsLong ? age > (Request.Origin?.Timeout ?? DefaultTimeout) : now > Request.Deadline;
+        var isOver = isRunning || IsLong ? age > Timeout : now > Request.Deadline;
         return isOver ? new ReadTimedOut(age) : null;
     }
 
-    public void NoteCancellation(HashSet<long> cancelled) =>
-        _isCancelled |= Request.Origin is { Id: not 0 and var id } && cancelled.Contains(id);
-
     /// <summary>Returns the response if nobody waits any more; otherwise null. A client that only reconnects retries.</summary>
-    public Unavailable? FindCancellation(HashSet<long> cancelled)
-    {
-        NoteCancellation(cancelled);
-        return _isCancelled || HasCallerGone ? new Unavailable("it has ended the query, whose caller was gone") : null;
-    }
+    public Unavailable? FindCancellation() =>
+        HasCallerGone || (Request.Origin is { Id: not 0 } read && backlog.IsCancelled(read.Id))
+            ? new Unavailable("it has ended the query, whose caller was gone")
+            : null;
 
     /// <summary>Sends a response, unless the query has had one. Any thread may call this.</summary>
     public void Respond(IRaftReply response, IActorRef sender)

@@ -13,7 +13,7 @@ namespace Raft.Actors.Typed.Queries;
 internal sealed class QueryBatch(List<QueryRun> runs, TypedStateMachine reader, QueryServices services)
     : IDeadLetterSuppression, INoSerializationVerificationNeeded
 {
-    private static readonly TimeSpan TimeSlice = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan FlushInterval = TimeSpan.FromMilliseconds(2);
 
     // The number of runs that the worker has taken. It is negated when the batch is closed.
     private int _taken = 1;
@@ -35,25 +35,26 @@ internal sealed class QueryBatch(List<QueryRun> runs, TypedStateMachine reader, 
     /// <summary>Runs on a worker.</summary>
     public void Execute()
     {
-        var end = services.Clock.HighResMonotonicClock + TimeSlice;
-        do
+        var flushedAt = StartedAt;
+        Current.Execute(reader, services);
+        while (TryTakeNext())
         {
+            // A slow command may keep the actor from taking back the rest, and the first callers need not wait for that.
+            var now = services.Clock.HighResMonotonicClock;
+            if (now - flushedAt >= FlushInterval)
+            {
+                flushedAt = now;
+                Respond();
+            }
+
             Current.Execute(reader, services);
         }
-        while (services.Clock.HighResMonotonicClock < end && TryTakeNext());
 
         reader.ReleaseRows();
 
         // No handler runs any more, so the clients can continue on this thread.
         using var turn = Turn.Begin();
-        foreach (var run in runs)
-        {
-            if (run.Outcome is QueryOutcome.Responded responded)
-            {
-                run.Query.Respond(responded.Response, services.Self);
-            }
-        }
-
+        Respond();
         services.Self.Tell(this, services.Self);
     }
 
@@ -63,6 +64,14 @@ internal sealed class QueryBatch(List<QueryRun> runs, TypedStateMachine reader, 
         while (Volatile.Read(ref _taken) is > 0 and var taken)
         {
             Interlocked.CompareExchange(ref _taken, -taken, taken);
+        }
+    }
+
+    private void Respond()
+    {
+        foreach (var run in runs)
+        {
+            run.SendResponse(services.Self);
         }
     }
 

@@ -87,6 +87,16 @@ internal sealed class QueryRun(PendingQuery query, CheckedView view, bool isInit
         _outcome = outcome;
     }
 
+    /// <summary>Sends the response, if the run has one, and lets go of its result, which may be large.</summary>
+    public void SendResponse(IActorRef sender)
+    {
+        if (_outcome is QueryOutcome.Responded responded && !query.HasResponse)
+        {
+            query.Respond(responded.Response, sender);
+            _outcome = responded.Response is ReadResult ? new QueryOutcome.Responded(response) : responded;
+        }
+    }
+
     /// <summary>Lets the next long query run. If this handler still runs, its next use of the state throws.</summary>
     public void Release()
     {
@@ -107,6 +117,11 @@ internal sealed class QueryRun(PendingQuery query, CheckedView view, bool isInit
         catch (PayloadException cause)
         {
             return new InvalidRequest($"{LogText.Sanitize(cause.Message)} (on server {services.Server})");
+        }
+
+        if (reader.Handlers.FindQuery(decoded) is null)
+        {
+            throw new InvalidOperationException(reader.Handlers.DescribeMissing("query", decoded));
         }
 
         // A lazy result still reads rows and uses indexes when it is copied.

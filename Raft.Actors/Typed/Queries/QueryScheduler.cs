@@ -145,7 +145,7 @@ internal sealed class QueryScheduler(
 
     private void StartLong(QueryTypeQueue queue, TimeSpan now)
     {
-        while (queue.TakeLong() is { } query)
+        while (queue.TakeLong(now) is { } query)
         {
             Settle(query, _launcher.Add(query, now));
             if (_launcher.Launch() is { } batch)
@@ -215,6 +215,10 @@ internal sealed class QueryScheduler(
     {
         switch (outcome)
         {
+            case QueryOutcome.Responded { Response: ReadTimedOut timeout }:
+                query.Respond(timeout, replica.Self);
+                typed.Requests.LogExpiredQuery(query.Queue.Type, _background.Select(static one => one.Current.Query.Queue.Type));
+                break;
             case QueryOutcome.Responded responded:
                 query.Respond(responded.Response, replica.Self);
                 break;
@@ -238,13 +242,11 @@ internal sealed class QueryScheduler(
         _sweptAt = now;
         _notReady.ForEach(static query => query.Queue.Add(query));
         _notReady.Clear();
-        var cancelled = replica.Queries.TakeCancelled();
-        var foreground = _foreground?.Runs.Select(static run => run.Query).ToList() ?? [];
-        foreground.ForEach(query => query.NoteCancellation(cancelled));
         EndAll((query, isRunning) => query.Queued.FindObstacle(condition, state, replica.Self)
             ?? (RaftFailure?)query.FindTimeout(now, isRunning)
-            ?? query.FindCancellation(cancelled));
+            ?? query.FindCancellation());
 
+        var foreground = _foreground?.Runs.Select(static run => run.Query) ?? [];
         var known = Waiting.Concat(foreground).Concat(_background.Select(static batch => batch.Current.Query)).ToList();
         foreach (var unused in _queues.Values.Except(known.Select(static query => query.Queue)).ToList())
         {
@@ -268,7 +270,7 @@ internal sealed class QueryScheduler(
         {
             if (findReason(query, false) is { } reason)
             {
-                query.Respond(reason, replica.Self);
+                Settle(query, new QueryOutcome.Responded(reason));
             }
         }
 

@@ -43,7 +43,18 @@ internal sealed class QueryTypeQueue(string type, int maxLong)
     }
 
     /// <summary>Returns the next long query if it may run. <see cref="ExitLong"/> must follow.</summary>
-    public PendingQuery? TakeLong() => _long.Count > 0 && HasThread && TryEnterLong() ? TakeFirst(_long) : null;
+    public PendingQuery? TakeLong(TimeSpan now)
+    {
+        if (_long.First is not { } oldest || !HasThread || !TryEnterLong())
+        {
+            return null;
+        }
+
+        // Under overload, the oldest has too little time left, and in that order none would ever finish (adaptive LIFO).
+        var next = now - oldest.Value.Request.Since > oldest.Value.Timeout / 2 ? _long.Last! : oldest;
+        _long.Remove(next);
+        return next.Value;
+    }
 
     /// <summary>Counts a query as a running long one, unless there are too many. Any thread may call this.</summary>
     public bool TryEnterLong()

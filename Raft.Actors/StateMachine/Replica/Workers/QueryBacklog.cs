@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Raft.Actors.Common.Dispatch;
 
 namespace Raft.Actors.StateMachine.Replica.Workers;
@@ -11,7 +10,9 @@ internal sealed class QueryBacklog
 {
     private const int MaxCancellations = 4096;
 
-    private readonly ConcurrentQueue<long> _cancelled = new();
+    // A cancellation may overtake its read, so the latest ones are kept.
+    private readonly Queue<long> _cancellations = new();
+    private volatile ImmutableHashSet<long> _cancelled = [];
     private int _count;
     private volatile Dictionary<Address, TimeSpan>? _oldest;
     private volatile Dictionary<Address, TimeSpan>? _oldestInLayer;
@@ -32,26 +33,19 @@ internal sealed class QueryBacklog
     /// <summary>Returns when the oldest delayed query of a client's process arrived, or null.</summary>
     public TimeSpan? FindOldest(IActorRef client) => Find(_oldestInLayer, client) ?? Find(_oldest, client);
 
-    /// <summary>Records a <see cref="CancelRead"/>. In a flood, the oldest are forgotten, and their reads run on.</summary>
+    /// <summary>Records a <see cref="CancelRead"/>. Only the node calls it.</summary>
     public void Cancel(long id)
     {
-        _cancelled.Enqueue(id);
-        if (_cancelled.Count > MaxCancellations)
+        if (_cancellations.Count == MaxCancellations)
         {
-            _cancelled.TryDequeue(out _);
-        }
-    }
-
-    public HashSet<long> TakeCancelled()
-    {
-        var ids = new HashSet<long>();
-        for (var count = 0; count < MaxCancellations && _cancelled.TryDequeue(out var id); count++)
-        {
-            ids.Add(id);
+            _cancelled = _cancelled.Remove(_cancellations.Dequeue());
         }
 
-        return ids;
+        _cancellations.Enqueue(id);
+        _cancelled = _cancelled.Add(id);
     }
+
+    public bool IsCancelled(long id) => _cancelled.Contains(id);
 
     public void Add() => Interlocked.Increment(ref _count);
 

@@ -23,15 +23,28 @@ public sealed class QueryReportingTests
     }
 
     [Fact]
+    public void Type_without_a_handler_is_not_recorded()
+    {
+        _group.Advance(seconds: 5);
+        Assert.IsType<StateMachineFailed>(_group.Ask(new Read(new RunScript(0))));
+
+        Assert.DoesNotContain(Summarize(), static one => one.Type.EndsWith(nameof(RunScript), StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void Summary_has_the_runs_and_rows_of_each_type()
     {
         _group.Do<Scripted<Table<int, int>>>(static one => Enumerable.Range(0, 100).ToList().ForEach(key => one.Data[key] = 1));
         Assert.Equal(100, _group.Get(static (Scripted<Table<int, int>> one) => one.Data.Values.Sum()));
 
-        var read = Assert.IsType<ReadResult>(_group.Ask(new Read(DataFormat.WriteQuery(new(DataSubject.Summary)))));
-
-        var requests = DataFormat.Read<DataSummary>(read.Result).Requests;
+        var requests = Summarize();
         var query = Assert.Single(requests, static one => one.Type.EndsWith(nameof(ReadScript), StringComparison.Ordinal));
         Assert.Equal((1, 0, 100), (query.Count, query.Failures, query.Rows));
+    }
+
+    private List<RequestSummary> Summarize()
+    {
+        var read = Assert.IsType<ReadResult>(_group.Ask(new Read(DataFormat.WriteQuery(new(DataSubject.Summary)))));
+        return DataFormat.Read<DataSummary>(read.Result).Requests;
     }
 }
