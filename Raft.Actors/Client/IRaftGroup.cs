@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Raft;
 
 /// <summary>
@@ -19,8 +21,36 @@ public interface IRaftGroup
         IRaftCommand<TResult> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
 
     /// <summary>Replicates a command that has no result, and completes once it is applied.</summary>
-    /// <inheritdoc cref="ApplyAsync{TResult}" path="/param|/exception"/>
+    /// <inheritdoc cref="ApplyAsync{TResult}(IRaftCommand{TResult}, TimeSpan?, CancellationToken)" path="/param|/exception"/>
     Task ApplyAsync(IRaftCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Replicates a command at most once for a key. A repeat from any process returns the first result, so it is safe after an
+    /// unknown outcome. See <see cref="Apply.IdempotencyKey"/>.
+    /// </summary>
+    /// <typeparam name="TResult">The result's type, as the command declares it.</typeparam>
+    /// <param name="command">The command. A repeat must be equal to it.</param>
+    /// <param name="idempotencyKey">
+    /// 1 to 512 characters, or null for none. If a user chooses the key, prefix it with that user's ID.
+    /// </param>
+    /// <param name="timeout">The time limit, including retries. The default is the client's timeout.</param>
+    /// <param name="cancellationToken">Stops waiting. The command may still be applied.</param>
+    /// <exception cref="RaftRequestException">
+    /// The command failed, or the key belongs to another (<see cref="IdempotencyConflict"/>). The outcome describes only this
+    /// call, and not earlier ones with the key.
+    /// </exception>
+    [OverloadResolutionPriority(-1)]
+    Task<TResult> ApplyAsync<TResult>(
+        IRaftCommand<TResult> command,
+        string? idempotencyKey,
+        TimeSpan? timeout = null,
+        CancellationToken cancellationToken = default);
+
+    /// <summary>Replicates a command that has no result at most once for a key.</summary>
+    /// <inheritdoc cref="ApplyAsync{T}(IRaftCommand{T}, string, TimeSpan?, CancellationToken)" path="/param|/exception"/>
+    [OverloadResolutionPriority(-1)]
+    Task ApplyAsync(
+        IRaftCommand command, string? idempotencyKey, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
 
     /// <summary>Runs a query, without appending to the log (dissertation 6.4), and returns its handler's result.</summary>
     /// <typeparam name="TResult">The result's type, as the query declares it.</typeparam>
@@ -59,6 +89,27 @@ public interface IRaftGroup
     /// </exception>
     IAsyncEnumerable<Change<TKey, TRow>> WatchAsync<TKey, TRow>(
         string table, long? after = null, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Streams a table's rows: first as they are, and then after each command that changes them. When changes are no longer
+    /// available, as after a restore, it reads the rows anew and reports the difference. It keeps them in this process's memory.
+    /// </summary>
+    /// <typeparam name="TKey">The type of the table's keys.</typeparam>
+    /// <typeparam name="TRow">The type of its rows, or a type with some of their properties.</typeparam>
+    /// <param name="table">The name of the table's property in the state, or <c>State</c> if the state is the table.</param>
+    /// <param name="range">Narrows the keys, as in <c>rows => rows.Prefix(customer)</c>. The default is all rows.</param>
+    /// <param name="cancellationToken">Ends the stream.</param>
+    /// <returns>A stream that ends only by cancellation or with an exception. After its first item it outlasts outages.</returns>
+    /// <exception cref="RaftRequestException">
+    /// There is no such table (<see cref="InvalidRequest"/>); a row has another type (<see cref="WrongResultType"/>); or no
+    /// server has responded in time for the first item.
+    /// </exception>
+    IAsyncEnumerable<TableUpdate<TKey, TRow>> FollowAsync<TKey, TRow>(
+        string table,
+        Func<RowRange<TKey, TKey, TRow>, RowRange<TKey, TKey, TRow>>? range = null,
+        CancellationToken cancellationToken = default)
+        where TKey : notnull
+        where TRow : notnull;
 }
 
 /// <summary>A committed change of a table's row.</summary>
@@ -76,3 +127,12 @@ public sealed record Change<TKey, TRow>(TKey Key, TRow? Value, bool IsRemoved, l
     /// </summary>
     public long ResumeAfter { get; init; } = Revision;
 }
+
+/// <summary>A state that a table, or a range of it, has had.</summary>
+/// <typeparam name="TKey">The type of the keys.</typeparam>
+/// <typeparam name="TRow">The type of the rows.</typeparam>
+/// <param name="Rows">All rows, in the range's order. Later updates leave them as they are, but share unchanged objects.</param>
+/// <param name="Changes">The difference from the previous update; in the first, all rows.</param>
+/// <param name="Revision">The revision of that state.</param>
+public sealed record TableUpdate<TKey, TRow>(
+    IReadOnlyDictionary<TKey, TRow> Rows, IReadOnlyList<Change<TKey, TRow>> Changes, long Revision);

@@ -2,12 +2,13 @@ using System.Runtime.CompilerServices;
 using Raft.Actors.Client;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Tables;
 using Raft.Actors.Typed.Transactions;
 
 namespace Raft;
 
 /// <summary>The requests to a <see cref="TypedStateMachine{TState}"/>.</summary>
-public sealed partial class RaftClient : IRaftGroup
+public sealed partial class RaftClient : IRaftGroup, IWatchSource
 {
     /// <inheritdoc />
     public async Task<TResult> ApplyAsync<TResult>(
@@ -19,6 +20,25 @@ public sealed partial class RaftClient : IRaftGroup
 
     Task IRaftGroup.ApplyAsync(IRaftCommand command, TimeSpan? timeout, CancellationToken cancellationToken) =>
         ApplyAsync(command, timeout, cancellationToken);
+
+    /// <inheritdoc />
+    [OverloadResolutionPriority(-1)]
+    public async Task<TResult> ApplyAsync<TResult>(
+        IRaftCommand<TResult> command,
+        string? idempotencyKey,
+        TimeSpan? timeout = null,
+        CancellationToken cancellationToken = default)
+    {
+        var request = new Apply(command) { IdempotencyKey = idempotencyKey };
+        var applied = await RequestAsync<Applied>(request, timeout, cancellationToken).ConfigureAwait(false);
+        return TypedResults.Cast<TResult>(applied.Result, RaftOutcome.Done);
+    }
+
+    /// <inheritdoc />
+    [OverloadResolutionPriority(-1)]
+    public Task ApplyAsync(
+        IRaftCommand command, string? idempotencyKey, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        RequestAsync<Applied>(new Apply(command) { IdempotencyKey = idempotencyKey }, timeout, cancellationToken);
 
     /// <inheritdoc />
     public async Task<TResult> ReadAsync<TResult>(
@@ -50,19 +70,34 @@ public sealed partial class RaftClient : IRaftGroup
         var reads = ReadChangesAsync(from, default, watched.Prefix, Settings.WatchWait, cancellationToken);
         await foreach (var read in reads.ConfigureAwait(false))
         {
-            foreach (var id in watched.FindUnknownSchemas(read.Changes))
-            {
-                var query = new Read(EffectFormat.WriteSchemaQuery(id));
-                var found = await RequestAsync<ReadResult>(query, Settings.WatchTimeout, cancellationToken).ConfigureAwait(false);
-                watched.AddSchema(id, found.Result);
-            }
-
+            await watched.FetchSchemasAsync(this, read.Changes, cancellationToken).ConfigureAwait(false);
             foreach (var change in watched.Decode(read.Changes))
             {
                 yield return change;
             }
         }
     }
+
+    /// <inheritdoc />
+    public IAsyncEnumerable<TableUpdate<TKey, TRow>> FollowAsync<TKey, TRow>(
+        string table,
+        Func<RowRange<TKey, TKey, TRow>, RowRange<TKey, TKey, TRow>>? range = null,
+        CancellationToken cancellationToken = default)
+        where TKey : notnull
+        where TRow : notnull =>
+        TableFollower<TKey, TRow>.RunAsync(this, table, range, cancellationToken);
+
+    StateSchema? IWatchSource.FindLocalRelease() => LocalRelease.Find(Actor, Settings.Group);
+
+    Task<ReadResult> IWatchSource.QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
+        RequestAsync<ReadResult>(new Read(query), Settings.WatchTimeout, cancellationToken);
+
+    IAsyncEnumerable<ChangesRead> IWatchSource.PollAsync(
+        long from, ChangeSource source, byte[] prefix, TimeSpan? wait, CancellationToken cancellationToken) =>
+        ReadChangesAsync(from, source, prefix, wait ?? Settings.WatchWait, cancellationToken);
+
+    Task IWatchSource.BackOffAsync(RaftRequestException failure, CancellationToken cancellationToken) =>
+        Task.Delay(Settings.MaxBackoff, Time, cancellationToken);
 
     /// <summary>
     /// Removes a message from the outbox without delivering it, so that the messages behind it can go on. With TLS, it requires

@@ -348,6 +348,7 @@ public sealed partial class RaftClient
     /// </summary>
     private ClientRequest CaptureObjects(ClientRequest request) => request.Request switch
     {
+        Apply { IdempotencyKeyError: { } error } => throw new RaftRequestException(new InvalidRequest(error)),
         Apply apply when PayloadCodec.IsLiveObject(apply.Command) && Capture(apply.Command) is { } command =>
             request with { Request = apply with { Command = _arena.Adopt(command) } },
         Read read when PayloadCodec.IsLiveObject(read.Query) && Capture(read.Query) is { } query =>
@@ -408,4 +409,12 @@ public sealed class RaftRequestException(RaftFailure failure, Exception? cause =
 
     /// <summary>Whether the same request can never succeed, so that retrying is pointless.</summary>
     public bool IsPermanent => Failure.IsPermanent;
+
+    /// <summary>The exception that a command's or query's handler threw; null if the request failed otherwise.</summary>
+    public HandlerError? HandlerError => Failure switch
+    {
+        CommandFailed command => new(command.ExceptionType, command.Reason, command.Details),
+        StateMachineFailed { ExceptionType: { } type } query => new(type, query.Reason, query.Details),
+        _ => null,
+    };
 }

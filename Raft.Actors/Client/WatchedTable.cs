@@ -53,6 +53,16 @@ internal sealed class WatchedTable<TKey, TRow>
     public void AddSchema(ulong id, object? result) =>
         _schemas[id] = result is ReadOnlyMemory<byte> bytes ? TypeSchema.Decode(bytes.Span) : null;
 
+    /// <summary>Asks the group for the schemas that are needed to decode some changes.</summary>
+    public async Task FetchSchemasAsync(IWatchSource source, ImmutableArray<KeyChange> changes, CancellationToken stop)
+    {
+        foreach (var id in FindUnknownSchemas(changes))
+        {
+            var found = await source.QueryAsync(EffectFormat.WriteSchemaQuery(id), stop).ConfigureAwait(false);
+            AddSchema(id, found.Result);
+        }
+    }
+
     /// <summary>Decodes the changes of one response, which never splits those of a command.</summary>
     /// <exception cref="RaftRequestException">The watcher would misread a key or a row.</exception>
     public IEnumerable<Change<TKey, TRow>> Decode(ImmutableArray<KeyChange> changes)

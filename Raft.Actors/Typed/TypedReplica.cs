@@ -151,6 +151,9 @@ internal sealed class TypedReplica : IReplicaLayer
             case TypedTick.Maintenance:
                 _backfill.OnTick();
                 return true;
+            case TypedTick.SweepKeys:
+                _backfill.OnSweepTick();
+                return true;
             case TypedTick.CheckHandlers:
                 _faults.CheckHanging();
                 return true;

@@ -2,6 +2,8 @@ using System.Data;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Raft.Hosting;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
 
 namespace Raft.Tests.AspNetCore;
 
@@ -21,6 +23,7 @@ public sealed class ProblemDetailsTests
             (new Overloaded(1, TimeSpan.FromSeconds(1)), 503, "notDone"),
             (new InvalidRequest(Secret), 400, "notDone"),
             (new TooLarge(2, 1), 413, "notDone"),
+            (new IdempotencyConflict(Secret, RaftOutcome.NotDone), 422, "notDone"),
             (new QuotaExceeded(1, 1, 1), 507, "notDone"),
             (new CommandFailed(typeof(ConstraintException).FullName!, Secret), 409, "notDone"),
             (new CommandFailed("System.NullReferenceException", Secret), 500, "notDone"),
@@ -42,7 +45,7 @@ public sealed class ProblemDetailsTests
     }
 
     [Fact]
-    [Trait("Category", Infrastructure.LongTest.Category)]
+    [Trait("Category", LongTest.Category)]
     public async Task Handler_shows_a_listed_exception_and_hides_any_other()
     {
         var builder = TestApplication.CreateBuilder("Production");
@@ -65,6 +68,53 @@ public sealed class ProblemDetailsTests
         }
     }
 
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Client_process_maps_exceptions_by_their_nearest_type_and_has_probes()
+    {
+        using var directory = new TemporaryDirectory();
+        var address = $"Servers:n1=127.0.0.1:{HostGroup.FreePorts(1)[0]}";
+        var hosting = TestApplication.CreateBuilder("Production", address, "ServerId=n1", $"Storage:Directory={directory.Path}");
+        hosting.Services.AddRaft(static raft => raft.AddGroup<Thrower>("thrower"));
+        await using var server = hosting.Build();
+        var builder = TestApplication.CreateBuilder("Production", address, "ClientOnly=true", "Address=127.0.0.1:0");
+        builder.Services.AddRaft(static raft => raft.AddGroup<Thrower>("thrower"));
+        await using var app = builder.Build();
+        app.UseRaftProblemDetails(static errors => errors
+            .Map<RejectedException>(403)
+            .Map<MissingException>(404, static (error, problem) => problem.Title = error.Get<string[]>("Names")[0]));
+        app.MapRaft();
+        app.MapGet("/derived", static (IRaftGroup group, CancellationToken stop) => group.ApplyAsync(new Write(false), stop));
+        app.MapGet("/command", static (RaftClient group, CancellationToken stop) => group.ApplyAsync(new Fetch(), "key", stop));
+        app.MapGet("/query", static (IRaftGroup group, CancellationToken stop) => group.ReadAsync(new Fetch(), stop));
+        app.MapGet("/local", static IResult () => throw new MissingException("article"));
+        await app.StartAsync();
+        Assert.Equal(200, (await app.GetAsync("/raft/health/live")).Status);
+        Assert.Equal(503, (await app.GetAsync("/raft/health/ready")).Status);
+
+        await server.StartAsync();
+        await Poll.UntilPassedAsync(async () => Assert.Equal(200, (await app.GetAsync("/raft/health/ready")).Status));
+
+        Assert.Equal(403, (await app.GetAsync("/derived")).Status);
+        foreach (var path in new[] { "/command", "/query", "/local" })
+        {
+            var (status, body, _) = await app.GetAsync(path);
+            Assert.Equal((404, "article", "not found"), (status, $"{body["title"]}", $"{body["detail"]}"));
+        }
+    }
+
+    public sealed class MissingException(string name) : RejectedException("not found")
+    {
+        public IReadOnlyList<string> Names => [name];
+
+        public string TooLong => name.PadRight(5000);
+
+        public char Throwing => name[99];
+    }
+
+    /// <summary>Its result throws only when it is enumerated.</summary>
+    public sealed record Fetch : IRaftCommand<IEnumerable<long>>, IRaftQuery<IEnumerable<long>>;
+
     public class RejectedException(string message) : Exception(message);
 
     public sealed class TooMuchException<T>() : RejectedException("too much");
@@ -79,6 +129,9 @@ public sealed class ProblemDetailsTests
         {
             Command<Write, long>(static write => Throw(write.IsBug));
             Query<Look, long>(static look => Throw(look.IsBug));
+            var lazy = Enumerable.Range(0, 1).Select(static long (_) => throw new MissingException("article"));
+            Command<Fetch, IEnumerable<long>>(_ => lazy);
+            Query<Fetch, IEnumerable<long>>(_ => lazy);
         }
 
         private static long Throw(bool isBug) =>

@@ -64,6 +64,62 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    public async Task Spoiled_rows_are_put_back_and_later_writes_are_kept(bool isPartitioned)
+    {
+        using var directory = new TemporaryDirectory();
+        await using var app = await StartAsync(directory, isPartitioned, "shop");
+        var slot = isPartitioned ? " --slot 3" : null;
+        await ApplyAsync(3, new Put(1, "good"), new Put(2, "good"), new Put(3, "é<\"😀", Width: 900_000), new Put(4, "good"));
+        await File.WriteAllTextAsync(directory["old"], await RunAsync("table export"));
+        await ApplyAsync(3, new Put(1, "bad"), new Put(2, "bad"), new Put(3, "bad"), new Put(4, "later"));
+        var spoiled = Lines(await RunAsync("table export Notes")).Where(static line => line.Contains("bad", Ordinal));
+        await File.WriteAllLinesAsync(directory["spoiled"], spoiled);
+        await RefuseAsync($"table put Notes ann,2 \"fixed\" --expect \"good\"{slot}", "expected value");
+        await RunAsync($"table put Notes ann,2 \"fixed\" --expect \"bad\"{slot}");
+
+        string[] files = [directory["old"], "--replacing", directory["spoiled"]];
+        await RefuseAsync("table import --dry-run", "2 would be written, 0 unchanged, 1 in conflict", files);
+        await RefuseAsync("table import", "2 written, 0 unchanged, 1 in conflict", files);
+        await RefuseAsync("table import", "0 written, 2 unchanged, 1 in conflict", files);
+        await RefuseAsync("table import", "the row 'ann,4' of Notes exists", directory["old"]);
+
+        var values = await PageAsync("table rows Notes", "value");
+        Assert.Equal(["good", "fixed", "é<\"😀", "later"], values.Select(static value => value.TrimEnd()));
+        Assert.Equal("(operator)", (await PageAsync("table history Notes ann,1", "command"))[0]);
+        await RunAsync($"table delete Notes ann,1{slot}");
+        await RefuseAsync("table rows Notes ann,1", "no rows");
+        await RefuseAsync($"table delete Notes ann,2{(isPartitioned ? null : " --slot 3")}", "partitioned");
+        await RunAsync("table import --overwrite", directory["old"]);
+        Assert.Equal(await File.ReadAllTextAsync(directory["old"]), await RunAsync("table export"));
+    }
+
+    [Fact]
+    public async Task Import_names_its_bad_line_and_continues_when_repeated()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var app = await StartAsync(directory, isPartitioned: false, "shop");
+
+        // The keys are too long for a URL, and the rows too many for one transaction or page.
+        var name = new string('k', 8000);
+        var lines = Enumerable.Range(0, 200)
+            .Select(one => $$"""{"group":"shop","table":"Notes","key":"{{name}},{{one}}","version":0,"value":"v"}""")
+            .ToArray();
+        foreach (var (original, mistake) in new[] { ("\"v\"", "7"), ("value", "valeu"), ("Notes", "notes"), ("}", "") })
+        {
+            var bad = lines[150].Replace(original, mistake, Ordinal);
+            await File.WriteAllLinesAsync(directory["rows"], [.. lines[..150], bad, .. lines[151..]]);
+            await RefuseAsync("table import", "line 151", directory["rows"]);
+        }
+
+        await File.WriteAllLinesAsync(directory["rows"], lines);
+
+        Assert.StartsWith("50 written, 150 unchanged", await RunAsync("table import", directory["rows"]), Ordinal);
+        Assert.Equal(lines, Lines(await RunAsync("table export Notes")));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     public async Task Release_is_checked_against_a_backup(bool isPartitioned)
     {
         using var directory = new TemporaryDirectory();

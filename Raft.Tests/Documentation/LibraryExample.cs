@@ -110,34 +110,17 @@ public sealed class LibraryExample
         await host.StopAsync();
     }
 
-    // docs/guide/tables.md: watch
-    private static async Task FollowAsync(IRaftGroup library, Action<Dictionary<string, Loan>> show, CancellationToken stop)
+    private static async Task FollowAsync(
+        IRaftGroup library, Action<IReadOnlyDictionary<string, Loan>> show, CancellationToken stop)
     {
-        while (true)
+        // docs/guide/tables.md: watch
+        await foreach (var update in library.FollowAsync<string, Loan>("State", cancellationToken: stop))
         {
-            try
-            {
-                var (loans, revision) = await library.ReadWithRevisionAsync(new GetLoans(), cancellationToken: stop);
-                show(loans);
-                await foreach (var change in library.WatchAsync<string, Loan>("State", after: revision, stop))
-                {
-                    loans.Remove(change.Key);
-                    if (change.Value is { } loan)
-                    {
-                        loans.Add(change.Key, loan);
-                    }
-
-                    show(loans);
-                }
-            }
-            catch (RaftRequestException failure) when (failure.Failure is ChangesCompacted or DeadlineExceeded)
-            {
-                // The watch cannot continue without a gap, so read the state anew.
-            }
+            show(update.Rows);
         }
-    }
 
-    // docs/guide/tables.md: end
+        // docs/guide/tables.md: end
+    }
     private sealed class MailService : IMailService
     {
         public TaskCompletionSource<string> Sent { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -54,6 +54,11 @@ public sealed class ChildProcess : IDisposable
             return Processes.BankTests.RunBranch(branch);
         }
 
+        if (arguments is [Processes.KeyedPaymentTests.Command, "--config", var payments])
+        {
+            return Processes.KeyedPaymentTests.RunApplication(payments);
+        }
+
         if (arguments is ["market", ..])
         {
             Market.MarketApplication.Build([]).Run();

@@ -27,6 +27,7 @@ internal sealed class ApplicationGroups
 
     private readonly EndpointSettings _settings;
     private readonly IServiceProvider _services;
+    private readonly PolicyAuthorizer _access;
     private readonly Lazy<ImmutableArray<Group>> _groups;
     private readonly Lazy<BackupEndpoints> _backups;
     private readonly CancellationToken _started;
@@ -38,6 +39,7 @@ internal sealed class ApplicationGroups
     public ApplicationGroups(IServiceProvider services, PolicyAuthorizer access)
     {
         _services = services;
+        _access = access;
         _settings = services.GetService<EndpointSettings>() ?? new();
         _groups = new(() =>
         {
@@ -100,6 +102,11 @@ internal sealed class ApplicationGroups
     /// </summary>
     public async Task ServeAsync(HttpContext context, Func<Task> endpoint)
     {
+        if (await TryProbeClientAsync(context))
+        {
+            return;
+        }
+
         Group? group = null;
         if (context.Request.RouteValues[Parameter] is string name && ParentOf(name) is { } parent)
         {
@@ -222,6 +229,22 @@ internal sealed class ApplicationGroups
         var gateway = new RaftGateway(system, name, remote.Actor, _settings, remote) { FollowsRedirects = true };
         var endpoints = new GroupEndpoints(system, gateway, ActorRefs.Nobody, _settings, parent.Process, settings.Group);
         return new(parent.Server, parent.Process, ActorRefs.Nobody, gateway, endpoints, new LockEndpoints(gateway, _settings));
+    }
+
+    /// <summary>Responds to a probe of a process that is only a client. Returns false for any other request.</summary>
+    private async Task<bool> TryProbeClientAsync(HttpContext context)
+    {
+        var named = context.Request.RouteValues[Parameter] as string;
+        if (context.GetEndpoint()?.Metadata.GetMetadata<ClientProbe>() is not { } probe
+            || !All.IsEmpty
+            || RuntimeOf(_services) is not { IsClientOnly: true } runtime
+            || (named is not null && runtime.Builder.FindGroup(named) is null))
+        {
+            return false;
+        }
+
+        await probe.RespondAsync(context, runtime, named, await _access.IsAuthorizedAsync(context, Role.Read));
+        return true;
     }
 
     private static RequestRefusedException Starting() =>

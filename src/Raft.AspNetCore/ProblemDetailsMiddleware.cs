@@ -1,24 +1,19 @@
-using System.Collections.Frozen;
 using System.Data;
 using Microsoft.AspNetCore.Mvc;
+using Raft.Actors.Protocol.Serialization;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
+using Raft.Hosting;
 using Raft.Messages;
 
 namespace Raft.AspNetCore;
 
 /// <summary>Converts a <see cref="RaftRequestException"/> of an application's endpoint to problem details (RFC 9457).</summary>
-/// <param name="rejections">The exception types with which handlers reject a request on purpose.</param>
+/// <param name="errors">The exception types with which handlers reject a request on purpose.</param>
 /// <param name="isDevelopment">Whether the caller may see every failure's message.</param>
 /// <param name="logger">Receives the messages of all failures but rejections.</param>
-internal sealed partial class ProblemDetailsMiddleware(Type[] rejections, bool isDevelopment, ILogger logger)
+internal sealed partial class ProblemDetailsMiddleware(RaftErrorMap errors, bool isDevelopment, ILogger logger)
 {
-    // A failure has only the name of its exception's type. It comes from another process, so it is never used to load a type.
-    private readonly FrozenSet<string> _rejections = rejections
-        .SelectMany(static rejection => rejection.Assembly.GetTypes().Where(rejection.IsAssignableFrom).Append(rejection))
-        .Select(static type => WithoutTypeArguments(type.ToString()))
-        .ToFrozenSet(StringComparer.Ordinal);
-
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
         try
@@ -27,7 +22,18 @@ internal sealed partial class ProblemDetailsMiddleware(Type[] rejections, bool i
         }
         catch (RaftRequestException failed) when (!context.Response.HasStarted)
         {
-            await RespondAsync(context, failed.Failure);
+            await RespondAsync(context, ToProblem(context, failed), failed.Failure);
+        }
+        catch (Exception thrown) when (errors.CoversEndpoints && !context.Response.HasStarted)
+        {
+            var error = new HandlerError(thrown.GetType().ToString(), thrown.Message, ExceptionDetails.Serialize(thrown));
+            var problem = new ProblemDetails();
+            if (!errors.TryDescribe(error, problem))
+            {
+                throw;
+            }
+
+            await RespondAsync(context, problem, failure: null);
         }
     }
 
@@ -43,53 +49,56 @@ internal sealed partial class ProblemDetailsMiddleware(Type[] rejections, bool i
         (_, var status) => status,
     };
 
-    private static string Describe(RaftOutcome outcome) => outcome switch
+    private static string Describe(RaftFailure failure) => failure switch
     {
-        RaftOutcome.NotDone => "The failed operation changed nothing. Earlier ones of this request are not undone.",
-        RaftOutcome.Done => "The operation was applied, but its result is unavailable.",
+        IdempotencyConflict { Outcome: RaftOutcome.NotDone } => "The idempotency key was used for another request.",
+        { Outcome: RaftOutcome.NotDone } => "The failed operation changed nothing. Earlier ones of this request are not undone.",
+        { Outcome: RaftOutcome.Done } => "The operation was applied, but its result is unavailable.",
         _ => "The operation may have been applied.",
     };
 
     [LoggerMessage("A request to {Endpoint} failed with status {Status}: {Reason}")]
     private static partial void LogFailure(ILogger logger, LogLevel level, string? endpoint, int status, string reason);
 
-    private static string WithoutTypeArguments(string typeName) => typeName.Split('[')[0];
-
-    private bool IsRejection(string typeName) => _rejections.Contains(WithoutTypeArguments(typeName));
-
-    private string? FindRejection(RaftFailure failure) => failure switch
+    private static Task RespondAsync(HttpContext context, ProblemDetails problem, RaftFailure? failure)
     {
-        CommandFailed command when IsRejection(command.ExceptionType) => command.Reason,
-        StateMachineFailed { ExceptionType: { } type } query when IsRejection(type) => query.Reason,
-        _ => null,
-    };
-
-    private Task RespondAsync(HttpContext context, RaftFailure failure)
-    {
-        var rejection = FindRejection(failure);
-        var status = rejection is null ? StatusOf(failure) : StatusCodes.Status422UnprocessableEntity;
-        if (rejection is null)
-        {
-            var level = status switch
-            {
-                < StatusCodes.Status500InternalServerError => LogLevel.Information,
-                StatusCodes.Status500InternalServerError => LogLevel.Error,
-                _ => LogLevel.Warning,
-            };
-            var endpoint = context.GetEndpoint()?.DisplayName;
-            LogFailure(logger, level, endpoint, status, failure.Message);
-        }
-
-        // Any failure's message may quote an exception, a row or a server's address.
-        var problem = new ProblemDetails
-        {
-            Status = status,
-            Detail = rejection ?? (isDevelopment ? failure.Message : Describe(failure.Outcome)),
-            Extensions = { ["failure"] = failure.GetType().Name, ["outcome"] = JsonResponse.Text(failure.Outcome) },
-        };
         context.Response.Clear();
         context.Response.Headers.CacheControl = "no-store";
-        FailureResponse.SetRetryAfter(context.Response, failure);
+        if (failure is not null)
+        {
+            FailureResponse.SetRetryAfter(context.Response, failure);
+        }
+
         return Results.Problem(problem).ExecuteAsync(context);
+    }
+
+    private ProblemDetails ToProblem(HttpContext context, RaftRequestException failed)
+    {
+        var failure = failed.Failure;
+        var problem = new ProblemDetails
+        {
+            Extensions = { ["failure"] = failure.GetType().Name, ["outcome"] = JsonResponse.Text(failure.Outcome) },
+        };
+
+        // A domain error tells the caller that nothing was applied.
+        if (failed is { Outcome: RaftOutcome.NotDone, HandlerError: { } error } && errors.TryDescribe(error, problem))
+        {
+            return problem;
+        }
+
+        var status = StatusOf(failure);
+        var level = status switch
+        {
+            < StatusCodes.Status500InternalServerError => LogLevel.Information,
+            StatusCodes.Status500InternalServerError => LogLevel.Error,
+            _ => LogLevel.Warning,
+        };
+        var endpoint = context.GetEndpoint()?.DisplayName;
+        LogFailure(logger, level, endpoint, status, failure.Message);
+
+        // Any failure's message may quote an exception, a row or a server's address.
+        problem.Status = status;
+        problem.Detail = isDevelopment ? failure.Message : Describe(failure);
+        return problem;
     }
 }

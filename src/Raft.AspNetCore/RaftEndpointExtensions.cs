@@ -21,7 +21,7 @@ public static class RaftEndpointExtensions
 
     /// <summary>
     /// Maps the dashboard and the status, health, membership, backup, snapshot, quota and lock endpoints of every group that
-    /// has a server in this host.
+    /// has a server in this host. A process that is only a client gets <c>health/live</c> and <c>health/ready</c>.
     /// </summary>
     /// <param name="routes">The application, or one of its route groups.</param>
     /// <param name="prefix">
@@ -99,7 +99,7 @@ public static class RaftEndpointExtensions
     /// </summary>
     /// <param name="app">The application. Call this method after <c>UseExceptionHandler</c>, if you use that.</param>
     /// <param name="rejections">
-    /// The exception types that your handlers throw on purpose, each with the types in its assembly that derive from it. They
+    /// The exception types that your handlers throw on purpose, each with the types that derive from it. They
     /// become 422 with their message. Any other message is logged, and reaches the caller only in Development.
     /// </param>
     /// <returns>The same application, for chaining.</returns>
@@ -109,22 +109,37 @@ public static class RaftEndpointExtensions
     {
         ArgumentNullException.ThrowIfNull(app);
         ArgumentNullException.ThrowIfNull(rejections);
-        if (Array.Find(rejections, static type => !type.IsSubclassOf(typeof(Exception))) is { } invalid)
+        var errors = new RaftErrorMap();
+        foreach (var rejection in rejections)
         {
-            throw new ArgumentException(
-                $"{invalid} does not derive from Exception; pass the types that handlers throw on purpose.", nameof(rejections));
+            errors.Add(rejection, StatusCodes.Status422UnprocessableEntity, customize: null);
         }
 
-        if (Array.Find(rejections, static type => type.Assembly == typeof(Exception).Assembly) is { } common)
-        {
-            throw new ArgumentException(
-                $"Bugs and limits also throw {common}, and callers would see their messages; declare your own exception type.",
-                nameof(rejections));
-        }
+        return UseProblemDetails(app, errors);
+    }
 
+    /// <summary>
+    /// Responds with problem details when an endpoint throws a <see cref="RaftRequestException"/>, and gives your exceptions
+    /// their statuses, whether a command, a query or the endpoint itself throws them (docs/reference/host.md, Problem details).
+    /// </summary>
+    /// <param name="app">The application. Call this method after <c>UseExceptionHandler</c>, if you use that.</param>
+    /// <param name="configure">Maps the exception types. A handler's other exceptions are logged, and become 500.</param>
+    /// <returns>The same application, for chaining.</returns>
+    /// <example><code>app.UseRaftProblemDetails(errors => errors.Map&lt;NotFoundException&gt;(404));</code></example>
+    public static IApplicationBuilder UseRaftProblemDetails(this IApplicationBuilder app, Action<RaftErrorMap> configure)
+    {
+        ArgumentNullException.ThrowIfNull(app);
+        ArgumentNullException.ThrowIfNull(configure);
+        var errors = new RaftErrorMap { CoversEndpoints = true };
+        configure(errors);
+        return UseProblemDetails(app, errors);
+    }
+
+    private static IApplicationBuilder UseProblemDetails(IApplicationBuilder app, RaftErrorMap errors)
+    {
         var isDevelopment = app.ApplicationServices.GetRequiredService<IHostEnvironment>().IsDevelopment();
         var logger = app.ApplicationServices.GetRequiredService<ILogger<ProblemDetailsMiddleware>>();
-        return app.Use(new ProblemDetailsMiddleware(rejections, isDevelopment, logger).InvokeAsync);
+        return app.Use(new ProblemDetailsMiddleware(errors, isDevelopment, logger).InvokeAsync);
     }
 
     /// <summary>

@@ -10,6 +10,8 @@ namespace Raft.Commands;
 /// <summary>The options and the paging that the commands for tables, timers and the outbox share.</summary>
 internal sealed class DataOptions(ServerOptions servers)
 {
+    private const int MaxCursorInUrl = 2048;
+
     public static readonly string LargestPage = $"&limit={DataQuery.MaxLimit}";
 
     public Option<long?> Slot { get; } =
@@ -43,7 +45,9 @@ internal sealed class DataOptions(ServerOptions servers)
         var cursor = parsed.GetValue(Cursor);
         do
         {
-            var page = await client.SendJsonAsync(method, path + Parameter("cursor", cursor), cancellationToken);
+            var isLong = cursor?.Length > MaxCursorInUrl;
+            client.SetHeader(DataQuery.CursorHeader, isLong ? cursor : null);
+            var page = await client.SendJsonAsync(method, isLong ? path : path + Parameter("cursor", cursor), cancellationToken);
             yield return page["error"] is { } error ? throw new HttpRequestException(error.ToString()) : page;
             cursor = (string?)page["cursor"];
         }

@@ -56,9 +56,13 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
 
     /// <summary>Sends a request, and returns its JSON response. A failure has the property <c>error</c>.</summary>
     /// <exception cref="HttpRequestException">No server could be reached, or the response is not JSON.</exception>
-    public async Task<JsonObject> SendJsonAsync(HttpMethod method, string path, CancellationToken cancellationToken)
+    public Task<JsonObject> SendJsonAsync(HttpMethod method, string path, CancellationToken cancellationToken) =>
+        SendJsonAsync(method, path, content: null, cancellationToken);
+
+    public async Task<JsonObject> SendJsonAsync(
+        HttpMethod method, string path, byte[]? content, CancellationToken cancellationToken)
     {
-        using var response = await SendAsync(method, path, cancellationToken: cancellationToken);
+        using var response = await SendAsync(method, path, content, cancellationToken);
         var text = await response.Content.ReadAsStringAsync(cancellationToken);
         var body = response.Content.Headers.ContentType?.MediaType == "application/json"
             ? JsonNode.Parse(text, documentOptions: new() { MaxDepth = DataFormat.Options.MaxDepth }) as JsonObject
@@ -112,6 +116,16 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
         }
 
         return ExitCode.Success;
+    }
+
+    /// <summary>Sets a header of all later requests, or removes it for null.</summary>
+    public void SetHeader(string name, string? value)
+    {
+        _client.DefaultRequestHeaders.Remove(name);
+        if (value is not null)
+        {
+            _client.DefaultRequestHeaders.Add(name, value);
+        }
     }
 
     public void Dispose() => _client.Dispose();

@@ -35,7 +35,11 @@ internal sealed class TableCommands(ServerOptions options)
         history.SetAction((parsed, token) => ShowAsync(parsed, "history", "changes", token));
         export.SetAction((parsed, token) =>
             parsed.GetValue(_backup) is { } file ? ExportBackupAsync(parsed, file, token) : ExportAsync(parsed, token));
-        return new CliCommand("table", "Show and export an application's data") { list, rows, history, export };
+        var writes = new TableWriteCommands(options);
+        return new CliCommand("table", "Show, export and repair an application's data")
+        {
+            list, rows, history, export, writes.CreatePut(), writes.CreateDelete(), writes.CreateImport(),
+        };
     }
 
     private static Argument<string?> Optional(string name, string description) =>
@@ -58,8 +62,8 @@ internal sealed class TableCommands(ServerOptions options)
         var listed = await GetTablesAsync(parsed, cancellationToken);
         var lines = ItemsOf(listed, "groups").SelectMany(static group => (string[])
         [
-            $"{group["name"]}: {group["bytes"]} bytes, including indexes, {group["timers"]!["count"]} timers and "
-                + $"{group["outbox"]!["count"]} messages",
+            $"{group["name"]}: {group["bytes"]} bytes, including indexes, {group["idempotencyKeys"]} idempotency keys, "
+                + $"{group["timers"]!["count"]} timers and {group["outbox"]!["count"]} messages",
             $"  {"table",-30} {"rows",10} {"bytes",12}  key",
             .. ItemsOf(group, "tables").Select(static table =>
                 $"  {table["name"],-30} {table["rows"],10} {table["bytes"],12}  {table["keyType"] ?? "-"}"),

@@ -11,6 +11,9 @@ internal sealed record RaftHealthCheck(
     ImmutableArray<string> Tags,
     Func<RaftRuntime, CancellationToken, Task<HealthCheckResult>> RunAsync)
 {
+    /// <summary>The group that it checks; null for the check of a feature.</summary>
+    public string? Group { get; init; }
+
     public static IEnumerable<RaftHealthCheck> AllOf(RaftBuilder builder) =>
         builder.Groups
             .SelectMany(group =>
@@ -29,7 +32,10 @@ internal sealed record RaftHealthCheck(
             var problem = await FindProblemAsync(runtime, group, kind, options.Timeout, cancellationToken);
             var advice = AdditionalHealthChecks.Of(runtime.ActorSystem).Advice.GetValueOrDefault(kind);
             return problem is null ? HealthCheckResult.Healthy(advice) : new HealthCheckResult(failure, problem);
-        });
+        })
+        {
+            Group = group,
+        };
     }
 
     private static async Task<string?> FindProblemAsync(

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Raft;
 
 /// <summary>
@@ -24,6 +26,8 @@ public interface IRaftReply;
 /// </param>
 public sealed record Apply(object Command) : IRaftRequest
 {
+    private const int MaxKeyLength = 512;
+
     private readonly object _command = OwnedBytes.TryCopy(Command) ?? Command;
 
     /// <summary>The command. Bytes are a copy of those that were given.</summary>
@@ -70,6 +74,26 @@ public sealed record Apply(object Command) : IRaftRequest
     /// traced.
     /// </summary>
     public string? TraceParent { get; init; }
+
+    /// <summary>
+    /// Identifies a command of a <see cref="TypedStateMachine{TState}"/> across processes, with 1 to 512 characters; null for
+    /// none. Once it has succeeded, a repeat within <c>raft.transactions.idempotency-retention</c> only returns its result, and
+    /// another command with the key gets <see cref="IdempotencyConflict"/>. A command that fails leaves its key unused. Each hash
+    /// slot has its own keys. Any other state machine responds with <see cref="InvalidRequest"/>.
+    /// </summary>
+    public string? IdempotencyKey { get; init; }
+
+    /// <summary>Why the key is unusable; null if it is usable, or if there is none.</summary>
+    internal string? IdempotencyKeyError => IdempotencyKey switch
+    {
+        null => null,
+        { Length: 0 or > MaxKeyLength } key => $"the idempotency key has {key.Length} characters; use 1 to {MaxKeyLength}",
+
+        // UTF-8 turns every half of a surrogate pair into this character, so different keys would become one.
+        var key when key.EnumerateRunes().Contains(Rune.ReplacementChar) =>
+            "the idempotency key contains U+FFFD or half of a surrogate pair; encode binary keys as hex",
+        _ => null,
+    };
 
     /// <summary>The command as an object, once it has reached a server.</summary>
     internal DecodedCommand? Decoded { get; init; }

@@ -88,6 +88,26 @@ public sealed record CommandFailed(string ExceptionType, string Reason) : RaftFa
 
     /// <inheritdoc />
     public override string Message => $"the command failed with {ExceptionType}, and changed nothing: {Reason}";
+
+    /// <summary>The exception's base types and properties, as JSON; null if it has none of its own.</summary>
+    internal string? Details { get; init; }
+
+    /// <summary>What a session counts for retaining this failure.</summary>
+    internal int Size => Reason.Length + (Details?.Length ?? 0);
+}
+
+/// <summary>A command's <see cref="Apply.IdempotencyKey"/> is in use, but the first result cannot be returned.</summary>
+/// <param name="Reason">The cause and the remedy.</param>
+/// <param name="Outcome">
+/// Not done if the key belongs to another command. Unknown if it belongs to this one, whose result a release has since changed.
+/// </param>
+public sealed record IdempotencyConflict(string Reason, RaftOutcome Outcome) : RaftFailure(Outcome)
+{
+    /// <inheritdoc />
+    public override bool IsPermanent => true;
+
+    /// <inheritdoc />
+    public override string Message => Reason;
 }
 
 /// <summary>
@@ -223,6 +243,9 @@ public sealed record StateMachineFailed(long Index, string Reason, RaftOutcome O
 {
     /// <summary>The full name of the type of the exception that a query threw; otherwise null.</summary>
     public string? ExceptionType { get; init; }
+
+    /// <summary>The exception's base types and properties, as JSON; null if it has none of its own.</summary>
+    internal string? Details { get; init; }
 
     /// <summary>True for a query: the state machine rejected that query and keeps running.</summary>
     public override bool IsPermanent => Index == 0;

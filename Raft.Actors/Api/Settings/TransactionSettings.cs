@@ -21,6 +21,7 @@ public sealed record TransactionSettings
     {
         MaxBytes = (int)ReadByteSize(raft, "transactions.max-bytes", int.MaxValue);
         Timeout = ReadDuration(raft, "transactions.timeout");
+        IdempotencyRetention = ReadDuration(raft, "transactions.idempotency-retention");
         Quota = ReadByteSize(raft, "transactions.quota", long.MaxValue);
     }
 
@@ -42,11 +43,18 @@ public sealed record TransactionSettings
     /// </summary>
     public long Quota { get; init; }
 
+    /// <summary>
+    /// <c>raft.transactions.idempotency-retention</c>: how long an idempotency key and its result are kept at least, by the
+    /// clocks of a majority. The default is 24 hours.
+    /// </summary>
+    public TimeSpan IdempotencyRetention { get; init; }
+
     internal void Validate()
     {
         RaftSettings.Check(
             MaxBytes is >= LowestLimit and <= HighestLimit, "raft.transactions.max-bytes", MaxBytes, "use 16KiB to 3MiB");
         RaftSettings.CheckPositive(Timeout, "raft.transactions.timeout");
+        RaftSettings.CheckPositive(IdempotencyRetention, "raft.transactions.idempotency-retention");
         RaftSettings.Check(Quota >= 0, "raft.transactions.quota", Quota, "must not be negative");
     }
 }

@@ -40,16 +40,16 @@ internal sealed class AdmissionController(
         {
             Refuse(effects.Sender, new InvalidRequest("a command must not be null"));
         }
-        else if (size > state.Settings.Admission.MaxCommandBytes)
+        else if (size > GetSizeLimit(apply, data))
         {
-            Refuse(effects.Sender, new TooLarge(size, state.Settings.Admission.MaxCommandBytes));
+            Refuse(effects.Sender, new TooLarge(size, GetSizeLimit(apply, data)));
         }
         else if (apply.IsRestricted && machine.OperatorRule?.RequiresOperator(data.Bytes.Span, apply.Extensions.Span) == true)
         {
             const string Reason = "this command requires the role operate; see raft.tls.roles on the servers";
             Refuse(effects.Sender, new InvalidRequest(Reason));
         }
-        else if (apply.Session?.ValidationError is { } error)
+        else if ((apply.Session?.ValidationError ?? GetKeyRejection(apply, data)) is { } error)
         {
             Refuse(effects.Sender, new InvalidRequest(error));
         }
@@ -66,6 +66,7 @@ internal sealed class AdmissionController(
                 Session = apply.Session,
                 IsTimed = isTimed,
                 IsFromEffect = apply.IsFromEffect,
+                IdempotencyKey = apply.IdempotencyKey,
                 MinimumVersion = apply.MinimumVersion,
                 TraceParent = Traces.FilterTraceParent(apply.TraceParent),
             };
@@ -218,6 +219,20 @@ internal sealed class AdmissionController(
     private RaftFailure? FindLackOfRoom(Proposal proposal) => state.IsLogFull ? CreateOverloaded() : disks.GetRejection(proposal);
 
     private Overloaded CreateOverloaded() => new(proposals.InFlight, proposals.RetryAfter(state.Now));
+
+    private string? GetKeyRejection(Apply apply, EncodedPayload data) =>
+        apply.IdempotencyKey is null || (machine.HasTransactions && data.IsObject)
+            ? apply.IdempotencyKeyError
+            : "only the commands of a TypedStateMachine<TState> can have an idempotency key; put an ID into the command instead";
+
+    /// <summary>An operator must be able to write back whatever a transaction has stored. Only its writes are logged.</summary>
+    private long GetSizeLimit(Apply apply, EncodedPayload data)
+    {
+        var limits = state.Settings.Admission;
+        return machine.HasTransactions && data.Format == PayloadFormat.Bytes && !apply.IsRestricted
+            ? Math.Clamp(2L * state.Settings.Transactions.MaxBytes, limits.MaxCommandBytes, limits.MaxBytesInFlight)
+            : limits.MaxCommandBytes;
+    }
 
     /// <summary>A new leader needs a moment to raise the group's version, and a client would not wait for that.</summary>
     private RaftFailure MakeRetryableIfEarly(RaftFailure refusal) =>

@@ -26,6 +26,7 @@ internal sealed class EvaluationQueue(NodeState state, StateMachineProxy machine
             AdmittedAt = state.Now,
             TraceParent = proposal.TraceParent,
             IsFromEffect = proposal.IsFromEffect,
+            IdempotencyKey = proposal.IdempotencyKey,
         });
     }
 

@@ -28,6 +28,9 @@ internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMem
     /// <inheritdoc cref="Apply.IsFromEffect"/>
     public bool IsFromEffect { get; init; }
 
+    /// <inheritdoc cref="Apply.IdempotencyKey"/>
+    public string? IdempotencyKey { get; init; }
+
     public int Size => Data.Length + Extensions.Length + LogEntry.Overhead;
 }
 

@@ -47,8 +47,10 @@ internal static class LinkFormat
         {
             writer.Text(failure.ExceptionType);
             writer.Text(failure.Reason);
+            writer.OptionalText(failure.Details);
         }
     }
 
-    public static CommandFailed? ReadFailure(ref WireReader reader) => reader.Bool() ? new(reader.Text(), reader.Text()) : null;
+    public static CommandFailed? ReadFailure(ref WireReader reader) =>
+        reader.Bool() ? new(reader.Text(), reader.Text()) { Details = reader.OptionalText() } : null;
 }

@@ -162,6 +162,7 @@ internal static class MessageTable
         Reply<StateMachineFailed>("f.sm", (ref f, m) => new(f.Index(m?.Index), f.Text(m?.Reason), f.Outcome(m?.Outcome))
         {
             ExceptionType = f.OptionalText(m?.ExceptionType),
+            Details = f.OptionalText(m?.Details),
         }),
         Reply<ShuttingDown>("f.sd", (ref f, m) => new(f.Outcome(m?.Outcome))),
         Reply<Unavailable>("f.un", (ref f, m) => new(f.Text(m?.Reason))),
@@ -183,7 +184,11 @@ internal static class MessageTable
         Reply<ChangesCompacted>("f.cf", (ref f, m) => new(f.Index(m?.CompactedIndex))),
         Reply<SkipRefused>("f.sr", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<CommandSkipped>("f.cs", (ref f, m) => new(f.Index(m?.Index))),
-        Reply<CommandFailed>("f.hf", (ref f, m) => new(f.Text(m?.ExceptionType), f.Text(m?.Reason))),
+        Reply<CommandFailed>("f.hf", (ref f, m) => new(f.Text(m?.ExceptionType), f.Text(m?.Reason))
+        {
+            Details = f.OptionalText(m?.Details),
+        }),
+        Reply<IdempotencyConflict>("f.ic", (ref f, m) => new(f.Text(m?.Reason), f.Outcome(m?.Outcome))),
         Reply<OutboxFull>("f.of", (ref f, m) => new(f.Index(m?.Messages), f.Index(m?.Bytes))),
         Reply<QuotaExceeded>("f.qe", (ref f, m) => new(f.Signed(m?.UsedBytes), f.Signed(m?.AddedBytes), f.Signed(m?.QuotaBytes))),
         Reply<DiskFull>("f.df", (ref f, m) => new(f.Server(m?.Server), f.Index(m?.FreeBytes), f.Index(m?.ReserveBytes))),

@@ -13,6 +13,9 @@ internal static class RequestFormat
     private const byte WithPayload = 0;
     private const byte WithoutPayload = 1;
 
+    // The key precedes the payload's marker. A server that lacks keys then refuses the command, but would skip a trailing field.
+    private const byte WithIdempotencyKey = 2;
+
     /// <summary>Returns whether a serialized command has <see cref="Apply.IsRestricted"/>.</summary>
     public static bool IsRestricted(ReadOnlySpan<byte> apply) => apply is [_, 1, ..];
 
@@ -29,6 +32,12 @@ internal static class RequestFormat
     {
         writer.Bool(message.IsRestricted);
         writer.Index(message.MinimumVersion);
+        if (message.IdempotencyKey is { } key)
+        {
+            writer.Byte(WithIdempotencyKey);
+            writer.Text(key);
+        }
+
         if (WritePayload(ref writer, message.Command, codec))
         {
             writer.Bytes(message.Extensions.Span);
@@ -44,6 +53,7 @@ internal static class RequestFormat
     {
         var isRestricted = reader.Bool();
         var minimumVersion = reader.Int();
+        var idempotencyKey = ReadIdempotencyKey(ref reader);
         if (!ReadPayload(ref reader, out var payload, out var unreadable))
         {
             return unreadable;
@@ -57,6 +67,7 @@ internal static class RequestFormat
             EnqueueTimeout = reader.Duration(),
             Session = SessionFormat.ReadOptional(ref reader),
             MinimumVersion = minimumVersion,
+            IdempotencyKey = idempotencyKey,
             IsRestricted = isRestricted,
             TraceParent = reader.TraceParent(),
             IsFromEffect = reader.Bool(),
@@ -135,5 +146,17 @@ internal static class RequestFormat
         }
 
         return true;
+    }
+
+    private static string? ReadIdempotencyKey(ref WireReader reader)
+    {
+        var lookahead = reader;
+        if (lookahead.Byte() != WithIdempotencyKey)
+        {
+            return null;
+        }
+
+        reader = lookahead;
+        return reader.Text();
     }
 }

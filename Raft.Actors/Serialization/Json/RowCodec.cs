@@ -101,6 +101,25 @@ internal sealed class RowCodec
         }
     }
 
+    /// <summary>Deserializes a value that an operator has supplied.</summary>
+    /// <exception cref="JsonException">The type cannot read it, or would change it.</exception>
+    public object ReadInput(ReadOnlySpan<byte> json)
+    {
+        object value;
+        try
+        {
+            value = Read(json);
+        }
+        catch (JsonException unreadable) when (unreadable.InnerException is { } cause)
+        {
+            var (member, reason) = JsonContract.Locate(cause, _type);
+            throw new JsonException($"the value does not fit '{member}' ({reason}); write it as an export does", cause);
+        }
+
+        RequireUnalteredIn(value, json);
+        return value;
+    }
+
     /// <summary>Verifies that this release's constructors and setters leave the values of a stored row as they are.</summary>
     /// <exception cref="JsonException">They do not.</exception>
     public void RequireUnalteredIn(object read, ReadOnlySpan<byte> stored) => RequireUnaltered(stored, WriteUnverified(read));

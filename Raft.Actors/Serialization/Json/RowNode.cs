@@ -23,7 +23,8 @@ internal sealed class RowNode
         Json = json;
         if (declared.Derived.Count > 0 && json is JsonObject members && members[JsonContract.Discriminator] is { } type)
         {
-            Shape = declared.Derived[type.ToString()];
+            Discriminator = type.ToString();
+            Shape = declared.Derived[Discriminator];
             Json = IsSequence ? members[JsonContract.Items] : members;
         }
 
@@ -32,6 +33,9 @@ internal sealed class RowNode
 
     /// <summary>The name of the property or the dictionary key; null in an array.</summary>
     public string? Name { get; }
+
+    /// <summary>The stored name of the derived type; null if the value has the declared one.</summary>
+    public string? Discriminator { get; }
 
     public JsonNode? Json { get; }
 

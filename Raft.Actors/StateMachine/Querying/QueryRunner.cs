@@ -53,9 +53,11 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             }
         }
 
+        exception = ExceptionDetails.Unwrap(exception);
         return new StateMachineFailed(0, Exceptions.MakeReadable(exception).Message, RaftOutcome.NotDone)
         {
             ExceptionType = exception.GetType().ToString(),
+            Details = ExceptionDetails.Serialize(exception),
         };
     }
 

@@ -16,12 +16,13 @@ internal sealed record RetainedResult(long Index, long Term, EncodedPayload? Res
     /// <summary>The response in place of the result, if the command's transaction has failed.</summary>
     public CommandFailed? Failure { get; init; }
 
-    public int Size => Result?.Length ?? Failure?.Reason.Length ?? 0;
+    public int Size => Result?.Length ?? Failure?.Size ?? 0;
 
     public static RetainedResult OfSkipped(long index) => new(index, 0, null);
 
     /// <summary>Drops what may hold the application's data. An exception's message often quotes a key.</summary>
-    public RetainedResult Erase() => this with { Result = null, Failure = Failure is null ? null : Failure with { Reason = "" } };
+    public RetainedResult Erase() =>
+        this with { Result = null, Failure = Failure is null ? null : new CommandFailed(Failure.ExceptionType, Reason: "") };
 
     public void Write(ref WireWriter writer)
     {

@@ -28,6 +28,11 @@ internal static class DataFormat
 
     public static byte[] Write(object value) => JsonSerializer.SerializeToUtf8Bytes(value, Options);
 
+    /// <summary>Removes white space and needless escapes, and keeps the digits of numbers.</summary>
+    /// <exception cref="JsonException">The JSON is malformed, too deep for a row, or repeats a property.</exception>
+    public static byte[] Minify(ReadOnlySpan<byte> json) =>
+        Write(JsonElement.Parse(json, new JsonDocumentOptions { AllowDuplicateProperties = false }));
+
     public static T Read<T>(object? result) => JsonSerializer.Deserialize<T>(BytesOf(result), Options)!;
 
     public static ReadOnlySpan<byte> BytesOf(object? payload) => payload switch

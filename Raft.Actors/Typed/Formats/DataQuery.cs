@@ -15,6 +15,9 @@ internal sealed record DataQuery(DataSubject Subject)
 {
     public const int MaxLimit = 1000;
 
+    /// <summary>The HTTP header for a cursor that is too long for a URL, because it contains a long key.</summary>
+    public const string CursorHeader = "Raft-Cursor";
+
     /// <summary>The first of the slots to read, all of which the group must serve. An unpartitioned group has slot 0.</summary>
     public int FirstSlot { get; init; }
 

@@ -19,12 +19,17 @@ internal static class EffectFormat
     private const byte FireTimerTag = 0xE1;
     private const byte MaintenanceTag = 0xE4;
     private const byte ListTablesTag = 0xE5;
+    private const byte KeySweepTag = 0xE7;
     private const byte SchemaTag = 0xEC;
 
     /// <summary>The query for the tables that a server declares.</summary>
     public static ReadOnlyMemory<byte> TablesQuery { get; } = new[] { ListTablesTag };
 
     public static bool IsTablesQuery(object query) => query is ReadOnlyMemory<byte> { Span: [ListTablesTag] };
+
+    public static byte[] WriteKeySweep() => [KeySweepTag];
+
+    public static bool IsKeySweep(ReadOnlySpan<byte> command) => command is [KeySweepTag];
 
     /// <summary>Writes the query for the bytes of a stored or declared schema. Its result is null if there is none.</summary>
     public static ReadOnlyMemory<byte> WriteSchemaQuery(ulong id) => Write(SchemaTag, writer => writer.Write(id));
@@ -34,6 +39,7 @@ internal static class EffectFormat
 
     public static bool IsCommand(ReadOnlySpan<byte> bytes) => bytes switch
     {
+        [KeySweepTag] or [RowEditFormat.Tag, ..] => true,
         [FireTimerTag, ..] => ReadFireTimer(bytes.ToArray()) is not null,
         [EffectChangeFormat.ChangeTag, ..] => EffectChangeFormat.ReadChanges(bytes.ToArray()) is not null,
         [EffectChangeFormat.PauseTag, ..] => EffectChangeFormat.ReadPause(bytes) is not null,
@@ -44,6 +50,8 @@ internal static class EffectFormat
     /// <summary>Returns the name under which one of the library's commands is logged.</summary>
     public static string NameOf(ReadOnlyMemory<byte> command) => command.Span switch
     {
+        [KeySweepTag] => "(expired idempotency keys)",
+        [RowEditFormat.Tag, ..] => "(operator)",
         [FireTimerTag, ..] => "(timer)",
         [EffectChangeFormat.ChangeTag, ..] => "(attempts)",
         [EffectChangeFormat.PauseTag, ..] => "(pause or resume)",

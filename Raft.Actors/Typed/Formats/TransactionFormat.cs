@@ -12,7 +12,7 @@ internal static class TransactionFormat
     public const int MaxReasonLength = 1000;
 
     /// <summary>An upper bound on the size of all but the writes and the result, in bytes.</summary>
-    public const int MaxOverhead = 80 + (3 * (MaxNameLength + MaxNameLength + MaxReasonLength));
+    public const int MaxOverhead = 88 + ExceptionDetails.MaxLength + (3 * (MaxNameLength + MaxNameLength + MaxReasonLength));
 
     // One byte each for the key's length and the value's presence.
     private const int MinimumWriteSize = 2;

@@ -16,6 +16,8 @@ internal sealed record DataSummary(List<TableSummary> Tables, long Bytes, Effect
     /// <summary>The handlers that the responding servers have run, the most expensive first.</summary>
     public List<RequestSummary> Requests { get; init; } = [];
 
+    public long IdempotencyKeys { get; init; }
+
     public static DataSummary Sum(IReadOnlyCollection<DataSummary> parts)
     {
         var tables = parts.SelectMany(static part => part.Tables)
@@ -33,6 +35,7 @@ internal sealed record DataSummary(List<TableSummary> Tables, long Bytes, Effect
             parts.Select(static part => part.Outbox).Aggregate(EffectSummary.Add))
         {
             Requests = [.. requests],
+            IdempotencyKeys = parts.Sum(static part => part.IdempotencyKeys),
         };
     }
 }

@@ -34,7 +34,10 @@ internal sealed class SlotData(TransactionTarget target, ReadOnlyMemory<byte> ex
             [.. stored, .. declared, new TableSummary(RowKeys.RootTable, null, 0, 0)],
             Rows.QuotaBytes,
             Count(EffectKinds.Timers, Rows.Timers.Count, Rows.Timers.ParkedCount, settings.Timers.Paused),
-            Count(EffectKinds.Outbox, Rows.Outbox.Count, Rows.Outbox.ParkedCount, settings.Outbox.Paused));
+            Count(EffectKinds.Outbox, Rows.Outbox.Count, Rows.Outbox.ParkedCount, settings.Outbox.Paused))
+        {
+            IdempotencyKeys = Rows.KeyCount,
+        };
 
         EffectSummary Count(EffectKinds kind, int count, int parked, bool isPausedBySetting)
         {

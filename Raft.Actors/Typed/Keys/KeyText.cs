@@ -18,7 +18,7 @@ internal static class KeyText
     private static readonly Dictionary<string, SimplePart> Parts = new(StringComparer.Ordinal)
     {
         ["string"] = Part<string>(),
-        ["char"] = Part<char>(),
+        ["char"] = Part<char>() with { Parse = static text => ParseChar(text) },
         ["bool"] = Part<bool>(),
         ["Guid"] = Part<Guid>(),
         ["integer"] = new(SimpleKeys.AnyInteger, static text => BigInteger.Parse(text, Invariant), Format: null),
@@ -74,6 +74,10 @@ internal static class KeyText
     private static SimplePart Part<T>(string? format = null)
         where T : IParsable<T> => new(KeyCodec.Of(typeof(T)), static text => T.Parse(text, Invariant), format);
 
+    // Half of a surrogate pair is written by its number, because UTF-8 cannot carry it.
+    private static char ParseChar(string text) =>
+        text is ['U', '+', .. var hex] ? (char)ushort.Parse(hex, NumberStyles.HexNumber, Invariant) : char.Parse(text);
+
     private static string Read(KeyFormat type, ref ReadOnlySpan<byte> bytes)
     {
         if (type is { Kind: KeyFormat.Nullable, Parts: [var nullable] })
@@ -97,6 +101,7 @@ internal static class KeyText
         return Parts[type.Kind].Codec.Read(ref bytes) switch
         {
             null => Null,
+            char half when char.IsSurrogate(half) => $"U+{(int)half:X4}",
             IFormattable value => Quote(value.ToString(Parts[type.Kind].Format, Invariant)),
             var value => Quote(value.ToString()!),
         };

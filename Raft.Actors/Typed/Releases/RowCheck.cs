@@ -84,24 +84,24 @@ internal static class RowCheck
         var differs = false;
         foreach (var index in table.Indexes)
         {
-            byte[]? key;
+            ReadOnlyMemory<byte>[] own;
             try
             {
-                key = index.FindKey(value);
-                StoredRow.RequireKeyLength((key?.Length ?? 0) + row.KeySpan.Length - table.Prefix.Length);
+                own = index.FindKeys(value);
+                foreach (var key in own)
+                {
+                    StoredRow.RequireKeyLength(key.Length + row.KeySpan.Length - table.Prefix.Length);
+                }
             }
             catch (Exception cause) when (cause is not OutOfMemoryException)
             {
                 var finding = Describe($"compute the index {index.Name} for", table, row, cause);
                 verdict = new RowVerdict(finding) { FailedIndexes = [.. verdict.FailedIndexes ?? [], index] };
-                key = null;
+                own = [];
             }
 
-            differs |= !RowValue.FindIndexKey(stored.IndexKeys, index.Prefix).SequenceEqual(key);
-            if (key is not null)
-            {
-                keys.Add(key);
-            }
+            differs |= !index.HasSameKeys(stored.IndexKeys, own);
+            keys.AddRange(own);
         }
 
         return differs ? verdict with { LocalKeys = [.. keys] } : verdict;

@@ -41,6 +41,12 @@ internal enum RowKind : byte
 
     /// <summary>The one row that names the build which wrote last, and how far it has verified and backfilled the rows.</summary>
     Writer = 12,
+
+    /// <summary>A command's result, by the hash of its idempotency key.</summary>
+    Idempotency = 13,
+
+    /// <summary>An empty row for each such result, by the time of its command and that hash.</summary>
+    IdempotencyAge = 14,
 }
 
 /// <summary>Creates the keys of rows.</summary>
@@ -52,6 +58,9 @@ internal static class RowKeys
     public static ReadOnlySpan<byte> Header => [(byte)RowKind.Header];
 
     public static ReadOnlySpan<byte> Root => [(byte)RowKind.Root];
+
+    public static Comparer<ReadOnlyMemory<byte>> Order { get; } =
+        Comparer<ReadOnlyMemory<byte>>.Create(static (one, other) => one.Span.SequenceCompareTo(other.Span));
 
     public static RowKind KindOf(ReadOnlySpan<byte> key) => key.IsEmpty ? default : (RowKind)key[0];
 

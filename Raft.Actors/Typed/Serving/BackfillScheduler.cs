@@ -17,6 +17,12 @@ internal sealed class BackfillScheduler(
     ReplicaContext replica, StateCondition condition, AppliedState state, TypedState typed, HandlerFaults faults,
     DataChecker checker)
 {
+    // A sweep waits for this share of the retention, so that it deletes many keys at once.
+    private const double SweepDelay = 1.0 / 16;
+
+    // The wall clock may be corrected meanwhile.
+    private const long MaxSweepWaitMilliseconds = 60_000;
+
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ThrottledInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan FailureInterval = TimeSpan.FromSeconds(10);
@@ -54,6 +60,8 @@ internal sealed class BackfillScheduler(
         _checkedIndex = null;
     }
 
+    public void OnSweepTick() => _checkedIndex = null;
+
     public void OnEnded(MaintenanceEnded ended)
     {
         switch (ended.Response)
@@ -84,13 +92,44 @@ internal sealed class BackfillScheduler(
 
     private IEnumerable<Apply> ListDueSteps()
     {
+        (long At, int Slot)? oldestKey = null;
         foreach (var (machine, slot, _) in typed.Slots.Targets)
         {
+            if (machine.Rows.OldestKeyAt is { } storedAt && storedAt < (oldestKey?.At ?? long.MaxValue))
+            {
+                oldestKey = (storedAt, slot);
+            }
+
             if (machine.FindMaintenance(typed.Level, mayBackfill: checker.SchemaConflict is null) is { } step)
             {
                 yield return step with { Extensions = typed.Slots.GetExtensions(slot) };
             }
         }
+
+        if (oldestKey is { } oldest && PlanSweep(oldest.At) is { } sweep)
+        {
+            yield return sweep with { Extensions = typed.Slots.GetExtensions(oldest.Slot) };
+        }
+    }
+
+    /// <summary>Returns the sweep of idempotency keys if it is due. Otherwise starts a timer, for an idle group.</summary>
+    private Apply? PlanSweep(long oldestKeyAt)
+    {
+        var settings = replica.Settings;
+        var dueAt = oldestKeyAt + (long)((1 + SweepDelay) * settings.Transactions.IdempotencyRetention.TotalMilliseconds);
+        var remaining = dueAt - replica.GroupClock.Read(replica.Clock, settings.MaxClockSkew).Reached;
+        if (remaining <= 0)
+        {
+            return new Apply(EffectFormat.WriteKeySweep());
+        }
+
+        if (!replica.Timers.IsTimerActive(TypedTick.SweepKeys))
+        {
+            var wait = TimeSpan.FromMilliseconds(Math.Min(remaining, MaxSweepWaitMilliseconds));
+            replica.Timers.StartSingleTimer(TypedTick.SweepKeys, TypedTick.SweepKeys, wait + RetryInterval);
+        }
+
+        return null;
     }
 
     private void ProposeNext(IEnumerable<Apply> steps)

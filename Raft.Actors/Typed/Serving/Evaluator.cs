@@ -129,6 +129,8 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
         return new(id, proposal.Data, rows, now, logTime + target.TimeOffset, typed.Level, replica.Codec, maxBytes)
         {
             Decoded = proposal.Decoded,
+            IdempotencyKey = proposal.IdempotencyKey,
+            IdempotencyRetention = settings.Transactions.IdempotencyRetention,
             Clock = _clock,
             Quota = typed.Quota.GetLevel(_pending.Growth),
             LogTimestamp = timestamp,
@@ -162,7 +164,7 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
     private void Append(ITransactionChain chain, ChainedCommand command, int slot, LoggedEvaluation evaluation)
     {
         var record = evaluation.ToRecord(command.Id, command.Predecessor);
-        var resultBytes = record.Result.Length + (record.Failure?.Reason.Length ?? 0);
+        var resultBytes = record.Result.Length + (record.Failure?.Size ?? 0);
         chain.Append(TransactionFormat.Encode(record), resultBytes, _pending.Add(slot, evaluation));
     }
 }

@@ -16,6 +16,7 @@ internal enum TypedTick
     CheckData,
     RefreshFitness,
     WatchQueries,
+    SweepKeys,
 }
 
 /// <summary>What the components of a replica's typed layer share.</summary>

@@ -9,6 +9,9 @@ namespace Raft.Actors.Typed.Tables;
 /// <summary>A secondary index as this release declares it.</summary>
 internal sealed partial class IndexDefinition
 {
+    /// <summary>The most values that one row may have in one index. A write compares each with all others.</summary>
+    public const int MaxValuesPerRow = 1000;
+
     private readonly Func<object, object?> _keyOf;
 
     /// <param name="table">The table.</param>
@@ -40,6 +43,9 @@ internal sealed partial class IndexDefinition
 
     public bool IsUnique { get; }
 
+    /// <summary>Whether the function returns an array of values.</summary>
+    public bool IsMultiValued { get; init; }
+
     public KeyCodec Keys { get; }
 
     /// <summary>Identifies the stored entries. Whether they fit this release's function is checked row by row.</summary>
@@ -55,8 +61,41 @@ internal sealed partial class IndexDefinition
     public static ReadOnlySpan<byte> RowKeyOf(StoredRow entry) =>
         entry.KeySpan[^BinaryPrimitives.ReadUInt16LittleEndian(entry.Value.Span)..];
 
-    /// <summary>Returns the start of the key of a row's entry; null if the index leaves the row out.</summary>
-    public byte[]? FindKey(object row) => _keyOf(row) is { } key ? Keys.Encode(key, Prefix) : null;
+    /// <summary>Returns the starts of the keys of a row's entries, sorted and each once.</summary>
+    /// <exception cref="NotSupportedException">The row has too many values.</exception>
+    public ReadOnlyMemory<byte>[] FindKeys(object row) => _keyOf(row) switch
+    {
+        null => [],
+        object?[] values when IsMultiValued => EncodeAll(values),
+        var value => [Keys.Encode(value, Prefix)],
+    };
+
+    /// <summary>Returns whether a row's index keys include exactly these keys of this index.</summary>
+    public bool HasSameKeys(ReadOnlyMemory<byte>[] all, ReadOnlyMemory<byte>[] own)
+    {
+        var matched = 0;
+        foreach (var key in all)
+        {
+            if (key.Span.StartsWith(Prefix) && (matched == own.Length || !key.Span.SequenceEqual(own[matched++].Span)))
+            {
+                return false;
+            }
+        }
+
+        return matched == own.Length;
+    }
+
+    private ReadOnlyMemory<byte>[] EncodeAll(object?[] values)
+    {
+        if (values.Length > MaxValuesPerRow)
+        {
+            throw new NotSupportedException(
+                $"it has more than {MaxValuesPerRow} values in the index {Name}; keep so many in a table of their own");
+        }
+
+        var keys = values.OfType<object>().Select(value => new ReadOnlyMemory<byte>(Keys.Encode(value, Prefix)));
+        return [.. new SortedSet<ReadOnlyMemory<byte>>(keys, RowKeys.Order)];
+    }
 
     private byte[] CreatePrefix()
     {

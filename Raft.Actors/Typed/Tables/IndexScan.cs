@@ -21,16 +21,18 @@ internal sealed class IndexScan(OpenTable table, IndexDefinition index, IRowRead
     public IEnumerable<StoredRow> Read(KeyRange range) =>
         range.Read(new RowOverlay(_originalEntries, entries), index.Prefix).Where(IsMet);
 
-    /// <summary>Remembers a row's entry, before the row is saved.</summary>
+    /// <summary>Remembers a row's entries, before the row is saved.</summary>
     public void OnSaving(TrackedRow row)
     {
-        if (!_saved.Add(row) || row.Stored is not { } stored
-            || table.Indexes.FindSavedKey(index, row.Key.Span, stored) is not { } key)
+        if (!_saved.Add(row) || row.Stored is not { } stored)
         {
             return;
         }
 
-        _originalEntries.Put(IndexDefinition.CreateEntry(key, row.Key.Span[table.Definition.Prefix.Length..]));
+        foreach (var key in table.Indexes.FindSavedKeys(index, row.Key.Span, stored))
+        {
+            _originalEntries.Put(IndexDefinition.CreateEntry(key.Span, row.Key.Span[table.Definition.Prefix.Length..]));
+        }
     }
 
     private bool IsMet(StoredRow entry)

@@ -29,12 +29,9 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
 
     public byte[] RowKeyOf(StoredRow entry) => [.. Definition.Prefix, .. IndexDefinition.RowKeyOf(entry)];
 
-    /// <summary>Returns the start of the key of a saved row's entry; null if it has none.</summary>
-    public byte[]? FindSavedKey(IndexDefinition index, ReadOnlySpan<byte> rowKey, RowValue row)
-    {
-        var key = RowValue.FindIndexKey(GetListedKeys(rowKey, row), index.Prefix);
-        return key.IsEmpty ? null : key.ToArray();
-    }
+    /// <summary>Returns the starts of the keys of a saved row's entries in an index.</summary>
+    public ReadOnlyMemory<byte>[] FindSavedKeys(IndexDefinition index, ReadOnlySpan<byte> rowKey, RowValue row) =>
+        Array.FindAll(GetListedKeys(rowKey, row), key => key.Span.StartsWith(index.Prefix));
 
     /// <summary>Notifies the running loops that a row is about to be saved.</summary>
     public void OnSaving(TrackedRow row)
@@ -46,9 +43,16 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
     }
 
     /// <summary>Returns the <see cref="RowValue.IndexKeys"/> of an object.</summary>
-    public ReadOnlyMemory<byte>[] GetKeys(object row) => Definition.Indexes.Count == 0
-        ? []
-        : [.. Definition.Indexes.Select(index => index.FindKey(row)).OfType<byte[]>()];
+    public ReadOnlyMemory<byte>[] GetKeys(object row)
+    {
+        ReadOnlyMemory<byte>[] keys = [];
+        foreach (var index in Definition.Indexes)
+        {
+            keys = keys is [] ? index.FindKeys(row) : [.. keys, .. index.FindKeys(row)];
+        }
+
+        return keys;
+    }
 
     /// <summary>Returns the index keys under which this server lists a row. Another build may have stored others.</summary>
     public ReadOnlyMemory<byte>[] GetListedKeys(ReadOnlySpan<byte> key, RowValue row)

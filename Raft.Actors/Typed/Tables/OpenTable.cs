@@ -236,6 +236,19 @@ internal sealed class OpenTable
         }
     }
 
+    /// <summary>Stores an operator's row as it is, with this release's index entries. Nothing of the old row is kept.</summary>
+    public void Import(byte[] key, RowValue row)
+    {
+        var decodedKey = Definition.Keys.Decode(key.AsSpan(Definition.Prefix.Length));
+        if (decodedKey is null || !Definition.Keys.Encode(decodedKey, Definition.Prefix).AsSpan().SequenceEqual(key))
+        {
+            throw new NotSupportedException($"the key's type turns it into '{decodedKey}', so no handler would find the row");
+        }
+
+        var value = Definition.Rows.Read(row);
+        Write(FindSaved(key) is { } stored ? new(key, value, RowState.Replaced) { Stored = stored } : Add(key, value), row);
+    }
+
     private TrackedRow Add(byte[] key, object value)
     {
         Definition.Keys.RequireDecodable(key.AsSpan(Definition.Prefix.Length));
@@ -271,8 +284,7 @@ internal sealed class OpenTable
             }
 
             var value = index.IsPure ? row.Value : Definition.Rows.CopyIfChanged(row.Value, stored);
-            return value is not null
-                && !index.FindKey(value).AsSpan().SequenceEqual(Indexes.FindSavedKey(index, row.Key.Span, stored));
+            return value is not null && !index.HasSameKeys(Indexes.GetListedKeys(row.Key.Span, stored), index.FindKeys(value));
         }
         catch (RoundTripException cause)
         {

@@ -99,7 +99,7 @@ internal sealed class PageCursor(OpenTable table, IndexDefinition? index, KeyRan
             return false;
         }
 
-        return table.Indexes.FindSavedKey(index!, rowKey, row) is not { } indexKey
-            || Crc32C.Of(indexKey.AsSpan(index!.Prefix.Length)) != valueChecksum;
+        var indexKeys = table.Indexes.FindSavedKeys(index!, rowKey, row);
+        return !Array.Exists(indexKeys, indexKey => Crc32C.Of(indexKey.Span[index!.Prefix.Length..]) == valueChecksum);
     }
 }

@@ -54,6 +54,9 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
         }
     }
 
+    /// <summary>The keys of this range; null if it is a range of an index.</summary>
+    internal KeyRange? TableKeys => _index is null ? _range : null;
+
     private protected TableHandle Handle
     {
         get => _handle ??= TableHandle.CreateDetached(typeof(TKey), typeof(TRow));

@@ -28,20 +28,6 @@ internal readonly record struct RowValue(int Version, ReadOnlyMemory<byte>[] Ind
         return new RowValue(version, indexKeys, reader.Bytes());
     }
 
-    /// <summary>Returns the one of a row's index keys that belongs to an index; empty if there is none.</summary>
-    public static ReadOnlySpan<byte> FindIndexKey(ReadOnlyMemory<byte>[] keys, ReadOnlySpan<byte> prefix)
-    {
-        foreach (var key in keys)
-        {
-            if (key.Span.StartsWith(prefix))
-            {
-                return key.Span;
-            }
-        }
-
-        return [];
-    }
-
     public static bool Contains(ReadOnlyMemory<byte>[] keys, ReadOnlySpan<byte> key)
     {
         foreach (var one in keys)

@@ -66,6 +66,8 @@ internal sealed class StateSchema
 
     public List<TableDefinition> Tables { get; } = [];
 
+    public IEnumerable<RowType> RowTypes => Tables.Select(static table => table.Rows).Append(Root).OfType<RowType>();
+
     /// <summary>The number of the last migration; 0 if there is none.</summary>
     public int Version => RowTypes.Max(static type => type.LatestVersion);
 
@@ -76,8 +78,6 @@ internal sealed class StateSchema
 
     private IEnumerable<StoredSchemas> Schemas =>
         Tables.Select(static table => table.Schemas).Prepend(_rootSchemas).OfType<StoredSchemas>();
-
-    private IEnumerable<RowType> RowTypes => Tables.Select(static table => table.Rows).Append(Root).OfType<RowType>();
 
     /// <summary>Returns the table to which a row's key belongs; null if this release declares none.</summary>
     public TableDefinition? FindTable(ReadOnlySpan<byte> key)
@@ -188,6 +188,18 @@ internal sealed class StateSchema
         }
     }
 
+    public static RowValue? FindRoot(Transaction transaction) =>
+        transaction.Seek(RowKeys.Root, SeekMode.At) is { } row ? RowValue.Decode(row.Value) : null;
+
+    /// <summary>Stores an operator's root row as it is.</summary>
+    public void ImportRoot(Transaction transaction, RowValue row)
+    {
+        _rootSchemas!.Check(transaction);
+        _ = Root!.Read(row);
+        transaction.Put(RowKeys.Root, row.Encode());
+        _rootSchemas.Record(transaction, row.Version);
+    }
+
     private void RequireSameTables(object state)
     {
         foreach (var (field, _, table) in _members)
@@ -212,9 +224,6 @@ internal sealed class StateSchema
 
     private static bool HasOnlyTables(object state) =>
         ValueModel.Of(state.GetType()).Fields is [_, ..] fields && Array.TrueForAll(fields, static one => one.IsTable);
-
-    private static RowValue? FindRoot(Transaction transaction) =>
-        transaction.Seek(RowKeys.Root, SeekMode.At) is { } row ? RowValue.Decode(row.Value) : null;
 
     private void AddTable(
         string name, FieldInfo? field, object? initial, Func<Transaction> current, ImmutableArray<string> tupleNames)

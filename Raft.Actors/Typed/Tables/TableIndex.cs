@@ -15,9 +15,25 @@ public sealed class TableIndex<TValue, TKey, TRow> : RowRange<TValue, TKey, TRow
     where TKey : notnull
     where TRow : notnull
 {
+    private readonly IndexDefinition _definition;
+
     internal TableIndex(TableHandle table, IndexDefinition index)
-        : base(table, index, KeyRange.All)
+        : base(table, index, KeyRange.All) => _definition = index;
+
+    /// <summary>The indexed values in order, each once, such as all tags. It deserializes no row.</summary>
+    public IEnumerable<TValue> DistinctValues
     {
+        get
+        {
+            var table = Handle.Open();
+            var rest = KeyRange.All;
+            while (table.Indexes.Read(_definition, rest).Take(1).ToList() is [var (position, row)])
+            {
+                var value = position[..^(row.Key.Length - table.Definition.Prefix.Length)].ToArray();
+                yield return (TValue)_definition.Keys.Decode(value);
+                rest = KeyRange.All.WithPrefix(value).Before is { } next ? rest.StartingAt(next) : rest.EndingBefore([]);
+            }
+        }
     }
 
     /// <summary>Returns the rows that have a value. There are none for null.</summary>

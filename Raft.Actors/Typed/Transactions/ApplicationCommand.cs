@@ -3,11 +3,13 @@ using Raft.Actors.Protocol.Serialization;
 namespace Raft.Actors.Typed.Transactions;
 
 /// <summary>Runs the handler of a client's command.</summary>
-internal sealed class ApplicationCommand : TransactionBody
+internal class ApplicationCommand : TransactionBody
 {
     public ApplicationCommand(OpenTransaction open)
         : base(open, TypedPayloads.TypeNameIn(open.Input.Command)) =>
         Context = new CommandContext(Transaction, Machine.Handlers, Input, null);
 
-    public override object? Run() => RunHandler(Input.Decoded ?? Input.Codec.Decode(Input.Command)!);
+    public override object? Run() => RunHandler(Decode());
+
+    protected object Decode() => Input.Decoded ?? Input.Codec.Decode(Input.Command)!;
 }

@@ -36,6 +36,12 @@ internal sealed class AppliedRows
 
     public WriterStamp? Stamp { get; private set; }
 
+    /// <summary>The number of idempotency keys.</summary>
+    public long KeyCount { get; private set; }
+
+    /// <summary>The timestamp of the oldest idempotency key; null if there is none.</summary>
+    public long? OldestKeyAt { get; private set; }
+
     /// <summary>What this server's build knows about these rows; null since they were loaded, until it is needed.</summary>
     public DataCheck? Check { get; set; }
 
@@ -113,6 +119,8 @@ internal sealed class AppliedRows
             Header = loaded.Header;
             Control = loaded.Control;
             Stamp = loaded.Stamp;
+            KeyCount = loaded.KeyCount;
+            OldestKeyAt = loaded.OldestKeyAt;
             Check = null;
             AreSchemasRecorded = false;
             Schemas = loaded.Schemas;
@@ -139,6 +147,11 @@ internal sealed class AppliedRows
                 var id = MessageRows.MessageIdOf(key);
                 Schemas.Count(RowKind.Outbox, Outbox.Find(id)?.SchemaId, change: -1);
                 Outbox.Remove(id);
+                break;
+            case RowKind.IdempotencyAge:
+                KeyCount--;
+                OldestKeyAt = IdempotencyRecord.ReadAges(Store).Select(IdempotencyRecord.TimestampOf).Cast<long?>()
+                    .FirstOrDefault();
                 break;
         }
 
@@ -180,6 +193,10 @@ internal sealed class AppliedRows
                 var message = MessageRows.ReadMessage(row);
                 Schemas.Count(RowKind.Outbox, message.SchemaId, change: 1);
                 Outbox.Add(message);
+                break;
+            case RowKind.IdempotencyAge:
+                KeyCount++;
+                OldestKeyAt = Math.Min(OldestKeyAt ?? long.MaxValue, IdempotencyRecord.TimestampOf(row));
                 break;
             case RowKind.Attempts:
                 Outbox.SetRecord(MessageRows.MessageIdOf(row.KeySpan), MessageRows.ReadRecord(row));

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Common.Telemetry;
-using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Formats;
@@ -71,7 +70,12 @@ internal sealed class CommandRun
     {
         if (open.Input.Command.Format != PayloadFormat.Bytes)
         {
-            return new ApplicationCommand(open);
+            return open.Input.IdempotencyKey is { } key ? new KeyedCommand(open, key) : new ApplicationCommand(open);
+        }
+
+        if (RowEditFormat.IsCommand(open.Input.Command.Bytes.Span))
+        {
+            return new RowImport(open);
         }
 
         if (TimerFiring.FindDue(open) is { } timer)
@@ -84,7 +88,7 @@ internal sealed class CommandRun
             return isBackfill ? new BackfillStep(open) : new EpochStart(open);
         }
 
-        return new EffectUpdate(open);
+        return EffectFormat.IsKeySweep(open.Input.Command.Bytes.Span) ? new KeySweep(open) : new EffectUpdate(open);
     }
 
     private Evaluation Run()
@@ -93,7 +97,7 @@ internal sealed class CommandRun
         try
         {
             // A lazy result still reads rows, and may even change them.
-            var result = EncodeResult(_body.Run());
+            var result = _body.EncodeResult(_body.Run());
             _machine.Schema.Save(_transaction);
             if (_transaction.Bytes > 0)
             {
@@ -134,18 +138,6 @@ internal sealed class CommandRun
         }
     }
 
-    private EncodedPayload EncodeResult(object? result)
-    {
-        try
-        {
-            return _input.Codec.EncodeResult(result).Payload;
-        }
-        catch (PayloadException cause)
-        {
-            throw new NotSupportedException($"the result cannot be returned: {cause.Message}", cause);
-        }
-    }
-
     private Evaluation ApplyLimits(SucceededEvaluation evaluation)
     {
         if (_body.Context?.FullOutbox is { } full)
@@ -172,6 +164,6 @@ internal sealed class CommandRun
             return _body.Fail(new CommandRefusedException(exceeded), wasRun: true);
         }
 
-        return evaluation with { Growth = growth };
+        return _body.Kind == WriteKind.DryRun ? evaluation with { Writes = [] } : evaluation with { Growth = growth };
     }
 }

@@ -1,3 +1,4 @@
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Rows;
 
@@ -52,6 +53,33 @@ internal sealed class EffectUpdate(OpenTransaction open) : LibraryCommand(open)
         if (EffectChangeFormat.ReadPause(Input.Command.Bytes.Span) is var (kinds, isPaused))
         {
             Transaction.Write(EffectControl.Read(Transaction).WithPause(kinds, isPaused).ToRow());
+        }
+
+        return null;
+    }
+}
+
+/// <summary>Deletes the oldest idempotency keys that have expired.</summary>
+internal sealed class KeySweep(OpenTransaction open) : LibraryCommand(open)
+{
+    private const int MaxBytes = 64 * 1024;
+
+    public override WriteKind Kind => WriteKind.Bookkeeping;
+
+    public override object? Run()
+    {
+        // A leader whose clock alone is ahead must not forget keys early.
+        var now = Input.ReachedTime ?? throw new CommandRefusedException(new Unavailable("no majority has reported its clock"));
+        var cutoff = now - (long)Input.IdempotencyRetention.TotalMilliseconds;
+        var maxBytes = Math.Min(MaxBytes, Input.MaxBytes / 2);
+        foreach (var age in IdempotencyRecord.ReadAges(Transaction))
+        {
+            if (IdempotencyRecord.TimestampOf(age) > cutoff || Transaction.Bytes >= maxBytes)
+            {
+                break;
+            }
+
+            IdempotencyRecord.Delete(Transaction, age);
         }
 
         return null;

@@ -11,6 +11,9 @@ internal sealed class TableFeed(ChangeFeed feed, AppliedRows rows)
     private readonly List<StoredRow> _written = [];
     private readonly List<KeyChange> _changes = [];
 
+    /// <inheritdoc cref="ChangeFeed.Last"/>
+    public long Last => feed.Last;
+
     public void Add(StoredRow row)
     {
         if (RowKeys.KindOf(row.KeySpan) == RowKind.Table)

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Tables;
@@ -20,6 +21,9 @@ internal enum WriteKind
 
     /// <summary>It is stored whatever the quota, or nothing could be delivered, parked or paused once that is used up.</summary>
     Bookkeeping,
+
+    /// <summary>The writes are checked like data, and then discarded.</summary>
+    DryRun,
 }
 
 /// <summary>What a <see cref="CommandRun"/> does within its transaction. Each kind of command has a subclass.</summary>
@@ -44,6 +48,18 @@ internal abstract class TransactionBody(OpenTransaction open, string? name)
     /// <summary>Changes the rows, and returns the result for the client.</summary>
     public abstract object? Run();
 
+    public EncodedPayload EncodeResult(object? result)
+    {
+        try
+        {
+            return Input.Codec.EncodeResult(result).Payload;
+        }
+        catch (PayloadException cause)
+        {
+            throw new NotSupportedException($"the result cannot be returned: {cause.Message}", cause);
+        }
+    }
+
     /// <summary>Returns the outcome once those changes are discarded.</summary>
     /// <param name="cause">The reason.</param>
     /// <param name="wasRun">False if other handlers have prevented this one.</param>
@@ -53,10 +69,14 @@ internal abstract class TransactionBody(OpenTransaction open, string? name)
 
     protected static CommandFailed Describe(Exception cause)
     {
+        cause = ExceptionDetails.Unwrap(cause);
         var type = (cause as CommandRefusedException)?.Refusal.GetType() ?? cause.GetType();
         return new CommandFailed(
             Truncate(type.ToString(), TransactionFormat.MaxNameLength),
-            Truncate(cause.Message, TransactionFormat.MaxReasonLength));
+            Truncate(cause.Message, TransactionFormat.MaxReasonLength))
+        {
+            Details = ExceptionDetails.Serialize(cause),
+        };
     }
 
     protected object? RunHandler(object command)

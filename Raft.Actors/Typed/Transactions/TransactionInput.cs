@@ -23,6 +23,12 @@ internal readonly record struct TransactionInput(
     /// <summary>A copy of the command that nothing else refers to; null if it must be decoded.</summary>
     public object? Decoded { get; init; }
 
+    /// <inheritdoc cref="Apply.IdempotencyKey"/>
+    public string? IdempotencyKey { get; init; }
+
+    /// <summary>How long an idempotency key is kept at least.</summary>
+    public TimeSpan IdempotencyRetention { get; init; }
+
     /// <summary>Times the steps of a backfill; null if only their size limits them.</summary>
     public ITimeProvider? Clock { get; init; }
 

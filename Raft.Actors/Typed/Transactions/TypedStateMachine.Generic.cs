@@ -90,22 +90,42 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
         where TKey : notnull
         where TRow : notnull
     {
-        ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(value);
-        var handle = Select(table);
-        var definition = handle.Definition;
-        if (definition.Indexes.Exists(other => other.Name == name))
-        {
-            throw new RaftConfigurationException($"{definition.Name} has two indexes named '{name}'; rename one");
-        }
+        var valueOf = WithInvariantCulture(value);
+        return AddIndex<TValue, TKey, TRow>(table, name, owner =>
+            new IndexDefinition(owner, name, typeof(TValue), valueOf, source, unique) { Inputs = IndexInputs.Of(value) });
+    }
 
-        var index =
-            Declare(() => new IndexDefinition(definition, name, typeof(TValue), WithInvariantCulture(value), source, unique)
-            {
-                Inputs = IndexInputs.Of(value),
-            });
-        definition.Indexes.Add(index);
-        return new TableIndex<TValue, TKey, TRow>(handle, index);
+    /// <summary>
+    /// Declares a secondary index in which a row has any number of values, such as its tags. A range lists a row once for each
+    /// of its distinct values in that range. In all else it is like <see cref="Index"/>.
+    /// </summary>
+    /// <typeparam name="TKey">The type of the table's keys.</typeparam>
+    /// <typeparam name="TRow">The type of its rows.</typeparam>
+    /// <typeparam name="TValue">The type of the indexed values. It may be any type that a key may be.</typeparam>
+    /// <param name="table">Selects the table, such as <c>blog => blog.Articles</c>.</param>
+    /// <param name="name">The index's name within its table.</param>
+    /// <param name="values">Computes at most 1,000 values from a row alone. Nulls are left out.</param>
+    /// <param name="unique">Whether a command fails if it gives a row one of the values of another.</param>
+    /// <param name="source">Leave this to the compiler.</param>
+    /// <returns>The index, for use in handlers.</returns>
+    /// <exception cref="RaftConfigurationException">The name is in use, or the values' type cannot be a key.</exception>
+    protected TableIndex<TValue, TKey, TRow> IndexMany<TKey, TRow, TValue>(
+        Func<TState, Table<TKey, TRow>> table,
+        string name,
+        Func<TRow, IEnumerable<TValue>?> values,
+        bool unique = false,
+        [CallerArgumentExpression(nameof(values))] string source = "")
+        where TKey : notnull
+        where TRow : notnull
+    {
+        ArgumentNullException.ThrowIfNull(values);
+
+        // A lazy sequence must run in the invariant culture too, and may be endless.
+        var valuesOf = WithInvariantCulture(
+            (TRow row) => values(row)?.Take(IndexDefinition.MaxValuesPerRow + 1).Cast<object?>().ToArray());
+        return AddIndex<TValue, TKey, TRow>(table, name, owner =>
+            new IndexDefinition(owner, name, typeof(TValue), valuesOf, source, unique) { IsMultiValued = true });
     }
 
     /// <summary>
@@ -184,5 +204,23 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
         RequireConstructor();
         return Schema.Select(state => table((TState)state)) ?? throw new RaftConfigurationException(
             $"{GetType().Name} selects a table that is not a member of its state; pass a function like state => state.Orders");
+    }
+
+    private TableIndex<TValue, TKey, TRow> AddIndex<TValue, TKey, TRow>(
+        Func<TState, Table<TKey, TRow>> table, string name, Func<TableDefinition, IndexDefinition> create)
+        where TKey : notnull
+        where TRow : notnull
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        var handle = Select(table);
+        var definition = handle.Definition;
+        if (definition.Indexes.Exists(other => other.Name == name))
+        {
+            throw new RaftConfigurationException($"{definition.Name} has two indexes named '{name}'; rename one");
+        }
+
+        var index = Declare(() => create(definition));
+        definition.Indexes.Add(index);
+        return new TableIndex<TValue, TKey, TRow>(handle, index);
     }
 }

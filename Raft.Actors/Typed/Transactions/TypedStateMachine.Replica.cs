@@ -95,6 +95,11 @@ public abstract partial class TypedStateMachine
                 table.Name, [.. table.Schemas.Declared.Entries.Select(static entry => (entry.Version, entry.Type.Id))])));
         }
 
+        if (TablePage.IsQuery(query))
+        {
+            return ReadPage((ReadOnlyMemory<byte>)query);
+        }
+
         if (EffectFormat.ReadSchemaQuery(query) is { } id)
         {
             var declared = Schema.Catalog.Entries.FirstOrDefault(entry => entry.Type.Id == id)?.Type;
@@ -116,7 +121,7 @@ public abstract partial class TypedStateMachine
     void IRestoreObserver.OnRestored(long revision) => ReleaseRows();
 
     bool IDiskReserveRule.MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
-        command is not IRaftCommand typed || MayUseDiskReserve(typed);
+        command is IRaftCommand typed ? MayUseDiskReserve(typed) : !RowEditFormat.MayAddData(DataFormat.BytesOf(command));
 
     bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
         EffectFormat.IsCommand(command);
@@ -319,4 +324,22 @@ public abstract partial class TypedStateMachine
         PayloadFormat.Bytes => result.Bytes,
         _ => result with { Bytes = result.Bytes.ToArray() },
     };
+
+    private byte[] ReadPage(ReadOnlyMemory<byte> query)
+    {
+        if (IsEpochDue)
+        {
+            throw new CommandRefusedException(new Unavailable("the leader has yet to begin the epoch; see its log"));
+        }
+
+        var rows = new Transaction(Rows.Store, LocalLevel);
+        if (!Rows.Header.IsInitialized)
+        {
+            Schema.WriteInitialState(rows);
+        }
+
+        // A slot's feed learns of a move or a restore only when it is read, but then it always reaches the slot's revision.
+        var lastChange = IsInitializedLazily || _feed is null ? long.MaxValue : _feed.Last;
+        return TablePage.Run(query, rows, lastChange, Rows.Header.IsInitialized);
+    }
 }

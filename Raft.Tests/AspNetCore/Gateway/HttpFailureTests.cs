@@ -18,6 +18,7 @@ public sealed class HttpFailureTests
         { new Overloaded(5, TimeSpan.FromMilliseconds(20)), 503, "notDone", true },
         { new TooLarge(10, 5), 413, "notDone", false },
         { new InvalidRequest("no sense"), 400, "notDone", false },
+        { new IdempotencyConflict("in use", RaftOutcome.NotDone), 422, "notDone", false },
         { new LeadershipLost(5, 2), 504, "unknown", false },
         { new LeaderGone(new("n2"), 2), 504, "unknown", false },
         { new LeadershipLost(0, 2), 503, "notDone", true },

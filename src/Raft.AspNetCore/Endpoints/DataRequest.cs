@@ -62,7 +62,8 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
     public DataQuery ToQuery(DataSubject subject)
     {
         var slot = GetNumber("slot", 0, Slots.Count - 1);
-        var cursor = GetText("cursor") is { } text ? ParseCursor(text, slot) : null;
+        var text = GetText("cursor") ?? (string?)context.Request.Headers[DataQuery.CursorHeader];
+        var cursor = text is not null ? ParseCursor(text, slot) : null;
         var query = new DataQuery(subject)
         {
             FirstSlot = cursor?.Slot ?? slot ?? 0,

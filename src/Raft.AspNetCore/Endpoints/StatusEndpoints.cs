@@ -25,8 +25,8 @@ internal sealed class StatusEndpoints(
 
         // The probes need no role, because orchestrators call them without credentials.
         var open = new RequiredRole(Role.None, Role.Operate);
-        routes.MapGet("/health/live", context => resolve(context).LiveAsync(context)).WithMetadata(open);
-        routes.MapGet("/health/ready", context => resolve(context).ReadyAsync(context)).WithMetadata(open);
+        routes.MapGet("/health/live", context => resolve(context).LiveAsync(context)).WithMetadata(open, ClientProbe.Live);
+        routes.MapGet("/health/ready", context => resolve(context).ReadyAsync(context)).WithMetadata(open, ClientProbe.Ready);
     }
 
     private static double? Milliseconds(TimeSpan? span) => span is { } value ? Math.Round(value.TotalMilliseconds, 1) : null;
@@ -85,7 +85,7 @@ internal sealed class StatusEndpoints(
     // Probes are unauthenticated, and a failure's reason may quote an exception from the application's state machine, which
     // can contain application data.
     private async Task<string?> RedactAsync(string? reason, HttpContext context) =>
-        reason is null || await process.MaySeeReasons(context) ? reason : "the read role is required to see the reason";
+        reason is null || await process.MaySeeReasons(context) ? reason : ClientProbe.HiddenReason;
 
     private async Task LiveAsync(HttpContext context)
     {

@@ -1,12 +1,14 @@
+using System.Text.Json;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Inspection;
 using Raft.Actors.Typed.Rows;
+using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 
-/// <summary>The endpoints under <c>/tables</c>, which show sizes, rows and their history (docs/operations/data.md).</summary>
+/// <summary>The endpoints under <c>/tables</c>, which show and write rows (docs/operations/data.md).</summary>
 internal static class TableEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, DataRequest> resolve)
@@ -16,6 +18,7 @@ internal static class TableEndpoints
         operated.MapGet("/tables", context => resolve(context).RespondAsync(ListAsync));
         operated.MapGet("/tables/{table}/rows", context => resolve(context).RespondAsync(ReadRowsAsync, parameters));
         operated.MapGet("/tables/{table}/history", context => resolve(context).RespondAsync(ReadHistoryAsync, parameters));
+        operated.MapPost("/tables", context => resolve(context).RespondAsync(WriteAsync, "dry-run", "keep-unknown"));
     }
 
     private static async Task<object> ListAsync(DataRequest request)
@@ -24,10 +27,35 @@ internal static class TableEndpoints
         foreach (var group in request.Groups)
         {
             var summary = await group.SummarizeAsync(request.Aborted);
-            listed.Add(new { group.Name, summary.Bytes, summary.Tables, summary.Timers, summary.Outbox, summary.Requests });
+            var (tables, bytes, timers, outbox) = summary;
+            listed.Add(new { group.Name, bytes, tables, timers, outbox, summary.IdempotencyKeys, summary.Requests });
         }
 
         return new { Groups = listed };
+    }
+
+    private static async Task<object> WriteAsync(DataRequest request)
+    {
+        var group = request.OnlyGroup;
+        var options = (request.HasFlag("dry-run") ? RowEditOptions.DryRun : RowEditOptions.None)
+            | (request.HasFlag("keep-unknown") ? RowEditOptions.KeepUnknown : RowEditOptions.None);
+        var lines = await ReadLinesAsync(request);
+        return await new RowWriter(group, lines, options).WriteAsync(request.Aborted);
+    }
+
+    private static async Task<RowLine[]> ReadLinesAsync(DataRequest request)
+    {
+        var expected = $"the body must be a JSON array of at most {DataQuery.MaxLimit} rows";
+        try
+        {
+            var body = request.Context.Request.Body;
+            var lines = await JsonSerializer.DeserializeAsync<RowLine[]>(body, DataFormat.Options, request.Aborted);
+            return lines is { Length: <= DataQuery.MaxLimit } ? lines : throw DataRequest.Invalid(expected);
+        }
+        catch (JsonException malformed)
+        {
+            throw DataRequest.Invalid($"{expected}: {malformed.Message}");
+        }
     }
 
     private static async Task<object> ReadRowsAsync(DataRequest request)

@@ -32,6 +32,8 @@ internal sealed class DataGroup(string name, RaftClient? client, PartitionClient
 
     public int SlotCount => partitions is null ? 1 : Slots.Count;
 
+    public RaftClient ClientOf(int slot) => client ?? partitions!.ForSlot(slot);
+
     public async Task<DataSummary> SummarizeAsync(CancellationToken cancellationToken)
     {
         var map = await GetMapAsync(cancellationToken);
@@ -126,7 +128,7 @@ internal sealed class DataGroup(string name, RaftClient? client, PartitionClient
         {
             await Parallel.ForEachAsync(commands, options, async (next, token) =>
             {
-                var applied = await (client ?? partitions!.ForSlot(next.Slot)).ApplyAsync(next.Command, timeout: null, token);
+                var applied = await ClientOf(next.Slot).ApplyAsync(next.Command, timeout: null, token);
                 Interlocked.Add(ref changed, applied.Result as int? ?? 0);
             });
             return changed;

@@ -20,6 +20,8 @@ internal static class FailureResponse
         TooLarge => StatusCodes.Status413PayloadTooLarge,
         QuotaExceeded or DiskFull or OutboxFull => StatusCodes.Status507InsufficientStorage,
         InvalidRequest => StatusCodes.Status400BadRequest,
+        IdempotencyConflict { Outcome: RaftOutcome.NotDone } => StatusCodes.Status422UnprocessableEntity,
+        IdempotencyConflict => StatusCodes.Status500InternalServerError,
         // The requested data no longer exists. A retry cannot succeed, regardless of the command's outcome.
         ChangesCompacted or SessionExpired or ResultNotRetained => StatusCodes.Status410Gone,
         SnapshotNotFound => StatusCodes.Status404NotFound,

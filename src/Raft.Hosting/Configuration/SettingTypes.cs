@@ -36,6 +36,7 @@ internal static class SettingTypes
             "partitions.retire-after", "persistence.read-timeout", "persistence.resend-after", "persistence.write-timeout",
             "quiesce-after", "reads.max-clock-drift", "reads.timeout", "sessions.timeout",
             "snapshots.interval", "snapshots.max-age", "snapshots.threshold-apply-time", "transactions.timeout",
+            "transactions.idempotency-retention",
         ]),
         (SettingType.Size,
         [

@@ -1,5 +1,7 @@
 using Raft.Actors.Client;
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Tables;
 
 namespace Raft.TestKit.Groups;
 
@@ -8,7 +10,7 @@ namespace Raft.TestKit.Groups;
 /// <param name="now">Returns the virtual time.</param>
 /// <param name="release">Creates the state machine of the client's release; null if it has only the contracts.</param>
 internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<TimeSpan> now, Func<IStateMachine>? release)
-    : IRaftGroup
+    : IRaftGroup, IWatchSource
 {
     private static readonly RaftClientSettings Defaults = new() { Group = string.Empty };
 
@@ -19,6 +21,20 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
 
     public Task ApplyAsync(IRaftCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         Run(() => Ask<Applied>(new Apply(command), timeout, cancellationToken));
+
+    public Task<TResult> ApplyAsync<TResult>(
+        IRaftCommand<TResult> command,
+        string? idempotencyKey,
+        TimeSpan? timeout = null,
+        CancellationToken cancellationToken = default)
+    {
+        var request = new Apply(command) { IdempotencyKey = idempotencyKey };
+        return Run(() => TypedResults.Cast<TResult>(Ask<Applied>(request, timeout, cancellationToken).Result, RaftOutcome.Done));
+    }
+
+    public Task ApplyAsync(
+        IRaftCommand command, string? idempotencyKey, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        Run(() => Ask<Applied>(new Apply(command) { IdempotencyKey = idempotencyKey }, timeout, cancellationToken));
 
     public Task<TResult> ReadAsync<TResult>(
         IRaftQuery<TResult> query,
@@ -34,6 +50,27 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
     public IAsyncEnumerable<Change<TKey, TRow>> WatchAsync<TKey, TRow>(
         string table, long? after = null, CancellationToken cancellationToken = default) =>
         Watch<TKey, TRow>(table, after, cancellationToken).ToAsyncEnumerable();
+
+    public IAsyncEnumerable<TableUpdate<TKey, TRow>> FollowAsync<TKey, TRow>(
+        string table,
+        Func<RowRange<TKey, TKey, TRow>, RowRange<TKey, TKey, TRow>>? range = null,
+        CancellationToken cancellationToken = default)
+        where TKey : notnull
+        where TRow : notnull =>
+        TableFollower<TKey, TRow>.RunAsync(this, table, range, cancellationToken);
+
+    public StateSchema? FindLocalRelease() => (release?.Invoke() as TypedStateMachine)?.Schema;
+
+    public Task<ReadResult> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
+        Run(() => Ask<ReadResult>(new Read(query), Defaults.WatchTimeout, cancellationToken));
+
+    public IAsyncEnumerable<ChangesRead> PollAsync(
+        long from, ChangeSource source, byte[] prefix, TimeSpan? wait, CancellationToken cancellationToken) =>
+        Poll(from, prefix, wait, cancellationToken).ToAsyncEnumerable();
+
+    // Nothing would end an outage while the test waits.
+    public Task BackOffAsync(RaftRequestException failure, CancellationToken cancellationToken) =>
+        failure.Failure is ChangesCompacted ? Task.CompletedTask : Task.FromException(failure);
 
     private static Task<T> Run<T>(Func<T> run)
     {
@@ -57,15 +94,10 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
     private IEnumerable<Change<TKey, TRow>> Watch<TKey, TRow>(string table, long? after, CancellationToken cancellationToken)
     {
         var tables = Ask<ReadResult>(new Read(EffectFormat.TablesQuery), timeout: null, cancellationToken);
-        var watched = new WatchedTable<TKey, TRow>(table, tables.Result, (release?.Invoke() as TypedStateMachine)?.Schema);
+        var watched = new WatchedTable<TKey, TRow>(table, tables.Result, FindLocalRelease());
 
-        // No other caller runs the group meanwhile, so a stream without a timeout would hang the test.
-        var deadline = now() + Defaults.WatchTimeout;
-        for (var next = after + 1 ?? 0; now() < deadline;)
+        foreach (var read in Poll(after + 1 ?? 0, watched.Prefix, wait: null, cancellationToken))
         {
-            var poll = new ReadChanges(next, watched.Prefix) { Wait = Defaults.WatchWait };
-            var read = Ask<ChangesRead>(poll, Defaults.WatchTimeout, cancellationToken);
-            next = read.Next;
             foreach (var id in watched.FindUnknownSchemas(read.Changes))
             {
                 var query = new Read(EffectFormat.WriteSchemaQuery(id));
@@ -75,10 +107,24 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
             foreach (var change in watched.Decode(read.Changes))
             {
                 yield return change;
-                deadline = now() + Defaults.WatchTimeout;
             }
         }
+    }
 
+    private IEnumerable<ChangesRead> Poll(long next, byte[] prefix, TimeSpan? wait, CancellationToken cancellationToken)
+    {
+        // No other caller runs the group meanwhile, so a stream without a timeout would hang the test.
+        var deadline = now() + Defaults.WatchTimeout;
+        while (now() < deadline)
+        {
+            var poll = new ReadChanges(next, prefix) { Wait = wait ?? Defaults.WatchWait };
+            var read = Ask<ChangesRead>(poll, Defaults.WatchTimeout, cancellationToken);
+            next = read.Next;
+            yield return read;
+            deadline = read.Changes.IsEmpty ? deadline : now() + Defaults.WatchTimeout;
+        }
+
+        var table = RowKeys.TableOf(prefix);
         var reason = $"no row of '{table}' changed for {Defaults.WatchTimeout.TotalSeconds} s of virtual time";
         throw new RaftRequestException(new DeadlineExceeded(RaftOutcome.NotDone, 1, reason));
     }

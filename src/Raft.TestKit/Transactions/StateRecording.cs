@@ -78,7 +78,7 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
     {
         var row = new RowValue(sample.Version ?? 0, [], Encoding.UTF8.GetBytes(sample.Value));
         var value = type.Read(row);
-        indexes.ForEach(index => index.FindKey(value));
+        indexes.ForEach(index => index.FindKeys(value));
         return type.FindUnknown(row) is { } unknown
             ? $"{sample.Description} has data in '{unknown}', which this release does not see. If the property was renamed, give "
                 + "it [PayloadName] with the old name; if it was removed on purpose, give its type [RemovedProperty]"

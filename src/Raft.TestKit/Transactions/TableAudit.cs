@@ -102,5 +102,5 @@ internal static class TableAudit
     }
 
     private static string ComputeKey(TableDefinition table, IndexDefinition index, StoredRow row) =>
-        Convert.ToHexString(index.FindKey(table.Rows.Read(RowValue.Decode(row.Value))) ?? []);
+        string.Concat(index.FindKeys(table.Rows.Read(RowValue.Decode(row.Value))).Select(key => Convert.ToHexString(key.Span)));
 }

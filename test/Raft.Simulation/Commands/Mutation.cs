@@ -587,6 +587,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. Leftovers,
         .. TransactionProtocol,
         .. TransactionRows,
+        .. WebService,
     ];
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>

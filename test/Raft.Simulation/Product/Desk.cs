@@ -56,6 +56,8 @@ internal sealed class Drawer<TFolder>
 
     public Table<string, Permit> Permits { get; } = new();
 
+    public Table<(string, int), Purse> Purses { get; } = new();
+
     public long LastTicket { get; set; }
 }
 
@@ -85,6 +87,7 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
         Query<Audit, long[]>(OnAudit);
         Command<SetPermit>(set => OnSetPermit(set, defect));
         DeclarePermits(defect);
+        DeclarePayments();
         if (release > 0)
         {
             Index(static drawer => drawer.Cards, "seat", static card => card.Seat, unique: HasUniqueSeats);
@@ -166,6 +169,24 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
                 up: static (Permit old) => RequireGradeOtherThan(Permit.Unconvertible, old),
                 down: static permit => permit);
         }
+    }
+
+    /// <summary>The releases agree on a purse's lowest tags, so that only its later entries need corrections.</summary>
+    private void DeclarePayments()
+    {
+        var byTag = IndexMany(static all => all.Purses, "tags", TagsOf);
+        Command<MakePayment, long>((payment, context) =>
+        {
+            var run = _service.Payments.OnPayment(payment, State.Purses, context);
+            var expected = State.Purses.SelectMany(row => TagsOf(row.Value).Distinct().Select(tag => (tag, row.Key)))
+                .OrderBy(static entry => entry.tag)
+                .Select(static entry => entry.Key);
+            HandlerCheck.Require(byTag.Keys.SequenceEqual(expected), "an index of several values returned other rows");
+            MayThrow(0.1);
+            return run;
+        });
+
+        IEnumerable<int> TagsOf(Purse purse) => purse.Tags.Concat(Enumerable.Range(10, _release));
     }
 
     private void OnSetPermit(SetPermit set, Defect defect)

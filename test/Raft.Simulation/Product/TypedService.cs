@@ -21,7 +21,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     private static readonly Type[] FirstTypes =
     [
         typeof(AppendWrite), typeof(ReplyToMemo), typeof(SetPermit), typeof(GetWrites), typeof(Receipt), typeof(long[]),
-        typeof(Audit),
+        typeof(Audit), typeof(MakePayment),
     ];
 
     private static readonly Type[] SecondTypes = [.. FirstTypes, typeof(AppendLabelled)];
@@ -53,6 +53,8 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     public DeliveryRules Deliveries => field ??= new DeliveryRules(this);
 
     public Permits Permits => field ??= new Permits(this);
+
+    public Payments Payments => field ??= new Payments(this);
 
     public UnfitReleases Unfit => field ??= new UnfitReleases(this);
 
@@ -128,6 +130,9 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     public Task<bool> TrySendAsync(SetPermit command) =>
         Cluster.TryAsync(_clients[0](command.Key).ApplyAsync(command, TimeSpan.FromSeconds(2)));
 
+    /// <summary>Makes a call unless the operator keeps the clients away, and returns whether it succeeded.</summary>
+    public async Task<bool> TryCallAsync(Func<Task> call) => !IsClosed && await CountAsync(call());
+
     public override string? FindUnfinished()
     {
         if (DataGroups.Exists(static group => TargetsOf(group.Leader!).Any(static one => one.Machine.Rows.Outbox.Count > 0)))
@@ -166,7 +171,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         }
 
         return Peek(GroupOf(Keys[0]).Leader!, Keys[0]).SequenceEqual(_watched)
-            ? null
+            ? Payments.FindUnfinished(FindMachine(GroupOf(Keys[0]).Leader!, Keys[0])!)
             : $"a watch is stalled or has missed a change; {Keys[0].Name} after {_watched.Length} writes";
     }
 
@@ -195,7 +200,11 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         Settings = environment.Settings with
         {
             StateMachineMaxVersion = Releases[replica.Id] < MigratingRelease ? 0 : null,
-            Transactions = environment.Settings.Transactions with { MaxBytes = 32 * 1024 },
+            Transactions = environment.Settings.Transactions with
+            {
+                MaxBytes = 32 * 1024,
+                IdempotencyRetention = Payments.Retention,
+            },
             Timers = environment.Settings.Timers with { MaxAttempts = EffectRules.MaxTimerAttempts },
             Outbox = environment.Settings.Outbox with
             {
@@ -215,13 +224,17 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         Cluster.Spawn(() => Audits.RunAsync(_clients[0]));
         Cluster.Spawn(Permits.RunAsync);
         Cluster.Spawn(Permits.WatchMigrationAsync);
-        Cluster.Spawn(async () =>
+        Cluster.Spawn(() => RepeatAsync(() => WatchAsync(Keys[0])));
+        Cluster.Spawn(() => RepeatAsync(() => Payments.FollowAsync(_clients[1](Keys[0].Name))));
+        Cluster.Spawn(() => Payments.RunAsync(_clients[0](Keys[0].Name), _clients[1](Keys[0].Name)));
+
+        async Task RepeatAsync(Func<Task> watch)
         {
-            while (!await Cluster.TryAsync(WatchAsync(Keys[0])))
+            while (!await Cluster.TryAsync(watch()))
             {
                 await Cluster.PauseAsync();
             }
-        });
+        }
     }
 
     protected override async Task<bool> CallAsync(int caller)
@@ -260,7 +273,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         var version = Release == MigratingRelease ? table.Rows.LatestVersion : 0;
         return KeyRange.All.Read(rows, table.Prefix)
             .Select(static row => RowValue.Decode(row.Value))
-            .All(row => row.Version == version && row.IndexKeys.Length == table.Indexes.Count);
+            .All(row => row.Version == version && (table.Name == Payments.Table || row.IndexKeys.Length == table.Indexes.Count));
     }
 
     /// <summary>Reads a key, and follows its changes until the watch reports that it cannot continue.</summary>

@@ -30,6 +30,9 @@ internal sealed record AdmittedProposal(
 
     /// <inheritdoc cref="Apply.IsFromEffect"/>
     public bool IsFromEffect { get; init; }
+
+    /// <inheritdoc cref="Apply.IdempotencyKey"/>
+    public string? IdempotencyKey { get; init; }
 }
 
 /// <summary>What the node does with an <see cref="AdmittedProposal"/>. By default, it appends the proposal as it is.</summary>

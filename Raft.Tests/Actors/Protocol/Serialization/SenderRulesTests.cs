@@ -21,7 +21,7 @@ public sealed class SenderRulesTests
             "r.a r.r r.v r.l r.s r.x r.sr r.sk r.sc r.t r.c r.cc r.ts r.rs r.rb r.rp r.rc r.w r.se r.wr r.ws "
             + "f.nl f.et f.ol f.tl "
             + "f.ir f.ll f.lg f.lt f.st f.sm f.sd f.un f.se f.sl f.dp f.an f.tf f.cr f.ns f.rr f.rt f.ts f.nf f.cf "
-            + "r.rx r.rk r.rg r.ry f.sr f.cs f.df f.of f.hf f.qe f.cu f.oo r.e r.ed",
+            + "r.rx r.rk r.rg r.ry f.sr f.cs f.df f.of f.hf f.ic f.qe f.cu f.oo r.e r.ed",
     };
 
     [Fact]

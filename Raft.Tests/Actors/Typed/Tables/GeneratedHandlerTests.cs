@@ -28,7 +28,7 @@ public sealed class GeneratedHandlerTests
     private static void RunHandlers(int seed)
     {
         var random = new Random(seed);
-        var yard = new Yard();
+        var yard = new Yard(hasLoads: true);
         var model = new Dictionary<int, Crate>();
         var pending = new RowTree();
         for (var number = 0; number < HandlersPerTable; number++)

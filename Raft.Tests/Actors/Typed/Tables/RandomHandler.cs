@@ -38,6 +38,7 @@ internal sealed class RandomHandler(Yard yard, Dictionary<int, Crate> committed,
         Require("saved count", _model.Count, yard.Data.Count);
         CompareKeys("saved index", yard.ByRank.Keys, Expect(static (_, crate) => crate.Rank));
         CompareKeys("saved index", yard.ByWeight.Keys, Expect(static (_, crate) => crate.Weight));
+        CompareKeys("saved index", yard.ByLoad!.Keys, ExpectEach(LoadsOf));
         CompareKeys("saved table", yard.Data.Select(Hold), Expect(static (key, _) => key));
     }
 
@@ -51,7 +52,7 @@ internal sealed class RandomHandler(Yard yard, Dictionary<int, Crate> committed,
     {
         _stepsLeft--;
         var key = random.Next(2) == 0 ? current : random.Next(KeyCount);
-        switch (random.Next(12))
+        switch (random.Next(13))
         {
             case 0:
                 Assign(key, CreatePair());
@@ -77,13 +78,16 @@ internal sealed class RandomHandler(Yard yard, Dictionary<int, Crate> committed,
                 LookUp(random.Next(ValueCount));
                 break;
             case 9 when depth < MaxDepth:
-                Loop("table", yard.Data, static (key, _) => key, KeyCount, depth);
+                Loop("table", yard.Data, static (key, _) => [key], KeyCount, depth);
                 break;
             case 10 when depth < MaxDepth:
-                Loop("index", yard.ByRank, static (_, crate) => crate.Rank, ValueCount, depth);
+                Loop("index", yard.ByRank, static (_, crate) => [crate.Rank], ValueCount, depth);
                 break;
             case 11 when depth < MaxDepth:
-                Loop("index", yard.ByWeight, static (_, crate) => crate.Weight, 2 * ValueCount, depth);
+                Loop("index", yard.ByWeight, static (_, crate) => [crate.Weight], 2 * ValueCount, depth);
+                break;
+            case 12 when depth < MaxDepth:
+                Loop("index", yard.ByLoad!, LoadsOf, ValueCount, depth);
                 break;
         }
     }
@@ -92,15 +96,17 @@ internal sealed class RandomHandler(Yard yard, Dictionary<int, Crate> committed,
     {
         CompareKeys("lookup", yard.ByRank[value].Keys, Expect((_, crate) => crate.Rank == value ? value : null));
         Require("lookup", _model.Values.Any(row => row.Value.Weight == value), yard.ByWeight.Contains(value));
+        var loads = _model.Values.SelectMany(static row => row.Value.Bins, static (_, bin) => bin.Load);
+        CompareKeys("values", yard.ByLoad!.DistinctValues, loads.Distinct().Order());
     }
 
-    private void Loop<T>(string name, RowRange<T, int, Crate> all, Func<int, Crate, int?> positionOf, int size, int depth)
+    private void Loop<T>(string name, RowRange<T, int, Crate> all, Func<int, Crate, int?[]> positionsOf, int size, int depth)
     {
         var first = random.Next(size / 2);
         var end = first + 1 + random.Next(size);
         var isReversed = random.Next(2) == 0;
         var range = (isReversed ? all.Reverse() : all).From((T)(object)first).Before((T)(object)end);
-        var keys = Expect((key, crate) => positionOf(key, crate) is { } at && at >= first && at < end ? at : null, isReversed);
+        var keys = ExpectEach((key, crate) => [.. positionsOf(key, crate).Where(at => at >= first && at < end)], isReversed);
         if (random.Next(6) == 0)
         {
             CompareKeys($"pages of {name}", ReadPages(range), keys);
@@ -145,14 +151,20 @@ internal sealed class RandomHandler(Yard yard, Dictionary<int, Crate> committed,
         return keys;
     }
 
-    private IEnumerable<int> Expect(Func<int, Crate, int?> positionOf, bool isReversed = false)
+    private static int?[] LoadsOf(int key, Crate crate) => [.. crate.Bins.Select(static bin => bin.Load).Distinct()];
+
+    private IEnumerable<int> Expect(Func<int, Crate, int?> positionOf) => ExpectEach((key, crate) => [positionOf(key, crate)]);
+
+    private IEnumerable<int> ExpectEach(Func<int, Crate, int?[]> positionsOf, bool isReversed = false)
     {
-        var ordered = _model.Select(one => (Position: positionOf(one.Key, one.Value.Value), one.Key, Row: one.Value))
+        var ordered = _model
+            .SelectMany(one => positionsOf(one.Key, one.Value.Value), static (one, at) => (Position: at, one.Key, Row: one.Value))
             .Where(static one => one.Position is not null)
             .OrderBy(static one => (one.Position, one.Key));
         var atStart = (isReversed ? ordered.Reverse() : ordered).ToList();
         return atStart
-            .Where(one => _model.GetValueOrDefault(one.Key) == one.Row && positionOf(one.Key, one.Row.Value) == one.Position)
+            .Where(one => _model.GetValueOrDefault(one.Key) == one.Row)
+            .Where(one => positionsOf(one.Key, one.Row.Value).Contains(one.Position))
             .Select(static one => one.Key);
     }
 

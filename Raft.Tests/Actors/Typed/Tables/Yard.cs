@@ -27,15 +27,21 @@ internal sealed class Crate
 internal sealed class Yard : Scripted<Table<int, Crate>>
 {
     /// <param name="rankOf">Stands for code that an index's function calls, and that a release may change.</param>
-    public Yard(Func<Crate, int?>? rankOf = null)
+    /// <param name="hasLoads">Whether to declare <see cref="ByLoad"/>.</param>
+    public Yard(Func<Crate, int?>? rankOf = null, bool hasLoads = false)
     {
         ByRank = Index(static crates => crates, "by-rank", rankOf ?? (static crate => crate.Rank));
         ByWeight = Index(static crates => crates, "by-weight", static crate => crate.Weight);
+        ByLoad = hasLoads
+            ? IndexMany(static crates => crates, "by-load", static crate => crate.Bins.Select(bin => bin.Load))
+            : null;
     }
 
     public TableIndex<int?, int, Crate> ByRank { get; }
 
     public TableIndex<int, int, Crate> ByWeight { get; }
+
+    public TableIndex<int, int, Crate>? ByLoad { get; }
 
     public void Commit(IEnumerable<StoredRow> writes)
     {

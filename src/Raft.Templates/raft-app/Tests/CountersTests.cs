@@ -21,16 +21,19 @@ public sealed class CountersTests
 
     // The whole application, with one real server in a temporary directory.
     [Fact]
-    public async Task Post_increments_a_counter()
+    public async Task Repeated_post_increments_a_counter_once()
     {
         await using var factory = new WebApplicationFactory<Program>();
         using var http = factory
             .WithWebHostBuilder(host => host.ConfigureServices(services => services.AddRaft(raft => raft.UseTemporaryServer())))
             .CreateClient();
 
+        http.DefaultRequestHeaders.Add("Idempotency-Key", "first visit");
         using var response = await http.PostAsync("/counters/visits", content: null);
+        using var repeated = await http.PostAsync("/counters/visits", content: null);
 
         response.EnsureSuccessStatusCode();
+        Assert.Equal("1", await repeated.Content.ReadAsStringAsync());
         Assert.Equal("1", await http.GetStringAsync("/counters/visits"));
     }
 }

@@ -1,0 +1,24 @@
+using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Transactions;
+
+namespace Raft.Actors.Client;
+
+/// <summary>The requests with which a table is followed, in real or in virtual time.</summary>
+internal interface IWatchSource
+{
+    /// <summary>The size of a page of rows. A larger row gets a page of its own.</summary>
+    int PageBytes => TablePage.MaxBytes;
+
+    /// <summary>Returns the tables of this process's release; null if it has only the contracts.</summary>
+    StateSchema? FindLocalRelease();
+
+    /// <summary>Runs one of the library's queries as a linearizable read.</summary>
+    Task<ReadResult> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken);
+
+    /// <summary>Long-polls for changes, by default with the client's wait, and yields every response.</summary>
+    IAsyncEnumerable<ChangesRead> PollAsync(
+        long from, ChangeSource source, byte[] prefix, TimeSpan? wait, CancellationToken cancellationToken);
+
+    /// <summary>Waits before the next attempt, or fails if there is to be none.</summary>
+    Task BackOffAsync(RaftRequestException failure, CancellationToken cancellationToken);
+}

@@ -1,0 +1,114 @@
+using System.Runtime.CompilerServices;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Rows;
+
+namespace Raft.Actors.Client;
+
+/// <summary>Keeps a copy of a range of a table: it loads the rows, watches them, and loads them anew after a gap.</summary>
+internal sealed class TableFollower<TKey, TRow>(IWatchSource source, string table, KeyRange range, CancellationToken stop)
+    where TKey : notnull
+    where TRow : notnull
+{
+    // Null until the first update.
+    private TableCopy<TKey, TRow>? _copy;
+
+    /// <inheritdoc cref="IRaftGroup.FollowAsync"/>
+    public static async IAsyncEnumerable<TableUpdate<TKey, TRow>> RunAsync(
+        IWatchSource source,
+        string table,
+        Func<RowRange<TKey, TKey, TRow>, RowRange<TKey, TKey, TRow>>? range,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var keys = range is null
+            ? KeyRange.All
+            : range(new Table<TKey, TRow>())?.TableKeys
+                ?? throw new ArgumentException("it must narrow its argument, as in rows => rows.From(7)", nameof(range));
+        var follower = new TableFollower<TKey, TRow>(source, table, keys, cancellationToken);
+        while (true)
+        {
+            var updates = follower.LoadAndWatchAsync().GetAsyncEnumerator(cancellationToken);
+            await using (updates.ConfigureAwait(false))
+            {
+                while (await follower.TryMoveNextAsync(updates).ConfigureAwait(false))
+                {
+                    yield return updates.Current;
+                }
+            }
+        }
+    }
+
+    /// <summary>Returns false if the rows must be loaded anew.</summary>
+    private async Task<bool> TryMoveNextAsync(IAsyncEnumerator<TableUpdate<TKey, TRow>> updates)
+    {
+        try
+        {
+            return await updates.MoveNextAsync().ConfigureAwait(false);
+        }
+        catch (RaftRequestException failed) when (IsTransient(failed.Failure))
+        {
+            await source.BackOffAsync(failed, stop).ConfigureAwait(false);
+            return false;
+        }
+    }
+
+    // A group that has never responded may be misconfigured, which an endless wait would hide.
+    private bool IsTransient(RaftFailure failure) => failure is ChangesCompacted || (!failure.IsPermanent && _copy is not null);
+
+    private async IAsyncEnumerable<TableUpdate<TKey, TRow>> LoadAndWatchAsync()
+    {
+        var tables = await source.QueryAsync(EffectFormat.TablesQuery, stop).ConfigureAwait(false);
+        var watched = new WatchedTable<TKey, TRow>(table, tables.Result, source.FindLocalRelease());
+        var loader = new TableLoader(source, table, range);
+        var (start, isStored) = await loader.LoadAsync(stop).ConfigureAwait(false);
+        if (await UpdateAsync(watched, loader.Rows.Values, start.Revision, loader).ConfigureAwait(false) is { } loaded)
+        {
+            yield return loaded;
+        }
+
+        loader.Rows.Clear();
+        var reads = source.PollAsync(start.Revision + 1, start.Source, watched.Prefix, wait: null, stop);
+        await foreach (var read in reads.ConfigureAwait(false))
+        {
+            // The first command may remove a row of the initial state, which then was never stored, and so is no change.
+            if (!isStored && _copy!.Count > 0 && read.Next > start.Revision + 1)
+            {
+                yield break;
+            }
+
+            isStored |= _copy!.Count == 0;
+            var relevant = read.Changes.Where(change => range.Contains(change.Key.Span[watched.Prefix.Length..]));
+            foreach (var command in relevant.GroupBy(static change => change.Index))
+            {
+                if (await UpdateAsync(watched, command, command.Key, replacement: null).ConfigureAwait(false) is { } update)
+                {
+                    yield return update;
+                }
+            }
+        }
+    }
+
+    /// <summary>Applies all changes or none, and removes the rows that a replacement lacks. Null if nothing differs.</summary>
+    private async Task<TableUpdate<TKey, TRow>?> UpdateAsync(
+        WatchedTable<TKey, TRow> watched, IEnumerable<KeyChange> changes, long revision, TableLoader? replacement)
+    {
+        var copy = _copy ?? TableCopy<TKey, TRow>.CreateEmpty(watched.Prefix, range.IsDescending);
+        var stored = changes.Where(one => !copy.Reflects(one)).Select(one => one with { Index = revision }).ToImmutableArray();
+        await watched.FetchSchemasAsync(source, stored, stop).ConfigureAwait(false);
+        var decoded = watched.Decode(stored).ToList();
+        foreach (var (change, row) in stored.Zip(decoded))
+        {
+            copy = copy.With(change, row);
+        }
+
+        var gone = replacement is null ? [] : copy.StoredKeys.Where(row => !replacement.Rows.ContainsKey(row.Stored));
+        foreach (var row in gone)
+        {
+            copy = copy.Without(row.Stored);
+            decoded.Add(new Change<TKey, TRow>(row.Key, default, IsRemoved: true, revision));
+        }
+
+        var isNews = _copy is null || decoded.Count > 0;
+        _copy = copy;
+        return isNews ? new TableUpdate<TKey, TRow>(copy, decoded, revision) : null;
+    }
+}

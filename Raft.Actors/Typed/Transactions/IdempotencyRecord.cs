@@ -1,0 +1,62 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Schemas;
+using Raft.Actors.Typed.Tables;
+
+namespace Raft.Actors.Typed.Transactions;
+
+/// <summary>What an idempotency key remembers. It is a row, so snapshots, backups and slot moves take it along.</summary>
+/// <param name="Fingerprint">The hash of the command.</param>
+/// <param name="Result">The command's result.</param>
+/// <param name="SchemaId">The ID of the result's schema; null if the result is no object.</param>
+/// <param name="RowVersion">The last migration of the tables whose rows the result may contain.</param>
+internal sealed record IdempotencyRecord(ReadOnlyMemory<byte> Fingerprint, EncodedPayload Result, ulong? SchemaId, int RowVersion)
+{
+    private const int HashBytes = 16;
+    private const int HashOffset = 1 + sizeof(long);
+
+    public static byte[] Hash(string text) => SHA256.HashData(Encoding.UTF8.GetBytes(text))[..HashBytes];
+
+    public static IdempotencyRecord? Find(IRowReader rows, byte[] keyHash)
+    {
+        if (rows.Seek(KeyOf(keyHash), SeekMode.At) is not { } row)
+        {
+            return null;
+        }
+
+        var reader = new WireReader(row.Value);
+        return new IdempotencyRecord(reader.Bytes(), reader.Payload(), reader.Bool() ? reader.Hash() : null, reader.Int());
+    }
+
+    /// <summary>Lazily reads the rows of the kind <see cref="RowKind.IdempotencyAge"/>, the oldest first.</summary>
+    public static IEnumerable<StoredRow> ReadAges(IRowReader rows) => KeyRange.All.Read(rows, [(byte)RowKind.IdempotencyAge]);
+
+    public static long TimestampOf(StoredRow age) => age.KeySpan.Length == HashOffset + HashBytes
+        ? BinaryPrimitives.ReadInt64BigEndian(age.KeySpan[1..])
+        : throw new InvalidDataException("the age of an idempotency key is malformed");
+
+    public static void Delete(Transaction transaction, StoredRow age)
+    {
+        transaction.Delete(KeyOf(age.KeySpan[HashOffset..]));
+        transaction.Delete(age.KeySpan);
+    }
+
+    public void Store(Transaction transaction, byte[] keyHash, long timestamp)
+    {
+        var writer = new WireWriter(Result.Length + 48);
+        writer.Bytes(Fingerprint.Span);
+        writer.Payload(Result);
+        SchemaRows.WriteId(ref writer, SchemaId);
+        writer.Index(RowVersion);
+        transaction.Put(KeyOf(keyHash), writer.ToArray());
+
+        Span<byte> time = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(time, Math.Max(0, timestamp));
+        transaction.Put([(byte)RowKind.IdempotencyAge, .. time, .. keyHash], []);
+    }
+
+    private static byte[] KeyOf(ReadOnlySpan<byte> keyHash) => [(byte)RowKind.Idempotency, .. keyHash];
+}

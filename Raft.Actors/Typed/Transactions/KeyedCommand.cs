@@ -1,0 +1,114 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Serialization.Json;
+using Raft.Actors.Serialization.Schemas;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.Typed.Schemas;
+using Raft.Actors.Typed.Tables;
+
+namespace Raft.Actors.Typed.Transactions;
+
+/// <summary>
+/// Runs a client's command, unless its idempotency key has a result. A repeat is a transaction without writes, so it completes
+/// only if the first run, which may still be pending, is applied before it.
+/// </summary>
+internal sealed class KeyedCommand(OpenTransaction open, string key) : ApplicationCommand(open)
+{
+    private readonly byte[] _keyHash = IdempotencyRecord.Hash(key);
+
+    public override object? Run()
+    {
+        var command = Decode();
+        var fingerprint = IdempotencyRecord.Hash(Canonicalize(command.GetType()));
+        var rowVersion = FindRowVersion(command.GetType());
+        if (IdempotencyRecord.Find(Transaction, _keyHash) is { } first)
+        {
+            RequireSameCommand(first, fingerprint);
+            RequireSameMeaning(first, rowVersion);
+            return first.Result;
+        }
+
+        var result = EncodeResult(RunHandler(command));
+        var schema = FindSchema(result);
+        if (schema is not null)
+        {
+            StoredSchemas.Store(Transaction, schema);
+        }
+
+        new IdempotencyRecord(fingerprint, result, schema?.Id, rowVersion).Store(Transaction, _keyHash, Input.Timestamp);
+        return result;
+    }
+
+    private string Canonicalize(Type type)
+    {
+        var bytes = RequestSchema.RemoveFrom(Input.Command).Bytes.Span;
+        if (Input.Command.Format != PayloadFormat.Json)
+        {
+            return Convert.ToBase64String(bytes);
+        }
+
+        var name = TypedPayloads.TypeNameIn(Input.Command);
+        var json = bytes[(Encoding.UTF8.GetByteCount(name) + 1)..];
+        var contract = JsonContract.Payloads;
+
+        // A converter of a base type writes the command under that type's name, and in a shape of its own.
+        return name == JsonContract.NameOf(type)
+            ? $"{name} {CanonicalJson.Of(new RowNode(JsonNode.Parse(json), contract.ShapeOf(type), contract))}"
+            : $"{name} {CanonicalJson.Of(json)}";
+    }
+
+    private TypeSchema? FindSchema(EncodedPayload result) =>
+        result.Format == PayloadFormat.Json ? Input.Codec.FindSchema(TypedPayloads.TypeNameIn(result)) : null;
+
+    /// <summary>A migration may change what a row's properties mean, without changing their types.</summary>
+    private int FindRowVersion(Type command)
+    {
+        var migrated = Machine.Schema.RowTypes.Where(static one => one.LatestVersion > 0);
+        var carried = Contracts.ResultsOf(command)
+            .Where(TypedPayloads.IsObjectType)
+            .Select(JsonContract.Payloads.ShapeOf)
+            .SelectMany(static shape => shape.FindNested().Append(shape))
+            .Select(static shape => shape.Type)
+            .Where(static type => !JsonContract.IsFrameworkType(type));
+        return migrated.Where(one => carried.Contains(one.Type)).Select(static one => one.LatestVersion).DefaultIfEmpty().Max();
+    }
+
+    private void RequireSameCommand(IdempotencyRecord first, byte[] fingerprint)
+    {
+        if (!first.Fingerprint.Span.SequenceEqual(fingerprint))
+        {
+            var reason = $"the idempotency key was used for another command than this {Name}; use a new key for each request, "
+                + "and create IDs and times in the handler, so that a repeat is equal";
+            throw new CommandRefusedException(new IdempotencyConflict(reason, RaftOutcome.NotDone));
+        }
+    }
+
+    private void RequireSameMeaning(IdempotencyRecord first, int rowVersion)
+    {
+        var conflict = first.RowVersion == rowVersion ? FindSchemaConflict(first) : "its rows have another migration";
+        if (conflict is not null)
+        {
+            // The first run may still be pending, so this leader cannot promise that it commits.
+            var reason = $"{Name} has already run with this idempotency key, so read the state instead of sending it again. This "
+                + $"release would misread its result: {conflict}";
+            throw new CommandRefusedException(new IdempotencyConflict(reason, RaftOutcome.Unknown));
+        }
+    }
+
+    private string? FindSchemaConflict(IdempotencyRecord first)
+    {
+        const string Remedy = "give a command another name when its result changes";
+        if (first.SchemaId is not { } id)
+        {
+            return null;
+        }
+
+        return FindSchema(first.Result) switch
+        {
+            null => $"it lacks the type {TypedPayloads.TypeNameIn(first.Result)}",
+            var declared when declared.Id == id => null,
+            var declared => SchemaComparison.FindConflict(declared, [SchemaRows.Read(Transaction, id)], SchemaUse.Read, Remedy),
+        };
+    }
+}

@@ -1,0 +1,135 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Transactions;
+using Raft.Settings;
+using Raft.TestKit;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Actors.Typed.Transactions;
+
+public sealed class IdempotencyTests
+{
+    private static readonly RunScript Increment = Scripts.Command<Scripted<long>>(static (sum, _) => $"{++sum.Data}");
+
+    [Fact]
+    public void Repeat_returns_the_first_result_concurrently_and_after_a_restart_and_a_restore()
+    {
+        var group = new ScriptedGroup(3, static () => new Scripted<long>());
+        var together = group.AskTogether(Keyed("a"), Keyed("a"), Keyed("b"));
+        var backup = group.BackUp();
+        group.Deploy(static () => new Scripted<long>());
+        var restarted = group.AskTogether(Keyed("a"), Keyed("c"), Keyed("d"));
+        group.Restore(backup);
+        var restored = group.AskTogether(Keyed("b"), Keyed("d"));
+
+        Assert.Equal("1 1 2 1 3 4 2 3", string.Join(' ', together.Concat(restarted).Concat(restored).Select(ResultOf)));
+    }
+
+    [Fact]
+    public void Key_belongs_to_the_first_command_that_succeeds()
+    {
+        var group = new ScriptedGroup(1, static () => new Scripted<long>());
+        var failing = Keyed("a") with { Command = Scripts.Command<object>(static (_, _) => throw new ArithmeticException()) };
+
+        Assert.IsType<CommandFailed>(group.Ask(failing));
+        Assert.Equal("1", ResultOf(group.Ask(Keyed("a"))));
+        Assert.Equal(RaftOutcome.NotDone, Assert.IsType<IdempotencyConflict>(group.Ask(failing)).Outcome);
+        Assert.All(["", new string('k', 513), "\ud800"], key => Assert.IsType<InvalidRequest>(group.Ask(Keyed(key))));
+    }
+
+    [Fact]
+    public async Task Low_level_state_machine_refuses_a_key()
+    {
+        var client = new RaftTestGroup(1, static () => (IStateMachine)new TestStateMachine([]), typeof(RunScript)).Client();
+
+        var refusal = await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync(Increment, "a"));
+
+        Assert.Contains("idempotency key", Assert.IsType<InvalidRequest>(refusal.Failure).Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Keys_fill_the_quota_until_an_idle_group_sweeps_them()
+    {
+        var retention = TimeSpan.FromMinutes(2);
+        var limits = new TransactionSettings { Quota = 64_000, MaxBytes = 16_384, IdempotencyRetention = retention };
+        var configure = ScriptedGroup.With(all => all with { Transactions = limits });
+        var group = new ScriptedGroup(3, static () => new Scripted<long>(), configure, canQuiesce: true);
+        Assert.Equal("1", ResultOf(group.Ask(Keyed("0"))));
+        var responses = group.AskTogether([.. Enumerable.Range(1, 500).Select(static number => Keyed($"{number}"))]);
+        Assert.Contains(responses, static response => response is QuotaExceeded);
+
+        group.Advance(seconds: 115);
+        Assert.Equal("1", ResultOf(group.Ask(Keyed("0"))));
+        group.Advance(seconds: 30);
+
+        Assert.Empty(group.RowsOf(RowKind.Idempotency).Concat(group.RowsOf(RowKind.IdempotencyAge)));
+        Assert.Equal($"{responses.OfType<Applied>().Count() + 2}", ResultOf(group.Ask(Keyed("0"))));
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Keys_move_with_their_slots()
+    {
+        var group = new RaftTestPartitionedGroup(1, 1, static () => new Scripted<long>());
+        var clients = Enumerable.Range(0, 8).Select(number => group.Client($"customer {number}")).ToList();
+        var before = await Task.WhenAll(clients.Select(static client => client.ApplyAsync(Increment, "a")));
+
+        group.Split(group.Map.Owners[0]);
+
+        Assert.Equal(before, await Task.WhenAll(clients.Select(static client => client.ApplyAsync(Increment, "a"))));
+    }
+
+    [Fact]
+    public void Later_release_recognizes_a_repeat_but_never_misreads_its_result()
+    {
+        var first = Run<Pay, Paid>([], new Pay(5, ["a", "b"], new() { ["x"] = 0, ["y"] = 1 }), new Paid(5));
+        var rows = Assert.IsType<SucceededEvaluation>(first).Writes;
+        var same = new WiderPay(new() { ["y"] = 1, ["x"] = 0 }, ["b", "a"], 5);
+        WiderPay[] others =
+        [
+            same with { Amount = 0 }, same with { Note = "" }, same with { Rate = 0 }, same with { Tags = ["a"] },
+            same with { Shares = new() { ["y"] = 1 } },
+        ];
+
+        Assert.Empty(Assert.IsType<SucceededEvaluation>(Run(rows, same, new Paid(6))).Writes);
+        Assert.All(others, other => Assert.Equal(RaftOutcome.NotDone, ConflictOf(Run(rows, other, new Paid(6)))));
+        Assert.Equal(RaftOutcome.Unknown, ConflictOf(Run(rows, same, new RetypedPaid("6"))));
+
+        static RaftOutcome ConflictOf(Evaluation evaluation) =>
+            Assert.IsType<IdempotencyConflict>(Assert.IsType<RefusedEvaluation>(evaluation).Refusal).Outcome;
+    }
+
+    private static Apply Keyed(string key) => new(Increment) { IdempotencyKey = key };
+
+    private static object? ResultOf(object response) => Assert.IsType<Applied>(response).Result;
+
+    private static Evaluation Run<TCommand, TResult>(StoredRow[] rows, TCommand command, TResult result)
+        where TCommand : IRaftCommand<TResult>
+    {
+        var machine = new Till<TCommand, TResult>(result);
+        Array.ForEach(rows, row => machine.Rows.Apply(row.ToWrite()));
+        var codec = TypedPayloads.CodecOf(machine.MessageTypes);
+        var input = new TransactionInput(new(1, 1), codec.Encode(command), machine.Rows.Store, 0, 0, new(0, ""), codec, 1 << 20);
+        return new CommandRun(machine, input with { IdempotencyKey = "a" }).Evaluate();
+    }
+
+    [PayloadName("pay")]
+    internal sealed record Pay(int Amount, HashSet<string> Tags, Dictionary<string, int> Shares) : IRaftCommand<Paid>;
+
+    [PayloadName("pay")]
+    internal sealed record WiderPay(
+        Dictionary<string, int> Shares, HashSet<string> Tags, int Amount, string? Note = null, int Rate = 3)
+        : IRaftCommand<Paid>, IRaftCommand<RetypedPaid>;
+
+    [PayloadName("paid")]
+    internal sealed record Paid(int Amount);
+
+    [PayloadName("paid")]
+    internal sealed record RetypedPaid(string Amount);
+
+    private sealed class Till<TCommand, TResult> : TypedStateMachine<long>
+        where TCommand : IRaftCommand<TResult>
+    {
+        public Till(TResult result) => Command<TCommand, TResult>(_ => result);
+    }
+}

@@ -1,0 +1,88 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Inspection;
+
+namespace Raft.Commands;
+
+/// <summary>A row to write.</summary>
+/// <param name="Row">The row and its condition.</param>
+/// <param name="Source">Where the operator finds it, such as a file's line.</param>
+/// <param name="Progress">How much of its file has been read.</param>
+internal sealed record SourcedRow(RowLine Row, string Source, ProgressReport Progress = default);
+
+/// <summary>Reads the JSON lines of an export, one at a time.</summary>
+internal static class RowFile
+{
+    private static readonly JsonSerializerOptions Options = new(DataFormat.Options) { AllowDuplicateProperties = false };
+
+    /// <exception cref="IOException">The file cannot be read, or a line is malformed.</exception>
+    public static IEnumerable<SourcedRow> Read(string file)
+    {
+        // Latin-1 keeps every byte, so that invalid UTF-8 is refused with its line's number, and never replaced.
+        using var reader = new StreamReader(file, Encoding.Latin1, detectEncodingFromByteOrderMarks: false);
+        var size = reader.BaseStream.CanSeek ? reader.BaseStream.Length : 0;
+        var bytes = 0L;
+        for (var number = 1L; reader.ReadLine() is { } line; number++)
+        {
+            bytes += line.Length + 1;
+            if (!string.IsNullOrWhiteSpace(line))
+            {
+                var source = $"{file}, line {number}";
+                var progress = new ProgressReport(bytes, size == 0 ? 0 : Math.Min(1, (double)bytes / size));
+                yield return new SourcedRow(Parse(Encoding.Latin1.GetBytes(line), source), source, progress);
+            }
+        }
+    }
+
+    /// <summary>Reads only the rows that a second file lists, each on the condition that it still has the value there.</summary>
+    /// <exception cref="IOException">The first file lacks such a row. All others are returned before that.</exception>
+    public static IEnumerable<SourcedRow> ReadReplacing(string file, string replacedFile)
+    {
+        var replaced = new Dictionary<(string?, string?, int?, string?), SourcedRow>();
+        foreach (var line in Read(replacedFile))
+        {
+            if (!replaced.TryAdd(IdentityOf(line.Row), line))
+            {
+                throw new IOException($"{line.Source}: an earlier line has the same row; list each once");
+            }
+        }
+
+        foreach (var line in Read(file))
+        {
+            // 'table rows' prints no group.
+            if (replaced.Remove(IdentityOf(line.Row), out var present)
+                || replaced.Remove(IdentityOf(line.Row with { Group = null }), out present))
+            {
+                yield return line with { Row = line.Row with { Expect = present.Row.Value ?? new RawJson("null") } };
+            }
+        }
+
+        if (replaced.Values.FirstOrDefault() is { } missing)
+        {
+            throw new IOException(
+                $"{file} lacks {replaced.Count} of the rows to replace, such as that of {missing.Source}; repair those with "
+                + "'table put' or 'table delete'");
+        }
+    }
+
+    private static (string?, string?, int?, string?) IdentityOf(RowLine row) => (row.Group, row.Table, row.Slot, row.Key);
+
+    private static RowLine Parse(ReadOnlySpan<byte> line, string source)
+    {
+        var json = line.StartsWith(Encoding.UTF8.Preamble) ? line[Encoding.UTF8.Preamble.Length..] : line;
+        try
+        {
+            var row = Utf8.IsValid(json)
+                ? JsonSerializer.Deserialize<RowLine>(json, Options)
+                : throw new JsonException("it is not UTF-8");
+            _ = (row ?? new RowLine()).ToEdit();
+            return row!;
+        }
+        catch (Exception malformed) when (malformed is JsonException or InvalidOperationException)
+        {
+            throw new IOException($"{source} is not a row as 'table export' prints it: {malformed.Message}", malformed);
+        }
+    }
+}
