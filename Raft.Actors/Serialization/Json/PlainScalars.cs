@@ -114,7 +114,39 @@ internal sealed class PlainInteger<T>(JsonTypeInfo<T> info) : PlainScalar<T>(inf
 
 internal sealed class PlainDecimal(JsonTypeInfo<decimal> info) : PlainScalar<decimal>(info)
 {
+    // So many digits always fit into a long.
+    private const int MaxDigits = 18;
+
+    public override decimal Read(ref PlainReader reader)
+    {
+        var json = reader.Rest;
+        var digits = 0L;
+        var whole = AddDigits(json, ref digits);
+        var scale = json[whole..] is [(byte)'.', .. var fraction] ? AddDigits(fraction, ref digits) : 0;
+        var hasLeadingZero = whole > 1 && json[0] == '0';
+        if (whole == 0 || whole + scale > MaxDigits || hasLeadingZero)
+        {
+            return base.Read(ref reader);
+        }
+
+        // What remains of another spelling, such as an exponent, is no delimiter, so the caller declines it.
+        reader.Skip(scale == 0 ? whole : whole + 1 + scale);
+        return new decimal((int)digits, (int)(digits >> 32), hi: 0, isNegative: false, (byte)scale);
+    }
+
     public override void Write(ref PlainWriter writer, decimal value) => writer.AppendNumber(value);
+
+    /// <summary>Appends the digits at the start of a text to a number, and returns their count.</summary>
+    private static int AddDigits(ReadOnlySpan<byte> text, ref long number)
+    {
+        var count = 0;
+        for (; count < text.Length && char.IsAsciiDigit((char)text[count]); count++)
+        {
+            number = unchecked((number * 10) + (text[count] - '0'));
+        }
+
+        return count;
+    }
 }
 
 internal sealed class PlainString(JsonTypeInfo<string> info) : PlainScalar<string>(info)

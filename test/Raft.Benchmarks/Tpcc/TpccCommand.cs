@@ -30,6 +30,14 @@ internal sealed class TpccCommand(CommandOptions options)
         return new TpccCommand(new CommandOptions("tpcc", arguments, names)).RunAsync();
     }
 
+    private static ShopProcesses CreateSide(string name, string directory) => name.Split('@', 2) switch
+    {
+        ["raft"] => CreateSide($"raft@{ProcessGroup.BenchmarkExecutable}", directory),
+        ["raft", var executable] => new RaftShopProcesses(directory, executable) { Workload = "tpcc" },
+        ["postgres"] => new PostgresShopProcesses(directory) { Workload = "tpcc", Tuning = PostgresTuning },
+        _ => throw new UsageException($"--sides {name}: use raft, postgres or raft@EXECUTABLE"),
+    };
+
     private static async Task<(string, double)[]> ReportAsync(ShopProcesses side)
     {
         var alone = await side.LoadAsync("report");
@@ -67,14 +75,6 @@ internal sealed class TpccCommand(CommandOptions options)
         Console.WriteLine("\nAll sides returned the same results, and met the consistency conditions.");
         return 0;
     }
-
-    private static ShopProcesses CreateSide(string name, string directory) => name.Split('@', 2) switch
-    {
-        ["raft"] => CreateSide($"raft@{ProcessGroup.BenchmarkExecutable}", directory),
-        ["raft", var executable] => new RaftShopProcesses(directory, executable) { Workload = "tpcc" },
-        ["postgres"] => new PostgresShopProcesses(directory) { Workload = "tpcc", Tuning = PostgresTuning },
-        _ => throw new UsageException($"--sides {name}: use raft, postgres or raft@EXECUTABLE"),
-    };
 
     private long TurnsOf(string phase) => _phases.Contains(phase) ? options.Number("turns", 6) : 0;
 

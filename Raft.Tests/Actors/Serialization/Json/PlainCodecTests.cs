@@ -156,7 +156,7 @@ public sealed class PlainCodecTests
                 (byte)random.Next(256),
                 Pick(random.NextInt64() >> random.Next(64), long.MinValue, long.MaxValue, -1),
                 Pick<int?>(random.Next(), null, 0),
-                Pick(Amount(), decimal.MinValue, decimal.Negate(0.00m), 1e-28m, 0, 1.500m),
+                Pick(Amount(), decimal.MinValue, decimal.Negate(0.00m), 1e-28m, 0, 0.00m, 1.500m, 99_999_999_999_999.9999m),
                 Pick(random.NextDouble(), double.NaN, double.NegativeZero, double.MaxValue, double.Epsilon),
                 random.Next(2) == 0,
                 Pick(time, time.Date, default, DateTime.MaxValue),
