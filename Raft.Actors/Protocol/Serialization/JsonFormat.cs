@@ -129,7 +129,8 @@ internal sealed class JsonFormat : IObjectFormat
             var plainJson = plain?.TryWrite(value);
             var json = plainJson ?? Contract.Write(value, type.Type);
             type.RequireFits(json, maxBytes);
-            var copy = plainJson is null ? Contract.Verify(value, type.Type, json, isResult) : plain!.TryRead(json)!;
+            var plainCopy = plainJson is null ? null : plain!.TryRead(json);
+            var copy = plainCopy ?? Contract.Verify(value, type.Type, json, isResult);
             var isFullyKnown = !isResult && JsonUsage.FindUnreadable(json, type.Shape) is null;
             var suffix = isResult ? null : FindRequestSchema(type.Type)?.Suffix;
             return (type.ToPayload(json, maxBytes, suffix), copy, isFullyKnown);
