@@ -41,17 +41,18 @@ public sealed class PlainCodecTests
     public void Accepted_json_is_read_as_the_contract_reads_it()
     {
         string[] insertions = ["", "0", "9", "-", ".", "e1", "\"", "\\", ",", "}", "]", " ", "\n", "\u00ff", "null", ",\"X\":1"];
-        var random = new Random(1);
-        var generator = new Generator(random);
+        var generator = new Generator(new Random(1));
         var codec = JsonContract.States.FindPlainCodec(typeof(Sample))!;
+        var samples = Enumerable.Range(0, 100).Select(_ => codec.TryWrite(generator.Next())).OfType<byte[]>();
+        var edits = from json in samples.Where(static json => json.Length < 1000).Take(2)
+                    from position in Enumerable.Range(0, json.Length)
+                    from insertion in insertions.Select(Encoding.Latin1.GetBytes)
+                    from removed in Enumerable.Range(0, 2)
+                    select (byte[])[.. json[..position], .. insertion, .. json[(position + removed)..]];
         var accepted = 0;
 
-        for (var i = 0; i < 10_000; i++)
+        foreach (var changed in edits)
         {
-            var json = codec.TryWrite(generator.Next()) ?? [.. "null"u8];
-            var position = random.Next(json.Length);
-            var insertion = Encoding.Latin1.GetBytes(insertions[random.Next(insertions.Length)]);
-            byte[] changed = [.. json[..position], .. insertion, .. json[(position + random.Next(2))..]];
             if (codec.TryRead(changed) is { } value)
             {
                 accepted++;
