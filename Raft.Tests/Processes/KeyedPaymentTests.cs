@@ -81,6 +81,7 @@ public sealed class KeyedPaymentTests(ITestOutputHelper output) : IDisposable
     {
         var http = new Uri($"http://127.0.0.1:{ports[Servers + number]}");
         var role = number < Servers ? $"server-id = n{number}, storage.directory = data" : "client-only = on";
+        var address = number < Servers ? null : "akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 }";
         var servers = ports[..Servers]
             .Select(static (port, id) => $$"""{ id = n{{id}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }""");
         return new HostProcess(new HostOptions
@@ -94,6 +95,7 @@ public sealed class KeyedPaymentTests(ITestOutputHelper output) : IDisposable
             Configuration = $$"""
                 raft { {{role}}, servers = [{{string.Join(", ", servers)}}] }
                 url = "{{http}}"
+                {{address}}
                 """,
         });
     }
@@ -103,7 +105,6 @@ public sealed class KeyedPaymentTests(ITestOutputHelper output) : IDisposable
         var victim = _processes[isLeader ? (int)await SendAsync(0, "leader") : Servers];
         lock (_processes)
         {
-            Assert.True(victim.IsRunning, victim.Error);
             victim.Kill();
             victim.Start();
         }
@@ -123,6 +124,11 @@ public sealed class KeyedPaymentTests(ITestOutputHelper output) : IDisposable
             }
             catch (HttpRequestException failure) when ((int?)failure.StatusCode is null or 503 or 504)
             {
+                lock (_processes)
+                {
+                    Assert.Empty(_processes.Where(static one => !one.IsRunning).Select(static one => one.Error));
+                }
+
                 Interlocked.Add(ref _retries, failure.HttpRequestError == HttpRequestError.ConnectionError ? 0 : 1);
                 await Task.Delay(TimeSpan.FromMilliseconds(500), _timeout.Token);
             }
