@@ -3,6 +3,7 @@ using Raft.Actors.Serialization.Json;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Transactions;
 using Raft.TestKit;
 using Raft.TestKit.Groups;
 using Raft.Tests.Actors.Typed.Transactions;
@@ -79,6 +80,30 @@ public sealed class GeneratedServiceTests
 
         Assert.Equal("initial", first.Rows[1]);
         Assert.True(Assert.Single(updates.Current.Changes).IsRemoved);
+    }
+
+    [Fact]
+    public async Task First_update_is_one_state_although_all_rows_change_between_its_pages()
+    {
+        var group = new ScriptedGroup(1, static () => new Depot());
+        var generation = 0;
+        var client = new TestClient(ChangeAndAsk, static () => TimeSpan.Zero, release: null);
+
+        var update = await client.FollowAsync<string, string>("Notes").FirstAsync();
+
+        Assert.Equal(["a", "b", "c"], update.Rows.Keys);
+        Assert.Single(update.Rows.Values.Select(static note => note.TrimEnd()).Distinct());
+
+        object ChangeAndAsk(IRaftRequest request, TimeSpan timeout)
+        {
+            if (request is Read)
+            {
+                var note = $"{++generation}".PadRight(TablePage.MaxBytes);
+                group.Do<Depot>(depot => Array.ForEach(["a", "b", "c"], key => depot.Data.Notes[key] = note));
+            }
+
+            return group.Ask(request);
+        }
     }
 
     [Fact]
