@@ -3,7 +3,7 @@ namespace Raft.Actors.Protocol.Serialization;
 /// <summary>Serializes the parts of a transaction that the chain and the sessions keep.</summary>
 internal static class LinkFormat
 {
-    private const byte Version = 3;
+    private const byte Version = 4;
 
     /// <summary>Returns an entry's link; null if the leader did not evaluate the command.</summary>
     /// <exception cref="MalformedMessageException">The data is malformed, or from another version.</exception>

@@ -46,7 +46,7 @@ internal sealed class SessionTable(PayloadCodec codec)
     // Keeps session ids below 2^53, the largest exact integer in JavaScript, until the year 2039.
     private const long IdsPerMillisecond = 4096;
 
-    private const byte Version = 4;
+    private const byte Version = 5;
 
     // One byte each for the id, timeout, expiry time, lowest pending sequence number and result count.
     private const int MinimumSessionSize = 5;
