@@ -135,8 +135,16 @@ internal static class SimpleKeys
 
         public override bool HasEnum { get; } = type.IsEnum;
 
-        public override IEnumerable<object?> CreateSamples() =>
-            HasEnum ? Enum.GetValues(Type).Cast<object>() : KeySemantics.CreateValid(Samples, decode);
+        public override IEnumerable<object?> CreateSamples()
+        {
+            if (HasEnum)
+            {
+                return Enum.GetValues(Type).Cast<object>();
+            }
+
+            // A float is stored as a double, whose smallest values would all be rounded to zero.
+            return KeySemantics.CreateValid(Samples, Type == typeof(float) ? static number => (float)number : decode);
+        }
 
         public override void Write(List<byte> bytes, object? key)
         {

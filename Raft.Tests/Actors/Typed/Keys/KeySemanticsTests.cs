@@ -35,6 +35,7 @@ public sealed class KeySemanticsTests
     [InlineData(typeof(Contact), "would be two rows")]
     [InlineData(typeof(Period), "would sort contrary")]
     [InlineData(typeof(Shift), "would sort contrary")]
+    [InlineData(typeof(Best), "would sort contrary")]
     public void Comparison_is_tested_with_each_pair_of_parts_despite_validation(Type key, string reason) =>
         Assert.Contains(reason, Assert.Throws<NotSupportedException>(() => KeyCodec.Of(key)).Message);
 
@@ -122,6 +123,11 @@ public sealed class KeySemanticsTests
         public bool Equals(Labelled other) => Id == other.Id;
 
         public override int GetHashCode() => Id;
+    }
+
+    private readonly record struct Best(float Score) : IComparable<Best>
+    {
+        public int CompareTo(Best other) => other.Score.CompareTo(Score);
     }
 
     private readonly record struct Newest(long Value) : IComparable<Newest>
