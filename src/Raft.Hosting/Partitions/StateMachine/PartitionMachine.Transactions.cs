@@ -1,7 +1,5 @@
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Tables;
 using Raft.Actors.Typed.Transactions;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
@@ -18,8 +16,19 @@ internal sealed partial class PartitionMachine : ITypedSlots
 
     public TypedStateMachine? Prototype => FindTyped(_blank);
 
-    public IEnumerable<TypedStateMachine> Machines =>
-        _slots.Select(static slot => FindTyped(slot?.Machine)).OfType<TypedStateMachine>();
+    public IEnumerable<TypedStateMachine> Machines
+    {
+        get
+        {
+            foreach (var slot in _slots)
+            {
+                if (slot?.Machine is { } machine)
+                {
+                    yield return FindTyped(machine)!;
+                }
+            }
+        }
+    }
 
     public IEnumerable<TransactionTarget> Targets
     {
