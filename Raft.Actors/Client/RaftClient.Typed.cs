@@ -3,7 +3,6 @@ using Raft.Actors.Client;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Transactions;
 
 namespace Raft;
 

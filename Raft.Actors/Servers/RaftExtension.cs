@@ -18,7 +18,6 @@ using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Peers;
 using Raft.Actors.Typed;
 using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
 using Raft.Settings;
 
 namespace Raft;

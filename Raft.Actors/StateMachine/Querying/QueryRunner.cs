@@ -2,11 +2,9 @@ using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
-using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.StateMachine.Querying;
 

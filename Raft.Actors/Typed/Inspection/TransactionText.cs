@@ -4,7 +4,6 @@ using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Tables;
 using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.Typed.Inspection;
 

@@ -3,7 +3,6 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.Typed.Outbox;
 

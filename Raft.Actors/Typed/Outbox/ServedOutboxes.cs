@@ -1,5 +1,4 @@
 using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.Typed.Outbox;
 

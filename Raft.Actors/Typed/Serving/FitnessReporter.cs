@@ -1,7 +1,6 @@
 using Akka.Event;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.Typed.Serving;
 

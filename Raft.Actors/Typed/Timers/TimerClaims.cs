@@ -2,7 +2,6 @@ using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.Typed.Timers;
 

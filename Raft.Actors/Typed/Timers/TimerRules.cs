@@ -1,6 +1,5 @@
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.Typed.Timers;
 

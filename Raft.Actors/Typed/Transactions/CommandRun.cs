@@ -5,9 +5,7 @@ using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
 using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Timers;
 
 namespace Raft.Actors.Typed.Transactions;
 

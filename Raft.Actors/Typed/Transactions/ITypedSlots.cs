@@ -1,6 +1,5 @@
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
 
 namespace Raft.Actors.Typed.Transactions;

@@ -2,7 +2,6 @@ using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Inspection;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
 using Raft.Messages;
 using Raft.Partitions;
 

@@ -1,5 +1,3 @@
-using Raft.Actors.Typed.Formats;
-
 namespace Raft.Simulation.Commands;
 
 /// <summary>The bugs in transactions and their rows (docs/internals/typed-layer.md, Transactions).</summary>

@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;

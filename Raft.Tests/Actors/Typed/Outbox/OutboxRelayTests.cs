@@ -1,6 +1,5 @@
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Transactions;
 using Raft.Settings;
 using Raft.Tests.Actors.Typed.Transactions;
 using Raft.Tests.Infrastructure;

@@ -1,6 +1,5 @@
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Transactions;
 using Raft.TestKit;
 using Raft.TestKit.Groups;
 using Raft.TestKit.World;

@@ -21,7 +21,7 @@ public sealed class ConcurrentQueryTests : IAsyncLifetime
     private readonly TaskCompletionSource _release = new();
     private readonly Channel<string> _events = Channel.CreateUnbounded<string>();
     private WebApplication _app = null!;
-    private IRaftGroup _group = null!;
+    private RaftClient _group = null!;
 
     public Task InitializeAsync() => Task.CompletedTask;
 

@@ -2,7 +2,6 @@ using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
 using Raft.Tests.Actors.Typed.Outbox;
 using Raft.Tests.Actors.Typed.Transactions;
 using Raft.Tests.Infrastructure;

@@ -8,7 +8,6 @@ using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport.Peers;
 using Raft.Actors.Typed;
 using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Schemas;
 using Raft.Partitions.Model;
 using Raft.Settings;
