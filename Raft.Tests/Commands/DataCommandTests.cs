@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
+using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Raft.Commands;
 using Raft.Hosting;
 using Raft.TestKit;
 using Raft.Tests.Infrastructure;
@@ -91,6 +93,35 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         await RefuseAsync($"table delete Notes ann,2{(isPartitioned ? null : " --slot 3")}", "partitioned");
         await RunAsync("table import --overwrite", directory["old"]);
         Assert.Equal(await File.ReadAllTextAsync(directory["old"]), await RunAsync("table export"));
+    }
+
+    [Fact]
+    public async Task Old_value_is_put_back_with_the_version_that_its_history_shows()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var app = await StartAsync(directory, isPartitioned: false, "shop");
+        await ApplyAsync(0, new Put(1, "good"), new Put(1, null));
+
+        Assert.Equal(["", "0"], await PageAsync("table history Notes ann,1", "version"));
+        await RefuseAsync("table put Notes ann,1 \"good\" --row-version 7", "0 written");
+        Assert.StartsWith("1 written", await RunAsync("table put Notes ann,1 \"good\" --row-version 0"), Ordinal);
+    }
+
+    [Theory]
+    [InlineData("export")]
+    [InlineData("rows")]
+    public async Task Printed_row_survives_a_console_without_Unicode(string command)
+    {
+        using var directory = new TemporaryDirectory();
+        await using var app = await StartAsync(directory, isPartitioned: false, "shop");
+        await ApplyAsync(0, new Put(1, "é€😀"));
+
+        await using (var output = new StreamWriter(directory["rows"], append: false, Encoding.ASCII))
+        {
+            await new CommandSet("test", _environment).RunAsync(["table", command, "Notes"], output, TextWriter.Null);
+        }
+
+        Assert.StartsWith("0 written, 1 unchanged", await RunAsync("table import", directory["rows"]), Ordinal);
     }
 
     [Fact]
