@@ -1,6 +1,9 @@
 using System.Data;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging.Abstractions;
+using Raft.Actors.Protocol.Serialization;
+using Raft.AspNetCore;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -101,6 +104,36 @@ public sealed class ProblemDetailsTests
             var (status, body, _) = await app.GetAsync(path);
             Assert.Equal((404, "article", "not found"), (status, $"{body["title"]}", $"{body["detail"]}"));
         }
+    }
+
+    [Fact]
+    public async Task Properties_of_an_unmapped_exception_are_not_read()
+    {
+        var errors = new RaftErrorMap { CoversEndpoints = true }.Map<RejectedException>(403);
+        var middleware = new ProblemDetailsMiddleware(errors, isDevelopment: false, NullLogger.Instance);
+
+        var thrown = await Assert.ThrowsAsync<LazyException>(
+            () => middleware.InvokeAsync(new DefaultHttpContext(), static _ => throw new LazyException()));
+
+        Assert.Equal(0, thrown.ItemsRead);
+    }
+
+    [Fact]
+    public void Long_sequence_of_an_exception_is_not_read_to_its_end()
+    {
+        var thrown = new LazyException();
+
+        var details = ExceptionDetails.Parse(ExceptionDetails.Serialize(thrown));
+
+        Assert.Equal(nameof(LazyException.ItemsRead), Assert.Single(details.Properties).Key);
+        Assert.InRange(thrown.ItemsRead, 1, 50_000);
+    }
+
+    public sealed class LazyException : Exception
+    {
+        public int ItemsRead { get; private set; }
+
+        public IEnumerable<int> Items => Enumerable.Range(0, 100_000).Select(_ => ++ItemsRead);
     }
 
     public sealed class MissingException(string name) : RejectedException("not found")

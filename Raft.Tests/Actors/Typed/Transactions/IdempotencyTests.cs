@@ -1,4 +1,7 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Transactions;
 using Raft.Settings;
@@ -94,10 +97,66 @@ public sealed class IdempotencyTests
         Assert.Empty(Assert.IsType<SucceededEvaluation>(Run(rows, same, new Paid(6))).Writes);
         Assert.All(others, other => Assert.Equal(RaftOutcome.NotDone, ConflictOf(Run(rows, other, new Paid(6)))));
         Assert.Equal(RaftOutcome.Unknown, ConflictOf(Run(rows, same, new RetypedPaid("6"))));
-
-        static RaftOutcome ConflictOf(Evaluation evaluation) =>
-            Assert.IsType<IdempotencyConflict>(Assert.IsType<RefusedEvaluation>(evaluation).Refusal).Outcome;
     }
+
+    [Fact]
+    public void Order_of_a_sequence_distinguishes_commands() =>
+        Assert.Equal(RaftOutcome.NotDone, ConflictOf(Repeat(new Reorder([1, 2]), new Reorder([2, 1]))));
+
+    [Fact]
+    public void Zero_with_a_fraction_equals_only_zero()
+    {
+        Assert.Equal(RaftOutcome.NotDone, ConflictOf(Repeat(new Charge(Limit: 0.00m), new Charge())));
+        Assert.Equal(RaftOutcome.NotDone, ConflictOf(Repeat(new Charge(Rate: 0.00m), new Charge())));
+        Assert.Empty(WritesOf(Repeat(new Charge(0.00m, 0.00m, 0.00m), new Charge(0m, 0m, 0m))));
+    }
+
+    [Fact]
+    public void Extension_data_distinguishes_commands()
+    {
+        Assert.Empty(WritesOf(Repeat(PatchOf("1"), PatchOf("1"))));
+        Assert.Equal(RaftOutcome.NotDone, ConflictOf(Repeat(PatchOf("1"), PatchOf("2"))));
+
+        static Patch PatchOf(string json) => new() { Fields = new() { ["size"] = JsonElement.Parse(json) } };
+    }
+
+    [Fact]
+    public void Release_with_another_default_recognizes_a_repeat() =>
+        Assert.Empty(WritesOf(Repeat(new Charge(Rate: 3), new DearerCharge(Rate: 3))));
+
+    [Fact]
+    public void Release_that_declares_another_result_refuses_a_repeat()
+    {
+        var rows = WritesOf(Run<Charge, long>([], new Charge(), 1));
+
+        Assert.Equal(RaftOutcome.Unknown, ConflictOf(Run(rows, new ReceiptedCharge(), new Paid(1))));
+    }
+
+    [Theory]
+    [InlineData(1000, 999, false)]
+    [InlineData(999, 1000, false)]
+    [InlineData(1000, 1000, true)]
+    public void Key_expires_once_both_wall_time_and_log_time_have_passed(long wallTime, long logTime, bool isSwept)
+    {
+        var machine = new Till<Charge, long>(1);
+        Array.ForEach(WritesOf(Run<Charge, long>([], new Charge(), 1)), row => machine.Rows.Apply(row.ToWrite()));
+        var codec = TypedPayloads.CodecOf(machine.MessageTypes);
+        var sweep = new EncodedPayload(PayloadFormat.Bytes, EffectFormat.WriteKeySweep());
+        var input = new TransactionInput(new(1, 2), sweep, machine.Rows.Store, wallTime, logTime, new(0, ""), codec, 1 << 20);
+
+        var writes = WritesOf(new CommandRun(machine, input with { IdempotencyRetention = TimeSpan.FromSeconds(1) }).Evaluate());
+
+        Assert.Equal(isSwept, Array.Exists(writes, static row => row.KeySpan[0] == (byte)RowKind.Idempotency));
+    }
+
+    private static RaftOutcome ConflictOf(Evaluation evaluation) =>
+        Assert.IsType<IdempotencyConflict>(Assert.IsType<RefusedEvaluation>(evaluation).Refusal).Outcome;
+
+    private static StoredRow[] WritesOf(Evaluation evaluation) => Assert.IsType<SucceededEvaluation>(evaluation).Writes;
+
+    private static Evaluation Repeat<TFirst, TSecond>(TFirst first, TSecond second)
+        where TFirst : IRaftCommand<long>
+        where TSecond : IRaftCommand<long> => Run(WritesOf(Run<TFirst, long>([], first, 1)), second, 2L);
 
     private static Apply Keyed(string key) => new(Increment) { IdempotencyKey = key };
 
@@ -126,6 +185,23 @@ public sealed class IdempotencyTests
 
     [PayloadName("paid")]
     internal sealed record RetypedPaid(string Amount);
+
+    internal sealed record Reorder(IReadOnlyCollection<int> Items) : IRaftCommand<long>;
+
+    [PayloadName("keyed-charge")]
+    internal sealed record Charge(decimal? Limit = null, decimal Rate = 3, decimal Fee = 0) : IRaftCommand<long>;
+
+    [PayloadName("keyed-charge")]
+    internal sealed record DearerCharge(decimal? Limit = null, decimal Rate = 5, decimal Fee = 0) : IRaftCommand<long>;
+
+    [PayloadName("keyed-charge")]
+    internal sealed record ReceiptedCharge(decimal Rate = 3) : IRaftCommand<Paid>;
+
+    internal sealed record Patch : IRaftCommand<long>
+    {
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement>? Fields { get; set; }
+    }
 
     private sealed class Till<TCommand, TResult> : TypedStateMachine<long>
         where TCommand : IRaftCommand<TResult>
