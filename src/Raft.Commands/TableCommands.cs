@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Raft.Actors.Protocol.Serialization;
@@ -48,7 +49,16 @@ internal sealed class TableCommands(ServerOptions options)
     private static Task PrintAsync(ParseResult parsed, string group, RowView row)
     {
         var line = new { Group = group, row.Table, row.Slot, row.Key, row.Version, row.Value };
-        return parsed.Output().WriteLineAsync(JsonSerializer.Serialize(line, DataFormat.Options));
+        return PrintJsonAsync(parsed.Output(), JsonSerializer.Serialize(line, DataFormat.Options));
+    }
+
+    // A console's code page turns the characters that it lacks into '?', which an import would store. Escapes survive it.
+    private static Task PrintJsonAsync(TextWriter output, string json)
+    {
+        var isSafe = output.Encoding.WebName is "utf-8" or "utf-16" || Ascii.IsValid(json.AsSpan());
+        return output.WriteLineAsync(isSafe ? json : string.Concat(json.Select(Escape)));
+
+        static string Escape(char one) => char.IsAscii(one) ? char.ToString(one) : $"\\u{(int)one:X4}";
     }
 
     private static IEnumerable<JsonNode> ItemsOf(JsonNode parent, string name) =>
@@ -84,7 +94,7 @@ internal sealed class TableCommands(ServerOptions options)
         {
             foreach (var item in ItemsOf(page, items))
             {
-                await parsed.Output().WriteLineAsync(item.ToJsonString(DataFormat.Options));
+                await PrintJsonAsync(parsed.Output(), item.ToJsonString(DataFormat.Options));
             }
 
             foreach (var reach in page["reach"].Deserialize<LogReach[]>(DataFormat.Options) ?? [])

@@ -23,8 +23,17 @@ internal sealed class TableWriteCommands(ServerOptions options)
     public CliCommand CreatePut()
     {
         var value = new Argument<string>("value") { Description = "The whole row, as JSON" };
-        var put = new CliCommand("put", "Add or replace a row") { _table, _key, value, _slot, _expect, _dryRun, _keepUnknown };
-        put.SetAction((parsed, token) => WriteOneAsync(parsed, new RowLine { Value = ToJson(parsed.GetValue(value)) }, token));
+        var version = CommandHelpers.Number(
+            "--row-version", "The value's version in a history or an export. Default: the latest", 0, int.MaxValue);
+        var put = new CliCommand("put", "Add or replace a row")
+        {
+            _table, _key, value, version, _slot, _expect, _dryRun, _keepUnknown,
+        };
+        put.SetAction((parsed, token) =>
+        {
+            var row = new RowLine { Value = ToJson(parsed.GetValue(value)), Version = (int?)parsed.GetValue(version) };
+            return WriteOneAsync(parsed, row, token);
+        });
         return put;
     }
 

@@ -30,8 +30,8 @@ internal static class DataFormat
 
     /// <summary>Removes white space and needless escapes, and keeps the digits of numbers.</summary>
     /// <exception cref="JsonException">The JSON is malformed, too deep for a row, or repeats a property.</exception>
-    public static byte[] Minify(ReadOnlySpan<byte> json) =>
-        Write(JsonElement.Parse(json, new JsonDocumentOptions { AllowDuplicateProperties = false }));
+    public static byte[] Minify(ReadOnlySpan<byte> json, bool allowDuplicates = false) =>
+        Write(JsonElement.Parse(json, new JsonDocumentOptions { AllowDuplicateProperties = allowDuplicates }));
 
     public static T Read<T>(object? result) => JsonSerializer.Deserialize<T>(BytesOf(result), Options)!;
 

@@ -72,6 +72,9 @@ internal sealed record RowView(string Table, int? Slot, string Key, int Version,
 /// <summary>An applied write of a row. A removal has no value.</summary>
 internal sealed record ChangeView(long Index, int? Slot, DateTimeOffset At, string Command, bool Removed, RawJson? Value)
 {
+    /// <summary>The last migration that the value has passed; null for a removal.</summary>
+    public int? Version { get; init; }
+
     /// <summary>The members that differ from the row's previous value; null if that is not known.</summary>
     public List<string>? Changed { get; init; }
 

@@ -1,5 +1,6 @@
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Typed.Formats;
+using Raft.Actors.Typed.Tables;
 
 namespace Raft.Actors.Typed.Inspection;
 
@@ -76,9 +77,11 @@ internal sealed class HistoryScan(LogView log, ChainPosition start, TracedRow[] 
             return null;
         }
 
-        var value = transaction.Writes[position].Value is { } stored ? RowText.ValueOf(stored) : null;
+        var written = transaction.Writes[position].Value;
+        var value = written is null ? null : RowText.ValueOf(written.Value);
+        int? version = written is null ? null : RowValue.Decode(written.Value).Version;
         var time = RowText.TimeOf(transaction.Timestamp);
-        return new ChangeView(entry.Index, row!.Slot, time, transaction.Name, value is null, value);
+        return new ChangeView(entry.Index, row!.Slot, time, transaction.Name, value is null, value) { Version = version };
     }
 
     private byte[] ContinueAt(long index, TransactionId head) =>

@@ -163,7 +163,8 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, SchemaLev
         var count = 0;
         foreach (var row in KeyRange.All.StartingAt(from).Read(transaction, table.Prefix))
         {
-            var isFull = count == MaxRowsPerStep || transaction.Bytes + row.Length > maxBytes;
+            var bytes = check.HasFinding(row.KeySpan) ? row.Length : open.MeasureBackfill(row);
+            var isFull = count == MaxRowsPerStep || transaction.Bytes + bytes > maxBytes;
             if (count > 0 && (isFull || isTimeUp()))
             {
                 return stamp with { BackfillFrom = row.KeySpan.ToArray(), BackfilledRows = stamp.BackfilledRows + count };

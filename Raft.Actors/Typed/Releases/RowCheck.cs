@@ -30,7 +30,7 @@ internal static class RowCheck
     /// <summary>Checks the root row, or a row of a declared table.</summary>
     /// <param name="schema">This build's declarations.</param>
     /// <param name="row">The row.</param>
-    /// <param name="maxBytes">The size limit of the transaction that will store a migrated row.</param>
+    /// <param name="maxBytes">The size limit of the transaction that will store a migrated or newly indexed row.</param>
     public static RowVerdict Run(StateSchema schema, StoredRow row, long maxBytes)
     {
         var table = schema.FindTable(row.KeySpan);
@@ -54,7 +54,14 @@ internal static class RowCheck
         try
         {
             RequireSameKey(table, row);
-            verdict = verdict with { Growth = MeasureConverted(type, stored, value, maxBytes) - stored.Json.Length };
+            var growth = MeasureConverted(type, stored, value) - stored.Json.Length;
+            if (stored.Version != type.LatestVersion || verdict.LocalKeys is not null)
+            {
+                var indexed = stored with { IndexKeys = verdict.LocalKeys ?? stored.IndexKeys };
+                RowSize.RequireFit(RowSize.Measure(row.Key.Length, indexed, stored.IndexKeys) + growth, maxBytes);
+            }
+
+            verdict = verdict with { Growth = growth };
             return alteration is null ? verdict : verdict with { Finding = Describe("store", table, row, alteration) };
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
@@ -121,22 +128,9 @@ internal static class RowCheck
         }
     }
 
-    private static int MeasureConverted(RowType type, RowValue stored, object value, long maxBytes)
-    {
-        if (stored.Version == type.LatestVersion)
-        {
-            return stored.Json.Length;
-        }
-
-        var bytes = type.Convert(value, stored, groupVersion: int.MaxValue)!.Value.Json.Length;
-        if (bytes > maxBytes)
-        {
-            throw new NotSupportedException(
-                $"it has {bytes} bytes after its migration, but the limit is {maxBytes} (raft.transactions.max-bytes)");
-        }
-
-        return bytes;
-    }
+    private static int MeasureConverted(RowType type, RowValue stored, object value) => stored.Version == type.LatestVersion
+        ? stored.Json.Length
+        : type.Convert(value, stored, groupVersion: int.MaxValue)!.Value.Json.Length;
 
     private static string Describe(string action, TableDefinition? table, StoredRow row, Exception cause) =>
         $"this release cannot {action} {table?.DescribeRow(row.KeySpan) ?? "the state"}: "

@@ -45,6 +45,8 @@ internal sealed class OpenTable
 
     public OpenIndexes Indexes { get; }
 
+    public bool IsReadOnly => _transaction.IsReadOnly;
+
     public int Count => _changedCount ?? StoredCount;
 
     /// <summary>The number of times that the transaction has added a row.</summary>
@@ -211,6 +213,14 @@ internal sealed class OpenTable
         }
     }
 
+    /// <summary>Estimates the bytes that a row's backfill writes, without running its migration.</summary>
+    public long MeasureBackfill(StoredRow row)
+    {
+        var stored = RowValue.Decode(row.Value);
+        var next = stored with { IndexKeys = Indexes.GetListedKeys(row.KeySpan, stored) };
+        return RowSize.Measure(row.Key.Length, next, stored.IndexKeys);
+    }
+
     /// <summary>Stores a row with this release's index entries, and converts it if its migration has begun.</summary>
     public void Backfill(StoredRow row)
     {
@@ -339,6 +349,11 @@ internal sealed class OpenTable
         RecordSchema(next);
         Indexes.Update(row.Key.Span, row.Stored, next);
         _transaction.Put(row.Key.Span, next.Encode());
+        if (next.IndexKeys.Length > 0)
+        {
+            RowSize.RequireFit(RowSize.Measure(row.Key.Length, next, oldIndexKeys: []), _transaction.MaxBytes);
+        }
+
         row.OnSaved(next);
     }
 

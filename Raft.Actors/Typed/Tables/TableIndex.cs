@@ -21,17 +21,16 @@ public sealed class TableIndex<TValue, TKey, TRow> : RowRange<TValue, TKey, TRow
         : base(table, index, KeyRange.All) => _definition = index;
 
     /// <summary>The indexed values in order, each once, such as all tags. It deserializes no row.</summary>
+    /// <remarks>A command reads them all when its loop begins, so the loop does not see its own changes.</remarks>
     public IEnumerable<TValue> DistinctValues
     {
         get
         {
             var table = Handle.Open();
-            var rest = KeyRange.All;
-            while (table.Indexes.Read(_definition, rest).Take(1).ToList() is [var (position, row)])
+            var values = ReadDistinctValues(table);
+            foreach (var value in table.IsReadOnly ? values : values.ToList())
             {
-                var value = position[..^(row.Key.Length - table.Definition.Prefix.Length)].ToArray();
-                yield return (TValue)_definition.Keys.Decode(value);
-                rest = KeyRange.All.WithPrefix(value).Before is { } next ? rest.StartingAt(next) : rest.EndingBefore([]);
+                yield return value;
             }
         }
     }
@@ -60,5 +59,16 @@ public sealed class TableIndex<TValue, TKey, TRow> : RowRange<TValue, TKey, TRow
 
         row = found.FirstOrDefault().Value;
         return found.Count == 1;
+    }
+
+    private IEnumerable<TValue> ReadDistinctValues(OpenTable table)
+    {
+        var rest = KeyRange.All;
+        while (table.Indexes.Read(_definition, rest).Take(1).ToList() is [var (position, row)])
+        {
+            var value = position[..^(row.Key.Length - table.Definition.Prefix.Length)].ToArray();
+            yield return (TValue)_definition.Keys.Decode(value);
+            rest = KeyRange.All.WithPrefix(value).Before is { } next ? rest.StartingAt(next) : rest.EndingBefore([]);
+        }
     }
 }

@@ -19,7 +19,6 @@ internal sealed class Transaction : IRowReader
     private readonly RowTree _writes = new();
     private readonly List<OpenTable> _tables = [];
     private readonly RowOverlay _rows;
-    private readonly long _maxBytes;
     private Dictionary<object, (RowType Type, RowValue Row)>? _loaded;
     private long _loadedBytes;
     private long _readCost;
@@ -31,11 +30,14 @@ internal sealed class Transaction : IRowReader
     public Transaction(IRowReader rows, SchemaLevel level, long maxBytes = long.MaxValue)
     {
         _rows = new RowOverlay(_writes, rows);
-        _maxBytes = maxBytes;
+        MaxBytes = maxBytes;
         Level = level;
     }
 
     public SchemaLevel Level { get; }
+
+    /// <summary>The limit of <see cref="Bytes"/>.</summary>
+    public long MaxBytes { get; }
 
     /// <summary>How the rows' index entries relate to this build; null if it has written them all.</summary>
     public ILocalIndexes? LocalIndexes { get; init; }
@@ -99,10 +101,10 @@ internal sealed class Transaction : IRowReader
     public void AddBytes(int count)
     {
         Bytes += count;
-        if (Bytes > _maxBytes)
+        if (Bytes > MaxBytes)
         {
             throw Abort(new InvalidOperationException(
-                $"the transaction's rows, messages and result have at least {Bytes} bytes, but the limit is {_maxBytes} "
+                $"the transaction's rows, messages and result have at least {Bytes} bytes, but the limit is {MaxBytes} "
                 + "(raft.transactions.max-bytes, or the frame size); split the work into several commands"));
         }
     }

@@ -38,14 +38,22 @@ internal sealed class RowImport(OpenTransaction open) : LibraryCommand(open)
             return RowEditOutcome.Unchanged;
         }
 
+        // The line was converted, but the backfill may not have reached its row.
+        if (present is { } row && row.Version == edit.Version && AreIdentical(row.Json, edit.Json))
+        {
+            return RowEditOutcome.Unchanged;
+        }
+
         var isExpected = edit.Expected?.SequenceEqual(RowEdit.Hash((present?.Json ?? default).Span)) ?? true;
         return isExpected ? RowEditOutcome.Written : RowEditOutcome.Conflict;
     }
 
     // The order of a dictionary and the scale of a decimal are data too, so only the escapes may differ.
-    private static bool AreIdentical(ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other) =>
-        one.Span.SequenceEqual(other.Span)
-        || (!one.IsEmpty && !other.IsEmpty && DataFormat.Minify(one.Span).SequenceEqual(DataFormat.Minify(other.Span)));
+    // A JsonElement that a handler has stored may repeat a property.
+    private static bool AreIdentical(ReadOnlyMemory<byte> stored, ReadOnlyMemory<byte> given) =>
+        stored.Span.SequenceEqual(given.Span)
+        || (!stored.IsEmpty && !given.IsEmpty
+            && DataFormat.Minify(stored.Span, allowDuplicates: true).SequenceEqual(DataFormat.Minify(given.Span)));
 
     private RowEditOutcome EditRoot(RowEdit edit)
     {
@@ -102,7 +110,7 @@ internal sealed class RowImport(OpenTransaction open) : LibraryCommand(open)
         }
 
         // An exported row stays as it was, even if it lacks newer properties. One that was typed gets the serializer's form.
-        var keepsForm = unknown is not null || (edit.Version is not null && !AreIdentical(edit.Json, rewritten));
+        var keepsForm = unknown is not null || (edit.Version is not null && !AreIdentical(rewritten, edit.Json));
         if (keepsForm && !codec.Write(codec.Read(edit.Json.Span)).SequenceEqual(rewritten))
         {
             throw new NotSupportedException("the value lacks a property whose default differs each time it is read; add it");

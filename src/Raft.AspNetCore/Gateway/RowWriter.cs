@@ -97,7 +97,10 @@ internal sealed class RowWriter(DataGroup target, RowLine[] lines, RowEditOption
         var duplicate = (failure as CommandFailed)?.Reason;
         if (positions is [var only])
         {
-            _invalid.Add(new InvalidLine(only, duplicate ?? failure.Message));
+            var remedy = failure is CommandFailed { ExceptionType: "System.Data.ConstraintException" }
+                ? ". If a later line frees the value, move that line up; if rows swap values, import only their lines first"
+                : null;
+            _invalid.Add(new InvalidLine(only, (duplicate ?? failure.Message) + remedy));
             return false;
         }
 
