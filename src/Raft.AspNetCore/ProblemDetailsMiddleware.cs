@@ -24,7 +24,8 @@ internal sealed partial class ProblemDetailsMiddleware(RaftErrorMap errors, bool
         {
             await RespondAsync(context, ToProblem(context, failed), failed.Failure);
         }
-        catch (Exception thrown) when (errors.CoversEndpoints && !context.Response.HasStarted)
+        catch (Exception thrown)
+            when (errors.CoversEndpoints && errors.IsMapped(thrown.GetType()) && !context.Response.HasStarted)
         {
             var error = new HandlerError(thrown.GetType().ToString(), thrown.Message, ExceptionDetails.Serialize(thrown));
             var problem = new ProblemDetails();

@@ -47,11 +47,13 @@ public sealed class RaftErrorMap
         _byName[type.IsGenericTypeDefinition ? WithoutTypeArguments(name) : name] = (status, customize);
     }
 
+    internal bool IsMapped(Type type) =>
+        FindNearest(ExceptionDetails.BaseNamesOf(type).Prepend(ExceptionDetails.NameOf(type))) is not null;
+
     /// <summary>Fills in the response to an error, and returns whether its type is mapped.</summary>
     internal bool TryDescribe(HandlerError error, ProblemDetails problem)
     {
-        var names = error.TypeNames.SelectMany(static name => new[] { name, WithoutTypeArguments(name) });
-        if (names.FirstOrDefault(_byName.ContainsKey) is not { } nearest)
+        if (FindNearest(error.TypeNames) is not { } nearest)
         {
             return false;
         }
@@ -64,4 +66,7 @@ public sealed class RaftErrorMap
     }
 
     private static string WithoutTypeArguments(string typeName) => typeName.Split('[')[0];
+
+    private string? FindNearest(IEnumerable<string> typeNames) =>
+        typeNames.SelectMany(static name => new[] { name, WithoutTypeArguments(name) }).FirstOrDefault(_byName.ContainsKey);
 }

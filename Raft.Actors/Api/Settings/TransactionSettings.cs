@@ -45,7 +45,7 @@ public sealed record TransactionSettings
 
     /// <summary>
     /// <c>raft.transactions.idempotency-retention</c>: how long an idempotency key and its result are kept at least, by the
-    /// clocks of a majority. The default is 24 hours.
+    /// clocks of a majority and in log time. The default is 24 hours.
     /// </summary>
     public TimeSpan IdempotencyRetention { get; init; }
 

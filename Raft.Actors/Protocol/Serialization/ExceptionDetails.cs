@@ -40,8 +40,7 @@ internal sealed record ExceptionDetails(string[] Bases, Dictionary<string, JsonE
     /// <summary>Returns the JSON, without the largest properties if it would be too long; null if it says nothing.</summary>
     public static string? Serialize(Exception exception)
     {
-        var bases = ValueModel.LevelsOf(exception.GetType()).Skip(1).Where(IsApplicationType);
-        var details = new ExceptionDetails([.. bases.Select(NameOf)], ReadProperties(exception));
+        var details = new ExceptionDetails([.. BaseNamesOf(exception.GetType())], ReadProperties(exception));
         var json = JsonSerializer.Serialize(details, Options);
         while (json.Length > MaxLength && details.Properties.Count > 0)
         {
@@ -58,6 +57,9 @@ internal sealed record ExceptionDetails(string[] Bases, Dictionary<string, JsonE
     public static T? Convert<T>(JsonElement value) => value.Deserialize<T>(Options);
 
     public static string NameOf(Type type) => type.ToString();
+
+    public static IEnumerable<string> BaseNamesOf(Type type) =>
+        ValueModel.LevelsOf(type).Skip(1).Where(IsApplicationType).Select(NameOf);
 
     private static bool IsApplicationType(Type type) =>
         type.Assembly != typeof(ExceptionDetails).Assembly && !JsonContract.IsFrameworkType(type);
@@ -93,7 +95,11 @@ internal sealed record ExceptionDetails(string[] Bases, Dictionary<string, JsonE
     {
         try
         {
-            return JsonSerializer.SerializeToElement(property.GetValue(exception), property.PropertyType, Options);
+            // A lazy sequence may be endless. This stream cannot grow, so it throws once the value is too long.
+            var buffer = new byte[MaxLength];
+            using var stream = new MemoryStream(buffer);
+            JsonSerializer.Serialize(stream, property.GetValue(exception), property.PropertyType, Options);
+            return JsonElement.Parse(new ReadOnlySpan<byte>(buffer, 0, (int)stream.Position));
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {

@@ -1,3 +1,5 @@
+using System.Collections;
+using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -7,12 +9,15 @@ namespace Raft.Actors.Serialization.Json;
 /// <summary>Gives equal values one text, whichever process or tool has written their JSON.</summary>
 internal static class CanonicalJson
 {
+    private static readonly HashSet<Type> UnorderedTypes =
+        [typeof(ISet<>), typeof(IReadOnlySet<>), typeof(IImmutableSet<>), typeof(ConcurrentBag<>)];
+
     /// <summary>Ignores white space, escapes, the order of properties, and the trailing zeros of fractions.</summary>
     public static string Of(ReadOnlySpan<byte> json) => Of(JsonNode.Parse(json));
 
-    /// <summary>Also ignores the order within sets and dictionaries, and the properties that have their defaults.</summary>
+    /// <summary>Also ignores the order within sets and dictionaries, and optionally the properties with their defaults.</summary>
     /// <remarks>The order of a hash table differs between processes, and a release may add a property.</remarks>
-    public static string Of(RowNode node)
+    public static string Of(RowNode node, bool omitDefaults)
     {
         if (node.Json is null or JsonValue || node.Shape.Kind is JsonShapeKind.Opaque or JsonShapeKind.Scalar)
         {
@@ -20,10 +25,33 @@ internal static class CanonicalJson
         }
 
         var parts = node.Children
-            .Where(child => node.Shape.Kind != JsonShapeKind.Record || HoldsData(node.Json, child))
-            .Select(static child => $"{Quote(child.Name)}:{Of(child)}");
-        var ordered = node.Shape.Kind == JsonShapeKind.List ? parts : parts.Order(StringComparer.Ordinal);
+            .Where(child => !omitDefaults || node.Shape.Kind != JsonShapeKind.Record || HoldsData(node.Json, child))
+            .Select(child => $"{Quote(child.Name)}:{Of(child, omitDefaults)}")
+            .Concat(FindExtensionData(node).Select(OfMember));
+        var ordered = IsUnordered(node.Shape) ? parts.Order(StringComparer.Ordinal) : parts;
         return $"{Quote(node.Discriminator)}({string.Join(',', ordered)})";
+    }
+
+    // An interface such as IEnumerable has the shape of a set, but its handler receives the items in order.
+    private static bool IsUnordered(JsonShape shape) => shape.Kind switch
+    {
+        JsonShapeKind.Record => true,
+        JsonShapeKind.Dictionary => !shape.Type.IsAssignableTo(typeof(IList)),
+        JsonShapeKind.Set => shape.Type.GetInterfaces().Append(shape.Type)
+            .Any(static type => type.IsGenericType && UnorderedTypes.Contains(type.GetGenericTypeDefinition())),
+        _ => false,
+    };
+
+    private static IEnumerable<KeyValuePair<string, JsonNode?>> FindExtensionData(RowNode node)
+    {
+        if (!node.Shape.KeepsUnknownProperties || node.Json is not JsonObject members)
+        {
+            return [];
+        }
+
+        return members
+            .Where(static member => member.Key is not (JsonDefaults.PropertyName or MissingProperties.Nulls))
+            .Where(member => !node.Shape.Properties.ContainsKey(member.Key));
     }
 
     private static bool HoldsData(JsonNode owner, RowNode property)
@@ -33,7 +61,8 @@ internal static class CanonicalJson
             return !JsonNode.DeepEquals(value, property.Json);
         }
 
-        return !JsonDefaults.IsImplicitDefault(Encoding.UTF8.GetBytes(Of(property.Json)));
+        // The writer has judged the exact text, so it states no default for 0.00.
+        return property.Json is { } json && !JsonDefaults.IsImplicitDefault(Encoding.UTF8.GetBytes(json.ToJsonString()));
     }
 
     private static string Of(JsonNode? json) => json switch

@@ -45,7 +45,7 @@ internal enum RowKind : byte
     /// <summary>A command's result, by the hash of its idempotency key.</summary>
     Idempotency = 13,
 
-    /// <summary>An empty row for each such result, by the time of its command and that hash.</summary>
+    /// <summary>An empty row for each such result, by the timestamp and log time of its command, and that hash.</summary>
     IdempotencyAge = 14,
 }
 

@@ -33,6 +33,7 @@ internal sealed class BackfillScheduler(
     private bool _isWaiting;
     private bool _isBackfilling;
     private long? _checkedIndex;
+    private long? _sweepTickIndex;
 
     /// <inheritdoc cref="ThrottleBackgroundWork"/>
     public bool IsThrottled { get; set; }
@@ -60,7 +61,11 @@ internal sealed class BackfillScheduler(
         _checkedIndex = null;
     }
 
-    public void OnSweepTick() => _checkedIndex = null;
+    public void OnSweepTick()
+    {
+        _checkedIndex = null;
+        _sweepTickIndex = state.LastApplied;
+    }
 
     public void OnEnded(MaintenanceEnded ended)
     {
@@ -92,12 +97,12 @@ internal sealed class BackfillScheduler(
 
     private IEnumerable<Apply> ListDueSteps()
     {
-        (long At, int Slot)? oldestKey = null;
-        foreach (var (machine, slot, _) in typed.Slots.Targets)
+        (long At, long LogTime, int Slot)? oldestKey = null;
+        foreach (var (machine, slot, timeOffset) in typed.Slots.Targets)
         {
-            if (machine.Rows.OldestKeyAt is { } storedAt && storedAt < (oldestKey?.At ?? long.MaxValue))
+            if (machine.Rows.OldestKeyAt is { } storedAt && storedAt.Timestamp < (oldestKey?.At ?? long.MaxValue))
             {
-                oldestKey = (storedAt, slot);
+                oldestKey = (storedAt.Timestamp, storedAt.LogTime - timeOffset, slot);
             }
 
             if (machine.FindMaintenance(typed.Level, mayBackfill: checker.SchemaConflict is null) is { } step)
@@ -106,18 +111,22 @@ internal sealed class BackfillScheduler(
             }
         }
 
-        if (oldestKey is { } oldest && PlanSweep(oldest.At) is { } sweep)
+        if (oldestKey is { } oldest && PlanSweep(oldest.At, oldest.LogTime) is { } sweep)
         {
             yield return sweep with { Extensions = typed.Slots.GetExtensions(oldest.Slot) };
         }
     }
 
     /// <summary>Returns the sweep of idempotency keys if it is due. Otherwise starts a timer, for an idle group.</summary>
-    private Apply? PlanSweep(long oldestKeyAt)
+    private Apply? PlanSweep(long timestamp, long logTime)
     {
         var settings = replica.Settings;
-        var dueAt = oldestKeyAt + (long)((1 + SweepDelay) * settings.Transactions.IdempotencyRetention.TotalMilliseconds);
-        var remaining = dueAt - replica.GroupClock.Read(replica.Clock, settings.MaxClockSkew).Reached;
+        var lifetime = (long)((1 + SweepDelay) * settings.Transactions.IdempotencyRetention.TotalMilliseconds);
+        var wallRemaining = timestamp + lifetime - replica.GroupClock.Read(replica.Clock, settings.MaxClockSkew).Reached;
+
+        // Only entries record log time. If none has followed the wait, the sweep itself finds out how much has passed.
+        var logRemaining = _sweepTickIndex == state.LastApplied ? 0 : logTime + lifetime - state.Sessions.Time;
+        var remaining = wallRemaining > 0 ? wallRemaining : logRemaining;
         if (remaining <= 0)
         {
             return new Apply(EffectFormat.WriteKeySweep());

@@ -39,8 +39,8 @@ internal sealed class AppliedRows
     /// <summary>The number of idempotency keys.</summary>
     public long KeyCount { get; private set; }
 
-    /// <summary>The timestamp of the oldest idempotency key; null if there is none.</summary>
-    public long? OldestKeyAt { get; private set; }
+    /// <summary>When the oldest idempotency key was stored; null if there is none.</summary>
+    public (long Timestamp, long LogTime)? OldestKeyAt { get; private set; }
 
     /// <summary>What this server's build knows about these rows; null since they were loaded, until it is needed.</summary>
     public DataCheck? Check { get; set; }
@@ -150,7 +150,7 @@ internal sealed class AppliedRows
                 break;
             case RowKind.IdempotencyAge:
                 KeyCount--;
-                OldestKeyAt = IdempotencyRecord.ReadAges(Store).Select(IdempotencyRecord.TimestampOf).Cast<long?>()
+                OldestKeyAt = IdempotencyRecord.ReadAges(Store).Select(IdempotencyRecord.TimesOf).Cast<(long, long)?>()
                     .FirstOrDefault();
                 break;
         }
@@ -196,7 +196,8 @@ internal sealed class AppliedRows
                 break;
             case RowKind.IdempotencyAge:
                 KeyCount++;
-                OldestKeyAt = Math.Min(OldestKeyAt ?? long.MaxValue, IdempotencyRecord.TimestampOf(row));
+                var storedAt = IdempotencyRecord.TimesOf(row);
+                OldestKeyAt = OldestKeyAt is { } oldest && oldest.CompareTo(storedAt) < 0 ? oldest : storedAt;
                 break;
             case RowKind.Attempts:
                 Outbox.SetRecord(MessageRows.MessageIdOf(row.KeySpan), MessageRows.ReadRecord(row));

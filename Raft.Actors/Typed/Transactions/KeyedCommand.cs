@@ -20,12 +20,13 @@ internal sealed class KeyedCommand(OpenTransaction open, string key) : Applicati
     public override object? Run()
     {
         var command = Decode();
-        var fingerprint = IdempotencyRecord.Hash(Canonicalize(command.GetType()));
+        var fingerprint = ComputeFingerprint(command.GetType());
+        var resultType = HashResultType(command.GetType());
         var rowVersion = FindRowVersion(command.GetType());
         if (IdempotencyRecord.Find(Transaction, _keyHash) is { } first)
         {
             RequireSameCommand(first, fingerprint);
-            RequireSameMeaning(first, rowVersion);
+            RequireSameMeaning(first, resultType, rowVersion);
             return first.Result;
         }
 
@@ -36,16 +37,23 @@ internal sealed class KeyedCommand(OpenTransaction open, string key) : Applicati
             StoredSchemas.Store(Transaction, schema);
         }
 
-        new IdempotencyRecord(fingerprint, result, schema?.Id, rowVersion).Store(Transaction, _keyHash, Input.Timestamp);
+        var record = new IdempotencyRecord(fingerprint, result, resultType, schema?.Id, rowVersion);
+        record.Store(Transaction, _keyHash, Input.Timestamp, Input.LogTime);
         return result;
     }
 
-    private string Canonicalize(Type type)
+    private static byte[] HashResultType(Type command)
+    {
+        var names = Contracts.ResultsOf(command).Select(JsonContract.NameOf).Distinct().Order(StringComparer.Ordinal);
+        return IdempotencyRecord.Hash(string.Join(' ', names));
+    }
+
+    private CommandFingerprint ComputeFingerprint(Type type)
     {
         var bytes = RequestSchema.RemoveFrom(Input.Command).Bytes.Span;
         if (Input.Command.Format != PayloadFormat.Json)
         {
-            return Convert.ToBase64String(bytes);
+            return CommandFingerprint.Of(Convert.ToBase64String(bytes));
         }
 
         var name = TypedPayloads.TypeNameIn(Input.Command);
@@ -53,9 +61,15 @@ internal sealed class KeyedCommand(OpenTransaction open, string key) : Applicati
         var contract = JsonContract.Payloads;
 
         // A converter of a base type writes the command under that type's name, and in a shape of its own.
-        return name == JsonContract.NameOf(type)
-            ? $"{name} {CanonicalJson.Of(new RowNode(JsonNode.Parse(json), contract.ShapeOf(type), contract))}"
-            : $"{name} {CanonicalJson.Of(json)}";
+        if (name != JsonContract.NameOf(type))
+        {
+            return CommandFingerprint.Of($"{name} {CanonicalJson.Of(json)}");
+        }
+
+        var node = new RowNode(JsonNode.Parse(json), contract.ShapeOf(type), contract);
+        return new CommandFingerprint(
+            IdempotencyRecord.Hash($"{name} {CanonicalJson.Of(node, omitDefaults: false)}"),
+            IdempotencyRecord.Hash($"{name} {CanonicalJson.Of(node, omitDefaults: true)}"));
     }
 
     private TypeSchema? FindSchema(EncodedPayload result) =>
@@ -74,9 +88,9 @@ internal sealed class KeyedCommand(OpenTransaction open, string key) : Applicati
         return migrated.Where(one => carried.Contains(one.Type)).Select(static one => one.LatestVersion).DefaultIfEmpty().Max();
     }
 
-    private void RequireSameCommand(IdempotencyRecord first, byte[] fingerprint)
+    private void RequireSameCommand(IdempotencyRecord first, CommandFingerprint fingerprint)
     {
-        if (!first.Fingerprint.Span.SequenceEqual(fingerprint))
+        if (!first.Fingerprint.Matches(fingerprint))
         {
             var reason = $"the idempotency key was used for another command than this {Name}; use a new key for each request, "
                 + "and create IDs and times in the handler, so that a repeat is equal";
@@ -84,9 +98,10 @@ internal sealed class KeyedCommand(OpenTransaction open, string key) : Applicati
         }
     }
 
-    private void RequireSameMeaning(IdempotencyRecord first, int rowVersion)
+    private void RequireSameMeaning(IdempotencyRecord first, byte[] resultType, int rowVersion)
     {
         var conflict = first.RowVersion == rowVersion ? FindSchemaConflict(first) : "its rows have another migration";
+        conflict ??= first.ResultType.Span.SequenceEqual(resultType) ? null : "the command declares another type of result";
         if (conflict is not null)
         {
             // The first run may still be pending, so this leader cannot promise that it commits.

@@ -70,11 +70,14 @@ internal sealed class KeySweep(OpenTransaction open) : LibraryCommand(open)
     {
         // A leader whose clock alone is ahead must not forget keys early.
         var now = Input.ReachedTime ?? throw new CommandRefusedException(new Unavailable("no majority has reported its clock"));
-        var cutoff = now - (long)Input.IdempotencyRetention.TotalMilliseconds;
+        var retention = (long)Input.IdempotencyRetention.TotalMilliseconds;
         var maxBytes = Math.Min(MaxBytes, Input.MaxBytes / 2);
         foreach (var age in IdempotencyRecord.ReadAges(Transaction))
         {
-            if (IdempotencyRecord.TimestampOf(age) > cutoff || Transaction.Bytes >= maxBytes)
+            // The clock that stamped the key may have been behind, and a restore may advance the log time. So both must agree.
+            var (timestamp, logTime) = IdempotencyRecord.TimesOf(age);
+            var elapsed = Math.Min(now - timestamp, Input.LogTime - logTime);
+            if (elapsed < retention || Transaction.Bytes >= maxBytes)
             {
                 break;
             }

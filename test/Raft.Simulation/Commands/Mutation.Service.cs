@@ -12,7 +12,7 @@ internal sealed partial record Mutation
         ForTyped("idempotency: another command gets a key's result", Keyed,
             "RequireSameCommand(first, fingerprint);", string.Empty),
         ForTyped("idempotency: a sweep deletes young keys", "Typed/Transactions/LibraryCommands.cs",
-            "TimestampOf(age) > cutoff", "TimestampOf(age) > now"),
+            "elapsed < retention", "elapsed < Math.Min(0, retention)"),
         ForTyped("idempotency: keys never expire", "Typed/Serving/BackfillScheduler.cs",
             "return new Apply(EffectFormat.WriteKeySweep());", "return null;"),
         ForTyped("index: a row's further values count as unchanged", "Typed/Tables/IndexDefinition.cs",
