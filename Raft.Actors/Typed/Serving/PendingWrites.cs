@@ -1,4 +1,3 @@
-using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Transactions;
 

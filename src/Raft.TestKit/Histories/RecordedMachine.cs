@@ -1,5 +1,4 @@
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Tables;
 using Raft.Actors.Typed.Transactions;
 
 namespace Raft.TestKit.Histories;
