@@ -62,6 +62,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <inheritdoc cref="Read.Id"/>
     public long ReadId { get; init; }
 
+    /// <inheritdoc cref="ClientRequest.NeedsServers"/>
+    public bool NeedsServers { get; init; }
+
     /// <summary>How long the request allows the server to wait before it responds.</summary>
     public TimeSpan ServerWait => _request is ReadChanges read ? read.Wait : TimeSpan.Zero;
 

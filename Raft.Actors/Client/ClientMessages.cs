@@ -38,6 +38,9 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
     /// <summary>Ends a read, also at its server. Other requests go on, so that their outcome is settled.</summary>
     internal CancellationToken Cancellation { get; init; }
 
+    /// <summary>Whether it fails with <see cref="Unavailable"/> once the group has no servers, so that it can move.</summary>
+    internal bool NeedsServers { get; init; }
+
     /// <summary>Returns the reference through which the request's sender gets its response.</summary>
     internal IActorRef ResponseRefOf(IActorRef sender) => Context is null ? sender : WithContext(sender, Context);
 

@@ -193,6 +193,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         var call = new ClientCall(++_lastNumber, request, mode, caller, Now + timeout)
         {
             Poll = options?.Poll,
+            NeedsServers = options?.NeedsServers ?? false,
             ReadId = _firstReadId + _lastNumber,
             Cancellation = options?.Cancellation ?? default,
             ReportsRetry = options?.ReportsRetry ?? false,
@@ -243,7 +244,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         call.OnSent(address ?? string.Empty, now);
         if (address is null)
         {
-            OnFailure(call, new Unavailable("no server of the group is currently known"));
+            OnNoServer(call);
             return;
         }
 
@@ -251,6 +252,19 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         ScheduleCheck();
         WatchLeader();
         ResolveForCalls(address).Tell(call.CreateAttempt(now), call.ReplyTo);
+    }
+
+    private void OnNoServer(ClientCall call)
+    {
+        var failure = new Unavailable("no server of the group is currently known");
+        if (call.NeedsServers)
+        {
+            Finish(call, failure);
+        }
+        else
+        {
+            OnFailure(call, failure);
+        }
     }
 
     /// <summary>Resolves a server, and keeps the reference to a remote one, which caches its connection.</summary>

@@ -144,7 +144,7 @@ internal sealed partial class RouterActor(GroupAccess groups, PayloadCodec codec
             var deadline = Now + (request.Timeout ?? Groups.Client.Timeout);
 
             // A slot may move, so this actor checks the source of its changes, and the partition's client does not.
-            var routed = request with { Request = wrapped, Poll = null, Context = null };
+            var routed = request with { Request = wrapped, Poll = null, Context = null, NeedsServers = request.Request is Read };
             var call = new RoutedCall(slot, routed, replyTo, Now, deadline)
             {
                 Number = ++_lastNumber,
@@ -208,7 +208,8 @@ internal sealed partial class RouterActor(GroupAccess groups, PayloadCodec codec
 
     private void OnSlotResponse(RoutedCall call, int partition, object response)
     {
-        if (IsRefusal(response))
+        // A long query may outlast its partition, which can then no longer refuse it.
+        if (IsRefusal(response) || (call.Request.NeedsServers && response is Unavailable))
         {
             ScheduleRetry(call with { Refusals = call.Refusals + 1 });
             return;

@@ -1,0 +1,64 @@
+using Raft.Actors.Protocol.Serialization;
+using Raft.Partitions;
+using Raft.Partitions.Client;
+using Raft.Partitions.Messages;
+using Raft.TestKit.Network;
+using Raft.TestKit.World;
+using Raft.Tests.Actors.Client;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Hosting.Partitions;
+
+/// <summary>Tests the router with a partition that is merged and retired while a long query runs there.</summary>
+public sealed class RetiredPartitionTests
+{
+    private const string Server = "akka.tcp://raft@n:1";
+
+    private readonly SimulatedWorld _world = new(1, new Trace(keepsText: false));
+    private int _owner = 1;
+
+    [Fact]
+    public void Query_moves_to_the_new_owner_of_its_slot()
+    {
+        var settings = new RaftClientSettings { Group = "stock", Contacts = [Server] };
+        var groups = new GroupAccess(settings, (partition, _) => Connect(partition), 1);
+        var codec = RaftSerialization.CodecOf(_world.System);
+        _world.Register(new Incarnation("application", 1, TimeSpan.Zero));
+        var router = _world.System.ActorOf(Props.Create(() => new RouterActor(groups, codec)), "application");
+        object? response = null;
+        var caller = new CallbackActorRef(_world, router.Path, (received, _) => response = received);
+        router.Tell(new SlotRequest(0, new ClientRequest(new Read("report"), TimeSpan.FromMinutes(2))), caller);
+        _world.RunUntil(TimeSpan.FromSeconds(3));
+        Assert.Null(response);
+
+        _owner = 2;
+        _world.RunUntil(TimeSpan.FromSeconds(15));
+
+        Assert.Equal("result", Assert.IsType<ReadResult>(response).Result);
+    }
+
+    private CallbackActorRef Connect(int partition) => new(_world, new RootActorPath(Address.Parse(Server)), (request, sender) =>
+    {
+        if (request is not Read)
+        {
+            sender?.Tell(Statuses.Of("n", RaftRole.Leader, 1));
+        }
+        else if (partition == Partition.MapId)
+        {
+            sender?.Tell(new ReadResult(1, PartitionJson.Write(new MapResult(CreateMap()))));
+        }
+        else if (partition == 2)
+        {
+            sender?.Tell(new ReadResult(1, "result"));
+        }
+    });
+
+    private PartitionMap CreateMap() => new()
+    {
+        Identity = "map",
+        Generation = _owner,
+        Servers = [new PartitionServer("n", Server)],
+        Partitions = [new Partition(_owner) { Replicas = ["n"], IsBootstrapped = true }],
+        Owners = [.. Enumerable.Repeat(_owner, Slots.Count)],
+    };
+}
