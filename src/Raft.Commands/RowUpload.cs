@@ -23,6 +23,9 @@ internal sealed class RowUpload(FailoverHttpClient client, bool hasGroup, string
 
     public long Conflicts { get; private set; }
 
+    /// <summary>The number of rows whose request has failed, so that any of them may be written.</summary>
+    public int Unknown { get; private set; }
+
     /// <exception cref="IOException">A row is malformed or was refused. The earlier ones were sent.</exception>
     /// <exception cref="HttpRequestException">A request failed.</exception>
     public async Task SendAsync(IEnumerable<SourcedRow> rows, Action<ProgressReport> report, CancellationToken cancellationToken)
@@ -73,6 +76,7 @@ internal sealed class RowUpload(FailoverHttpClient client, bool hasGroup, string
         _batchLength = 0;
         var group = hasGroup || first.Row.Group is null ? null : $"/groups/{Uri.EscapeDataString(first.Row.Group)}/";
         var body = DataFormat.Write(Array.ConvertAll(batch, static one => one.Row));
+        Unknown = batch.Length;
         var response = await client.SendJsonAsync(HttpMethod.Post, $"{group}tables{query}", body, cancellationToken);
         if (response["error"] is { } error)
         {
@@ -80,6 +84,7 @@ internal sealed class RowUpload(FailoverHttpClient client, bool hasGroup, string
         }
 
         var result = response.Deserialize<RowWriteReport>(DataFormat.Options)!;
+        Unknown = 0;
         Written += result.Written;
         Unchanged += result.Unchanged;
         Conflicts += result.Conflicts.Count;

@@ -110,6 +110,12 @@ internal sealed class TableWriteCommands(ServerOptions options)
         finally
         {
             await parsed.Output().WriteLineAsync(Summarize(parsed, upload));
+            if (upload.Unknown > 0)
+            {
+                await parsed.Error().WriteLineAsync(
+                    $"The last request failed, so its {upload.Unknown} rows are not counted, although some may have taken "
+                    + "effect. Repeating the command is safe.");
+            }
         }
     }
 
