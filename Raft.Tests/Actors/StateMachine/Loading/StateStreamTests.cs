@@ -68,7 +68,7 @@ public sealed class StateStreamTests
         var bytes = bookmark.Write(new SessionTable(new PayloadCodec([])));
 
         Assert.Equal(
-            "0100000000000000000700000000000000AC0205022816000000040000000000000000000000000000000000000000003BD0F449",
+            "0100000000000000000700000000000000AC0205022816000000050000000000000000000000000000000000000000008F3EE115",
             Convert.ToHexString(bytes));
         Assert.Equal(bookmark, Bookmark.Read(bytes, out _));
         bytes[17] ^= 1;

@@ -66,9 +66,9 @@ public sealed class IdentityRulesTests : IDisposable
     }
 
     [Theory]
-    [InlineData("roles.app = read", "q.c q.ds q.l q.r q.s q.v q.w")]
-    [InlineData("default-role = read", "q.c q.ds q.l q.r q.s q.v q.w")]
-    [InlineData("roles.other = operate", "q.a q.b q.c q.ds q.l q.r q.s q.sc q.sk q.sr q.v q.w")]
+    [InlineData("roles.app = read", "q.c q.cr q.ds q.l q.r q.s q.v q.w")]
+    [InlineData("default-role = read", "q.c q.cr q.ds q.l q.r q.s q.v q.w")]
+    [InlineData("roles.other = operate", "q.a q.b q.c q.cr q.ds q.l q.r q.s q.sc q.sk q.sr q.v q.w")]
     [InlineData("roles.app = operate", null)]
     public void Client_certificate_may_send_the_requests_of_its_role_but_no_responses(string section, string? allowed)
     {

@@ -183,7 +183,7 @@ public sealed class DataCheckTests
     {
         var group = Start(servers: 1, rows: 2);
 
-        Deploy(group, static () => new Padded(width: (1 << 20) - 64));
+        Deploy(group, static () => new Padded(width: (1 << 20) - 2048));
 
         Assert.All(group.RowsOf(RowKind.Table), static row => Assert.InRange(row.Length, 1_000_000, int.MaxValue));
     }
