@@ -20,7 +20,7 @@ internal sealed partial record Mutation
         ForTyped("follow: the changes between pages are skipped", "Client/TableLoader.cs",
             "if (next > last)", "if (next > 0)"),
         ForTyped("follow: the last change before a page is skipped", "Client/TableLoader.cs",
-            "change.Index <= last", "change.Index < last"),
+            "change.Index <= last", "change.Index < last", "plain"),
         ForTyped("import: the condition is ignored", "Typed/Transactions/RowImport.cs",
             "RowEditOutcome.Written : RowEditOutcome.Conflict", "RowEditOutcome.Written : RowEditOutcome.Written"),
         ForTyped("import: a dry run writes", "Typed/Transactions/CommandRun.cs",

@@ -532,7 +532,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. VerdictInputs,
         .. JournalReads,
         ForTyped("typed watch: the feed misses a restore", "StateMachine/Replica/AppliedState.cs",
-            "        replica.Changes?.Restored(Revision);\n", string.Empty),
+            "        replica.Changes?.Restored(Revision);\n", string.Empty, "plain"),
         ForPartitions("typed watch: a slot's feed misses a move", "StateMachine/SlotFeeds.cs", "feed.Restored(revision);", "")
             with { Needs = "typed" },
         ForProduct("deployment: a removed server that still runs is added again", "Servers/Discovery/DiscoveryPlanner.cs",

@@ -238,8 +238,9 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
             ReplaceCard(id, usedSeats, mayCollide: false);
         }
 
-        // The final checks expect every write to succeed.
-        if (!_service.Cluster.IsHealed && Random.Chance(0.1))
+        // Few writes fall into the build of the unique index, so all of those collide. The final checks expect success.
+        var isBuilding = HasUniqueSeats && Rows.Check?.HasCorrections == true;
+        if (!_service.Cluster.IsHealed && (Random.Chance(0.1) || (isBuilding && seatBefore is not null)))
         {
             ReplaceCard(id, usedSeats, mayCollide: true);
         }

@@ -40,6 +40,11 @@ internal sealed class LongQueries(TypedService service)
             return;
         }
 
+        if (audit.Index < replica.Server.Observe()?.LastApplied)
+        {
+            Cluster.Report($"a long query reports an index before that of its view; {audit.Index}");
+        }
+
         foreach (var key in service.Keys)
         {
             var list = service.Peek(replica, key);
