@@ -5,7 +5,6 @@ using Raft.Partitions.Messages;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;
 using Raft.Tests.Actors.Client;
-using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting.Partitions;
 
