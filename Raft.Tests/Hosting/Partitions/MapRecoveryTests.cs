@@ -39,7 +39,7 @@ public sealed class MapRecoveryTests
         await service.Admin.ApplyAsync(PartitionJson.Write<MapCommand>(reset));
 
         var refused = await Assert.ThrowsAsync<RaftRequestException>(() => read);
-        Assert.Contains("no longer gives it any slots", refused.Message, StringComparison.Ordinal);
+        Assert.Equal(RaftOutcome.NotDone, refused.Failure.Outcome);
         rewind.End = cluster.Now;
     });
 

@@ -8,37 +8,64 @@ using Raft.Tests.Actors.Client;
 
 namespace Raft.Tests.Hosting.Partitions;
 
-/// <summary>Tests the router with a partition that is merged and retired while a long query runs there.</summary>
+/// <summary>Tests the router with a partition that leaves the map while a request waits for it.</summary>
 public sealed class RetiredPartitionTests
 {
     private const string Server = "akka.tcp://raft@n:1";
 
     private readonly SimulatedWorld _world = new(1, new Trace(keepsText: false));
     private int _owner = 1;
+    private IActorRef? _waitingClient;
+    private object? _response;
 
     [Fact]
     public void Query_moves_to_the_new_owner_of_its_slot()
+    {
+        SendAndRetire(new Read("report"));
+
+        Assert.Equal("result", Assert.IsType<ReadResult>(_response).Result);
+    }
+
+    [Fact]
+    public void Late_response_to_a_command_has_an_unknown_outcome()
+    {
+        SendAndRetire(new Apply("command"));
+
+        _waitingClient!.Tell(new Applied(1, 1, "result"));
+        _world.RunUntil(TimeSpan.FromSeconds(16));
+
+        var failure = Assert.IsType<Unavailable>(_response);
+        Assert.Equal(RaftOutcome.Unknown, failure.Outcome);
+        Assert.Contains("no longer gives it any slots", failure.Message, StringComparison.Ordinal);
+    }
+
+    private void SendAndRetire(IRaftRequest request)
     {
         var settings = new RaftClientSettings { Group = "stock", Contacts = [Server] };
         var groups = new GroupAccess(settings, (partition, _) => Connect(partition), 1);
         var codec = RaftSerialization.CodecOf(_world.System);
         _world.Register(new Incarnation("application", 1, TimeSpan.Zero));
         var router = _world.System.ActorOf(Props.Create(() => new RouterActor(groups, codec)), "application");
-        object? response = null;
-        var caller = new CallbackActorRef(_world, router.Path, (received, _) => response = received);
-        router.Tell(new SlotRequest(0, new ClientRequest(new Read("report"), TimeSpan.FromMinutes(2))), caller);
+        var caller = new CallbackActorRef(_world, router.Path, (received, _) => _response = received);
+        router.Tell(new SlotRequest(0, new ClientRequest(request, TimeSpan.FromMinutes(2))), caller);
         _world.RunUntil(TimeSpan.FromSeconds(3));
-        Assert.Null(response);
+        Assert.Null(_response);
 
         _owner = 2;
         _world.RunUntil(TimeSpan.FromSeconds(15));
-
-        Assert.Equal("result", Assert.IsType<ReadResult>(response).Result);
     }
 
     private CallbackActorRef Connect(int partition) => new(_world, new RootActorPath(Address.Parse(Server)), (request, sender) =>
     {
-        if (request is not Read)
+        if (request is RegisterSession)
+        {
+            sender?.Tell(new SessionRegistered(1, TimeSpan.FromHours(1), MaxResults: 256));
+        }
+        else if (request is Apply)
+        {
+            _waitingClient = sender;
+        }
+        else if (request is not Read)
         {
             sender?.Tell(Statuses.Of("n", RaftRole.Leader, 1));
         }
