@@ -15,7 +15,7 @@ namespace Raft.Tests.Processes;
 /// is killed, <c>RAFT_TEST_BANK_DAMAGES</c> how often a random file is corrupted, and <c>RAFT_TEST_BANK_PARTITIONS</c> the
 /// number of partitions for the accounts.
 /// </summary>
-[Collection(ProcessGroup.WaitingCollection)]
+[Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class BankTests : IDisposable
 {

@@ -4,7 +4,7 @@ namespace Raft.Tests.Processes;
 /// The xUnit collection of tests that run the real host in separate processes. Its tests run one at a time and never in
 /// parallel with other tests, because they check real network partitions against real timeouts, which a busy machine would
 /// distort. Three other collections run in parallel with each other before it. A test may join one of those if it measures no
-/// short interval and shares no port or file.
+/// short interval, shares no port or file, and leaves the others enough CPU time to start their hosts.
 /// </summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class ProcessGroup
