@@ -99,10 +99,10 @@ public interface IRaftGroup
     /// <param name="table">The name of the table's property in the state, or <c>State</c> if the state is the table.</param>
     /// <param name="range">Narrows the keys, as in <c>rows => rows.Prefix(customer)</c>. The default is all rows.</param>
     /// <param name="cancellationToken">Ends the stream.</param>
-    /// <returns>A stream that ends only by cancellation or with an exception. After its first item it outlasts outages.</returns>
+    /// <returns>A stream that ends only by cancellation or with an exception.</returns>
     /// <exception cref="RaftRequestException">
-    /// There is no such table (<see cref="InvalidRequest"/>); a row has another type (<see cref="WrongResultType"/>); or no
-    /// server has responded in time for the first item.
+    /// There is no such table (<see cref="InvalidRequest"/>); a row has another type (<see cref="WrongResultType"/>); or the
+    /// rows could not be kept current for <see cref="RaftClientSettings.WatchTimeout"/> (<see cref="DeadlineExceeded"/>).
     /// </exception>
     IAsyncEnumerable<TableUpdate<TKey, TRow>> FollowAsync<TKey, TRow>(
         string table,

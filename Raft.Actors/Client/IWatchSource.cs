@@ -9,6 +9,12 @@ internal interface IWatchSource
     /// <summary>The size of a page of rows. A larger row gets a page of its own.</summary>
     int PageBytes => TablePage.MaxBytes;
 
+    /// <summary>The time of a monotonic clock.</summary>
+    TimeSpan Now { get; }
+
+    /// <inheritdoc cref="RaftClientSettings.WatchTimeout"/>
+    TimeSpan WatchTimeout { get; }
+
     /// <summary>Returns the tables of this process's release; null if it has only the contracts.</summary>
     StateSchema? FindLocalRelease();
 
@@ -19,6 +25,6 @@ internal interface IWatchSource
     IAsyncEnumerable<ChangesRead> PollAsync(
         long from, ChangeSource source, byte[] prefix, TimeSpan? wait, CancellationToken cancellationToken);
 
-    /// <summary>Waits before the next attempt, or fails if there is to be none.</summary>
-    Task BackOffAsync(RaftRequestException failure, CancellationToken cancellationToken);
+    /// <summary>Waits before the next attempt.</summary>
+    Task BackOffAsync(CancellationToken cancellationToken);
 }

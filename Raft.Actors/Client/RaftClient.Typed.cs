@@ -9,6 +9,10 @@ namespace Raft;
 /// <summary>The requests to a <see cref="TypedStateMachine{TState}"/>.</summary>
 public sealed partial class RaftClient : IRaftGroup, IWatchSource
 {
+    TimeSpan IWatchSource.Now => Time.GetElapsedTime(0);
+
+    TimeSpan IWatchSource.WatchTimeout => Settings.WatchTimeout;
+
     /// <inheritdoc />
     public async Task<TResult> ApplyAsync<TResult>(
         IRaftCommand<TResult> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
@@ -95,7 +99,7 @@ public sealed partial class RaftClient : IRaftGroup, IWatchSource
         long from, ChangeSource source, byte[] prefix, TimeSpan? wait, CancellationToken cancellationToken) =>
         ReadChangesAsync(from, source, prefix, wait ?? Settings.WatchWait, cancellationToken);
 
-    Task IWatchSource.BackOffAsync(RaftRequestException failure, CancellationToken cancellationToken) =>
+    Task IWatchSource.BackOffAsync(CancellationToken cancellationToken) =>
         Task.Delay(Settings.MaxBackoff, Time, cancellationToken);
 
     /// <summary>

@@ -12,6 +12,10 @@ internal sealed class TableFollower<TKey, TRow>(IWatchSource source, string tabl
     // Null until the first update.
     private TableCopy<TKey, TRow>? _copy;
 
+    // The failures since the rows were last loaded, and the time of the first.
+    private int _failures;
+    private TimeSpan _failingSince;
+
     /// <inheritdoc cref="IRaftGroup.FollowAsync"/>
     public static async IAsyncEnumerable<TableUpdate<TKey, TRow>> RunAsync(
         IWatchSource source,
@@ -37,6 +41,10 @@ internal sealed class TableFollower<TKey, TRow>(IWatchSource source, string tabl
         }
     }
 
+    // A request whose deadline is exceeded has already waited for the watch's whole timeout.
+    private static bool IsTransient(RaftFailure failure) =>
+        failure is ChangesCompacted or ({ IsPermanent: false } and not DeadlineExceeded);
+
     /// <summary>Returns false if the rows must be loaded anew.</summary>
     private async Task<bool> TryMoveNextAsync(IAsyncEnumerator<TableUpdate<TKey, TRow>> updates)
     {
@@ -46,13 +54,29 @@ internal sealed class TableFollower<TKey, TRow>(IWatchSource source, string tabl
         }
         catch (RaftRequestException failed) when (IsTransient(failed.Failure))
         {
-            await source.BackOffAsync(failed, stop).ConfigureAwait(false);
+            RecordFailure(failed.Failure);
+            await source.BackOffAsync(stop).ConfigureAwait(false);
             return false;
         }
     }
 
-    // A group that has never responded may be misconfigured, which an endless wait would hide.
-    private bool IsTransient(RaftFailure failure) => failure is ChangesCompacted || (!failure.IsPermanent && _copy is not null);
+    /// <summary>Ends the stream once its rows have been out of date for too long, which its reader could not tell.</summary>
+    private void RecordFailure(RaftFailure failure)
+    {
+        if (_failures == 0)
+        {
+            _failingSince = source.Now;
+        }
+
+        _failures++;
+        if (source.Now - _failingSince >= source.WatchTimeout)
+        {
+            var remedy = failure is ChangesCompacted ? "raise raft.watch.max-bytes" : "follow the table again";
+            var reason = $"the rows of {table} could not be read for {source.WatchTimeout.TotalSeconds:0.#} s "
+                + $"({nameof(source.WatchTimeout)}): {failure.Message}; {remedy}";
+            throw new RaftRequestException(new DeadlineExceeded(RaftOutcome.NotDone, _failures, reason));
+        }
+    }
 
     private async IAsyncEnumerable<TableUpdate<TKey, TRow>> LoadAndWatchAsync()
     {
@@ -60,7 +84,9 @@ internal sealed class TableFollower<TKey, TRow>(IWatchSource source, string tabl
         var watched = new WatchedTable<TKey, TRow>(table, tables.Result, source.FindLocalRelease());
         var loader = new TableLoader(source, table, range);
         var (start, isStored) = await loader.LoadAsync(stop).ConfigureAwait(false);
-        if (await UpdateAsync(watched, loader.Rows.Values, start.Revision, loader).ConfigureAwait(false) is { } loaded)
+        var loaded = await UpdateAsync(watched, loader.Rows.Values, start.Revision, loader).ConfigureAwait(false);
+        _failures = 0;
+        if (loaded is not null)
         {
             yield return loaded;
         }

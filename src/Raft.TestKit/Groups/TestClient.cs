@@ -14,6 +14,10 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
 {
     private static readonly RaftClientSettings Defaults = new() { Group = string.Empty };
 
+    public TimeSpan Now => now();
+
+    public TimeSpan WatchTimeout => Defaults.WatchTimeout;
+
     public Task<TResult> ApplyAsync<TResult>(
         IRaftCommand<TResult> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         Run(() =>
@@ -68,9 +72,8 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
         long from, ChangeSource source, byte[] prefix, TimeSpan? wait, CancellationToken cancellationToken) =>
         Poll(from, prefix, wait, cancellationToken).ToAsyncEnumerable();
 
-    // Nothing would end an outage while the test waits.
-    public Task BackOffAsync(RaftRequestException failure, CancellationToken cancellationToken) =>
-        failure.Failure is ChangesCompacted ? Task.CompletedTask : Task.FromException(failure);
+    // Each request takes virtual time.
+    public Task BackOffAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     private static Task<T> Run<T>(Func<T> run)
     {

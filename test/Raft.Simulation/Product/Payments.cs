@@ -156,6 +156,10 @@ internal sealed class Payments(TypedService service)
     {
         public int PageBytes => 1;
 
+        public TimeSpan Now => client.Now;
+
+        public TimeSpan WatchTimeout => client.WatchTimeout;
+
         public StateSchema? FindLocalRelease() => client.FindLocalRelease();
 
         public Task<ReadResult> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
@@ -165,7 +169,6 @@ internal sealed class Payments(TypedService service)
             long from, ChangeSource source, byte[] prefix, TimeSpan? wait, CancellationToken cancellationToken) =>
             client.PollAsync(from, source, prefix, wait, cancellationToken);
 
-        public Task BackOffAsync(RaftRequestException failure, CancellationToken cancellationToken) =>
-            client.BackOffAsync(failure, cancellationToken);
+        public Task BackOffAsync(CancellationToken cancellationToken) => client.BackOffAsync(cancellationToken);
     }
 }
