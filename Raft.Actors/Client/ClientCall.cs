@@ -16,6 +16,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     private readonly RequestRules _rules = RequestRules.Of(request);
     private RaftFailure? _lastFailure;
     private string? _lastFailureAddress;
+    private List<string>? _earlierAddresses;
     private int _attemptsInFlight;
     private int _failures;
     private bool _hasUnknownOutcome;
@@ -80,6 +81,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <summary>Until when the last attempt counts as running on its server, so that it is not moved to another.</summary>
     public TimeSpan RunningUntil { get; private set; }
 
+    /// <summary>Whether a server has reported that it was still running any of the attempts.</summary>
+    public bool WasSeenRunning { get; private set; }
+
     /// <summary>The reference that receives the servers' responses; null once the call has completed.</summary>
     public ResponseRef? ReplyTo { get; set; }
 
@@ -97,6 +101,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
 
     /// <summary>The address of the server that received the last attempt.</summary>
     public string Address { get; private set; } = string.Empty;
+
+    /// <summary>The servers that a read was sent to. Each may still run it.</summary>
+    public IEnumerable<string> ReadAddresses => (_earlierAddresses ?? []).Union([Address]).Where(static one => one.Length > 0);
 
     /// <summary>The number of attempts so far.</summary>
     public int Attempts { get; private set; }
@@ -137,6 +144,11 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <summary>Records that an attempt was sent to a server.</summary>
     public void OnSent(string address, TimeSpan now)
     {
+        if (Attempts > 0 && _request is Read)
+        {
+            _earlierAddresses = [.. ReadAddresses];
+        }
+
         Address = address;
         SentAt = now;
         AttemptStartedAt = now;
@@ -156,6 +168,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     {
         SentAt = now;
         RunningUntil = until;
+        WasSeenRunning = true;
     }
 
     /// <summary>Records that the next attempt waits for an earlier command.</summary>

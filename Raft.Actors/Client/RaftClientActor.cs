@@ -154,7 +154,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         PeerWatch.Of(Context.System).Unwatch(Self);
         foreach (var call in _calls.All)
         {
-            if (call.RunningUntil > TimeSpan.Zero)
+            if (call.WasSeenRunning)
             {
                 CancelAtServer(call);
             }
@@ -430,23 +430,23 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 
     private void CancelAtServer(ClientCall call)
     {
-        if (!call.IsAwaitingResponse)
-        {
-            return;
-        }
-
-        _resolve(call.Address).Tell(new CancelRead(call.ReadId), call.ReplyTo);
+        var addresses = call.ReadAddresses;
 
         // A follower may have forwarded the read.
-        if (call.IsForLeader && _servers.Leader is { } leader && leader != call.Address)
+        if (call is { IsForLeader: true, Attempts: > 0 } && _servers.Leader is { } leader)
         {
-            _resolve(leader).Tell(new CancelRead(call.ReadId), call.ReplyTo);
+            addresses = addresses.Union([leader]);
+        }
+
+        foreach (var address in addresses)
+        {
+            _resolve(address).Tell(new CancelRead(call.ReadId), call.ReplyTo);
         }
     }
 
     private void Finish(ClientCall call, object response)
     {
-        if (call.Attempts > 1 && call.RunningUntil > TimeSpan.Zero)
+        if (call.Attempts > 1 && call.WasSeenRunning)
         {
             // Another attempt of this slow read may still run.
             CancelAtServer(call);

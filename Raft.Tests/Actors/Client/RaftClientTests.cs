@@ -42,6 +42,32 @@ public sealed partial class RaftClientTests : FakeServerTest
         Assert.Equal(7, (await _caller.ExpectMsgAsync<Applied>()).Index);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Cancelled_read_ends_on_every_server_that_it_was_sent_to(bool isBackingOff)
+    {
+        using var caller = new CancellationTokenSource();
+        var client = Start(registersSession: false);
+        client.Tell(new ClientRequest(new Read("report")) { Cancellation = caller.Token }, _caller);
+        var silent = await NextRequestAsync();
+        var second = await NextRequestAsync();
+        if (isBackingOff)
+        {
+            second.Respond(new Overloaded(1, TimeSpan.FromSeconds(3)));
+        }
+
+        await caller.CancelAsync();
+
+        HashSet<string> running = [silent.Address, second.Address];
+        Assert.Equal(2, running.Count);
+        while (running.Count > 0)
+        {
+            var next = await NextRequestAsync();
+            _ = next.Request is CancelRead ? running.Remove(next.Address) : running.Add(next.Address);
+        }
+    }
+
     [Fact]
     public async Task Non_idempotent_request_is_not_retried_after_an_unknown_outcome()
     {
