@@ -15,6 +15,8 @@ internal sealed record SourcedRow(RowLine Row, string Source, ProgressReport Pro
 /// <summary>Reads the JSON lines of an export, one at a time.</summary>
 internal static class RowFile
 {
+    private const int MaxNamedProblems = 10;
+
     private static readonly JsonSerializerOptions Options = new(DataFormat.Options) { AllowDuplicateProperties = false };
 
     /// <exception cref="IOException">The file cannot be read, or a line is malformed.</exception>
@@ -37,8 +39,11 @@ internal static class RowFile
     }
 
     /// <summary>Reads only the rows that a second file lists, each on the condition that it still has the value there.</summary>
-    /// <exception cref="IOException">The first file lacks such a row. All others are returned before that.</exception>
-    public static IEnumerable<SourcedRow> ReadReplacing(string file, string replacedFile)
+    /// <param name="file">The values to write.</param>
+    /// <param name="replacedFile">The rows as they are now.</param>
+    /// <param name="properties">The properties to write; empty for whole rows.</param>
+    /// <exception cref="IOException">Some rows cannot be put back. All others are returned before that.</exception>
+    public static IEnumerable<SourcedRow> ReadReplacing(string file, string replacedFile, string[] properties)
     {
         var replaced = new Dictionary<(string?, string?, int?, string?), SourcedRow>();
         foreach (var line in Read(replacedFile))
@@ -49,21 +54,37 @@ internal static class RowFile
             }
         }
 
+        var problems = new List<string>();
         foreach (var line in Read(file))
         {
             // 'table rows' prints no group.
-            if (replaced.Remove(IdentityOf(line.Row), out var present)
-                || replaced.Remove(IdentityOf(line.Row with { Group = null }), out present))
+            if (!replaced.Remove(IdentityOf(line.Row), out var present)
+                && !replaced.Remove(IdentityOf(line.Row with { Group = null }), out present))
             {
-                yield return line with { Row = line.Row with { Expect = present.Row.Value ?? new RawJson("null") } };
+                continue;
+            }
+
+            var row = line.Row with { Expect = present.Row.Value ?? new RawJson("null") };
+            if (properties.Length == 0)
+            {
+                yield return line with { Row = row };
+            }
+            else if (PropertyRepair.FindObstacle(line, present, properties) is { } obstacle)
+            {
+                problems.Add(obstacle);
+            }
+            else
+            {
+                yield return line with { Row = row with { Value = PropertyRepair.Merge(line.Row, present.Row, properties) } };
             }
         }
 
-        if (replaced.Values.FirstOrDefault() is { } missing)
+        problems.AddRange(replaced.Values.Select(missing => $"{file} lacks the row of {missing.Source}"));
+        if (problems.Count > 0)
         {
             throw new IOException(
-                $"{file} lacks {replaced.Count} of the rows to replace, such as that of {missing.Source}; repair those with "
-                + "'table put' or 'table delete'");
+                $"{problems.Count} of the rows were not put back; repair those with 'table put' or 'table delete': "
+                + string.Join("; ", problems.Take(MaxNamedProblems)));
         }
     }
 

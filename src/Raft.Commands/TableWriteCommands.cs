@@ -50,15 +50,25 @@ internal sealed class TableWriteCommands(ServerOptions options)
         var overwrite = new Option<bool>("--overwrite") { Description = "Also replace rows that exist with another value" };
         var replacing = CommandHelpers.NonEmpty<string>(
             "--replacing", "Write only the rows that this export lists, and only if they still have its values");
-        var import = new CliCommand("import", "Add the rows of an export") { file, overwrite, replacing, _dryRun, _keepUnknown };
+        var property = new Option<string[]>("--property")
+        {
+            Description = "With --replacing: put back only this property, and keep the rest of each row. Repeatable",
+        };
+        var import = new CliCommand("import", "Add the rows of an export")
+        {
+            file, overwrite, replacing, property, _dryRun, _keepUnknown,
+        };
         import.SetAction((parsed, token) =>
         {
             var path = parsed.GetRequiredValue(file);
+            var properties = parsed.GetValue(property) ?? [];
             var rows = (parsed.GetValue(replacing), parsed.GetValue(overwrite)) switch
             {
+                (null, _) when properties.Length > 0 =>
+                    throw new UsageException("--property needs the rows as they are now; list them with --replacing"),
                 (null, true) => RowFile.Read(path),
                 (null, false) => RowFile.Read(path).Select(KeepExisting),
-                ({ } replaced, false) => RowFile.ReadReplacing(path, replaced),
+                ({ } replaced, false) => RowFile.ReadReplacing(path, replaced, properties),
                 _ => throw new UsageException("--overwrite would ignore the conditions of --replacing; use one of them"),
             };
             return WriteAsync(parsed, rows, token);
@@ -109,19 +119,20 @@ internal sealed class TableWriteCommands(ServerOptions options)
         }
         finally
         {
-            await parsed.Output().WriteLineAsync(Summarize(parsed, upload));
-            if (upload.Unknown > 0)
+            var unknown = parsed.GetValue(_dryRun) ? 0 : upload.Unknown;
+            await parsed.Output().WriteLineAsync(Summarize(parsed, upload, unknown));
+            if (unknown > 0)
             {
                 await parsed.Error().WriteLineAsync(
-                    $"The last request failed, so its {upload.Unknown} rows are not counted, although some may have taken "
+                    $"The last request failed, so its {unknown} rows are not counted, although some may have taken "
                     + "effect. Repeating the command is safe.");
             }
         }
     }
 
-    private string Summarize(ParseResult parsed, RowUpload upload)
+    private string Summarize(ParseResult parsed, RowUpload upload, int unknown)
     {
-        var counts = new { DryRun = parsed.GetValue(_dryRun), upload.Written, upload.Unchanged, upload.Conflicts };
+        var counts = new { DryRun = parsed.GetValue(_dryRun), upload.Written, upload.Unchanged, upload.Conflicts, unknown };
         var verb = counts.DryRun ? "would be written" : "written";
         return parsed.GetValue(options.AsJson)
             ? JsonSerializer.Serialize(counts, DataFormat.Options)

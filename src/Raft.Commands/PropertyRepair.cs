@@ -1,0 +1,37 @@
+using System.Text.Json;
+using Raft.Actors.Typed.Inspection;
+
+namespace Raft.Commands;
+
+/// <summary>Puts some properties of a row back as they were, and keeps the present text of all others.</summary>
+internal static class PropertyRepair
+{
+    /// <summary>Returns why two lines cannot be merged; null if they can.</summary>
+    public static string? FindObstacle(SourcedRow old, SourcedRow present, string[] names) =>
+        old.Row.Version == present.Row.Version
+            ? FindMissing(old, names) ?? FindMissing(present, names)
+            : $"{old.Source} and {present.Source} have different versions, so a migration may have changed their meaning";
+
+    public static RawJson Merge(RowLine old, RowLine present, string[] names)
+    {
+        var restored = PropertiesOf(old).Where(one => names.Contains(one.Name)).ToDictionary(static one => one.Name);
+
+        // A property converts to its original text, with its name.
+        var merged = PropertiesOf(present).Select(one => restored.GetValueOrDefault(one.Name, one).ToString());
+        return new RawJson($"{{{string.Join(',', merged)}}}");
+    }
+
+    private static string? FindMissing(SourcedRow line, string[] required)
+    {
+        var names = PropertiesOf(line.Row).ConvertAll(static one => one.Name);
+        return required.Except(names).FirstOrDefault() is { } missing
+            ? $"{line.Source} has no property '{missing}' (it has {string.Join(", ", names.DefaultIfEmpty("none"))})"
+            : null;
+    }
+
+    private static List<JsonProperty> PropertiesOf(RowLine row)
+    {
+        var value = JsonElement.Parse(row.Value?.Text ?? "null");
+        return value.ValueKind == JsonValueKind.Object ? [.. value.EnumerateObject()] : [];
+    }
+}
