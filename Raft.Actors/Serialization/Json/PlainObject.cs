@@ -52,7 +52,7 @@ internal sealed class PlainObject<T>(JsonTypeInfo info, ConstructorInfo? constru
 
         WriteProperties(ref writer, value);
         writer.Append("}"u8);
-        if (!writer.IsDeclined && StatesDefaults(value))
+        if (!writer.IsDeclined && NeedsContract(value))
         {
             writer.Decline();
         }
@@ -64,15 +64,17 @@ internal sealed class PlainObject<T>(JsonTypeInfo info, ConstructorInfo? constru
     private static MethodCallExpression Call(Expression target, string method, params Expression[] arguments) =>
         Expression.Call(target, target.Type.GetMethod(method)!, arguments);
 
-    private bool StatesDefaults(object value)
+    private bool NeedsContract(object value)
     {
         try
         {
+            // An initializer may depend on something that is gone by now. The object could then not be read back.
+            _ = info.CreateObject?.Invoke();
             return _findStatedDefaults(value) is not null;
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
-            // The application's Equals has failed on a default. The contract meets the same error, and reports it with its path.
+            // The application's constructor or Equals has failed. The contract meets the same error, and reports it with its path.
             return true;
         }
     }

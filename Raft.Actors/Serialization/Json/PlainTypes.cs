@@ -129,7 +129,7 @@ internal static class PlainTypes
 
     private static bool KeepsValues(ConstructorInfo constructor, List<PlainProperty> properties)
     {
-        // The setters overwrite whatever this one assigns. It is known to work, because it has created the written object too.
+        // The setters overwrite whatever this one assigns. Each write checks that it does not throw.
         var type = constructor.DeclaringType!;
         var declared = type.GetConstructors(Instance).Count(static one => !one.IsDefined(typeof(CompilerGeneratedAttribute)));
         if (constructor.GetParameters() is [] && declared == 1 && !type.IsValueType)

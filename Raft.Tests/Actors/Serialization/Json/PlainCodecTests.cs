@@ -79,10 +79,30 @@ public sealed class PlainCodecTests
     public void Type_that_may_alter_its_values_has_no_fast_path(Type type) =>
         Assert.Null(JsonContract.States.FindPlainCodec(type));
 
+    [Fact]
+    public void Object_is_declined_once_its_constructor_fails()
+    {
+        Scoped.CurrentTenant.Value = "ann";
+        var value = new Scoped { Tenant = "bob" };
+        var codec = JsonContract.States.FindPlainCodec(typeof(Scoped))!;
+        Assert.NotNull(codec.TryWrite(value));
+
+        Scoped.CurrentTenant.Value = null;
+
+        Assert.Null(codec.TryWrite(value));
+    }
+
     private static void AssertReadsAlike(JsonContract contract, byte[] json, object value)
     {
         Assert.Equal(contract.Write(contract.Read(json, typeof(Sample)), typeof(Sample)), contract.Write(value, typeof(Sample)));
         Assert.Null(JsonUsage.FindUnknown(json, contract.ShapeOf(typeof(Sample))));
+    }
+
+    public sealed class Scoped
+    {
+        public static readonly AsyncLocal<string?> CurrentTenant = new();
+
+        public string Tenant { get; set; } = CurrentTenant.Value ?? throw new InvalidOperationException("no tenant");
     }
 
     public sealed record Sample(
