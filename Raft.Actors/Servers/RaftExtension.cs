@@ -103,6 +103,7 @@ public sealed class RaftExtension : IExtension
     {
         var listed = PayloadCodec.ResolveTypes(_system.Settings.Config.GetStringList("raft.types", []));
         var declared = stateMachine().Validate();
+        declared.RequireDistinctFrom(stateMachine());
         if (declared.MessageTypes.Except(listed).FirstOrDefault() is { } missing)
         {
             throw new RaftConfigurationException(

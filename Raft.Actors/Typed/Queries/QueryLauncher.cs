@@ -1,3 +1,4 @@
+using Raft.Actors.Common.Logging;
 using Raft.Actors.StateMachine.Querying;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Releases;
@@ -33,6 +34,8 @@ internal sealed class QueryLauncher(
         }
         catch (Exception exception)
         {
+            // No handler has confirmed the type's name yet, so it may be a client's invention.
+            typed.Requests.LogFailedQuery("(before its handler)", Exceptions.MakeReadable(exception));
             return new QueryOutcome.Responded(QueryRunner.ToQueryFailure(exception, replica.Self));
         }
     }
@@ -98,10 +101,7 @@ internal sealed class QueryLauncher(
     {
         var factory = workers.Factory ?? replica.Factory;
         var reader = ITypedSlots.Of(typed.Slots.CreateMachine() ?? factory())!.Prototype!;
-        return ReferenceEquals(reader, typed.Slots.Prototype)
-            ? throw new RaftConfigurationException(
-                $"the factory of {reader.GetType().Name} returns one instance, but queries need their own; let it create a new "
-                + "one each time")
-            : reader;
+        reader.RequireDistinctFrom(typed.Slots.Prototype);
+        return reader;
     }
 }

@@ -213,6 +213,18 @@ public abstract partial class TypedStateMachine
         return this;
     }
 
+    /// <summary>Refuses the factory that has returned both this instance and another, if they are the same.</summary>
+    /// <exception cref="RaftConfigurationException">It is refused.</exception>
+    internal void RequireDistinctFrom(TypedStateMachine? other)
+    {
+        if (ReferenceEquals(this, other))
+        {
+            throw new RaftConfigurationException(
+                $"the factory of {GetType().Name} returns one instance, but queries need their own; let it create a new one "
+                + "each time");
+        }
+    }
+
     /// <inheritdoc cref="Validate" path="/exception"/>
     internal StoredRow[] GetInitialRows() => Declare(() =>
     {

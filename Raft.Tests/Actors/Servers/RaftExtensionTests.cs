@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Raft.Settings;
 using Raft.Tests.Actors.Protocol.Serialization;
+using Raft.Tests.Actors.Typed.Transactions;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Servers;
@@ -39,6 +40,19 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
             Assert.Equal(group, (await raft.Ask<RaftStatus>(new GetStatus(), Timeout)).Group);
             Assert.NotEmpty(Directory.GetFiles(_directory[group, "n1"], "journal-*.seg"));
         }
+    }
+
+    [Fact]
+    public void Typed_factory_that_returns_one_instance_is_refused()
+    {
+        var system = ActorSystem.Create("raft", Config());
+        _systems.Add(system);
+        var machine = new Scripted<int>();
+
+        var refusal = Assert.Throws<RaftConfigurationException>(
+            () => RaftExtension.Get(system).Start(Settings("ledger"), () => machine));
+
+        Assert.Contains("returns one instance", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -42,6 +42,21 @@ public sealed class QuerySchedulerTests
         Assert.Single(_group.Log, static entry => Regex.IsMatch($"{entry.Message}", "dropped a query .* ran .*ReadScript"));
     }
 
+    [Fact]
+    public void Factory_that_throws_fails_only_its_query_and_is_logged()
+    {
+        var isBroken = false;
+        var group = new ScriptedGroup(1, () => isBroken ? throw new IOException("no licence") : new Scripted<int>());
+        group.Advance(seconds: 5);
+
+        isBroken = true;
+        Assert.IsType<StateMachineFailed>(group.Ask(_read));
+        isBroken = false;
+
+        Assert.IsType<ReadResult>(group.Ask(_read));
+        Assert.Single(group.Log, static entry => Regex.IsMatch($"{entry.Message}", "failed to run the query .*no licence"));
+    }
+
     [Theory]
     [InlineData(4, 0)]
     [InlineData(6, 2)]
