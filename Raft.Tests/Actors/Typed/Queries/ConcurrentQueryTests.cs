@@ -17,6 +17,7 @@ public sealed class ConcurrentQueryTests : IAsyncLifetime
 {
     private const int Rows = 6000;
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ShortTimeout = TimeSpan.FromSeconds(3);
 
     private readonly TaskCompletionSource _release = new();
     private readonly Channel<string> _events = Channel.CreateUnbounded<string>();
@@ -92,8 +93,9 @@ public sealed class ConcurrentQueryTests : IAsyncLifetime
     {
         await StartAsync(isPartitioned);
         using var caller = new CancellationTokenSource();
-        var read = _group.ReadAsync(
-            ToQuery(ReadForever), timeout: isCancelled ? 10 * Timeout : TimeSpan.FromSeconds(3), cancellationToken: caller.Token);
+        var read = await RepeatUntilBegunAsync(
+            timeout => _group.ReadAsync(ToQuery(ReadForever), timeout: timeout, cancellationToken: caller.Token),
+            isCancelled ? 10 * Timeout : ShortTimeout);
         await ExpectAsync("started");
         if (isCancelled)
         {
@@ -117,8 +119,9 @@ public sealed class ConcurrentQueryTests : IAsyncLifetime
     {
         await StartAsync(isPartitioned: false);
         var hang = ToQuery(_ => Pause());
-        var reads = Enumerable.Range(0, 30).Select(_ => _group.ReadAsync(hang, timeout: TimeSpan.FromSeconds(3)));
-        await Assert.ThrowsAsync<RaftRequestException>(() => Task.WhenAll(reads));
+        var reads = await RepeatUntilBegunAsync(
+            timeout => Task.WhenAll(Enumerable.Range(0, 30).Select(_ => _group.ReadAsync(hang, timeout: timeout))), ShortTimeout);
+        await Assert.ThrowsAsync<RaftRequestException>(() => reads);
 
         Assert.InRange(_events.Reader.Count, 1, HandlerFaults.MaxHangingPerType);
         Assert.Equal(Rows, await _group.ReadAsync(new CountNumbers(), timeout: Timeout));
@@ -127,6 +130,23 @@ public sealed class ConcurrentQueryTests : IAsyncLifetime
         _release.SetResult();
         await AwaitHealthAsync(isHanging: false);
         Assert.Equal("again", await ReadAsync(static _ => "again"));
+    }
+
+    [Fact]
+    public async Task Slow_query_is_logged_with_its_type_and_its_rows()
+    {
+        using var log = new AwaitedLog("ran the slow query", Timeout);
+        await StartAsync(isPartitioned: false);
+        _app.Services.GetRequiredService<ILoggerFactory>().AddProvider(log);
+
+        await ReadAsync(static numbers =>
+        {
+            Thread.Sleep(TimeSpan.FromSeconds(1.1));
+            return $"{numbers.Data.Values.Sum()}";
+        });
+
+        // A scan also reads the row that ends it.
+        Assert.Matches($@"ReadScript for \d+ ms, in which it read {Rows + 1} rows", await log.NextAsync());
     }
 
     private static void Change((int Key, int Value) change, Func<int, bool> remove, Action<int, int> put)
@@ -152,6 +172,14 @@ public sealed class ConcurrentQueryTests : IAsyncLifetime
         _events.Writer.TryWrite("paused");
         _release.Task.Wait();
         return null;
+    }
+
+    /// <summary>Returns a request whose handler has begun. On a busy machine, a query may expire before that.</summary>
+    private async Task<Task> RepeatUntilBegunAsync(Func<TimeSpan, Task> send, TimeSpan timeout)
+    {
+        var request = send(timeout);
+        await Task.WhenAny(request, _events.Reader.WaitToReadAsync().AsTask());
+        return _events.Reader.Count > 0 || timeout > Timeout ? request : await RepeatUntilBegunAsync(send, 2 * timeout);
     }
 
     private async Task ExpectAsync(string name) =>
