@@ -48,8 +48,6 @@ internal sealed class TypedReplica : IReplicaLayer
 
     public bool CanEvaluate => _evaluator.CanEvaluate;
 
-    private bool IsTrusted => _condition is { Fault: null, IsUnavailable: false };
-
     public CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
         _typed.Slots.GetRoute(command, extensions);
 
@@ -57,7 +55,7 @@ internal sealed class TypedReplica : IReplicaLayer
 
     public ImmutableArray<ClientQuery> BeginQueries(RunQueries batch)
     {
-        if (!IsTrusted)
+        if (!_condition.IsUsable)
         {
             return batch.Queries;
         }
@@ -86,7 +84,7 @@ internal sealed class TypedReplica : IReplicaLayer
 
     public void FollowUp()
     {
-        if (_state.IsLeader && IsTrusted)
+        if (_state.IsLeader && _condition.IsUsable)
         {
             _relay.Run();
         }

@@ -29,6 +29,9 @@ internal sealed class StateCondition
     /// <summary>Whether the state is being restored or fetched, so that no entries are applied and no queries run.</summary>
     public bool IsUnavailable => IsWaitingForState || IsFetching;
 
+    /// <summary>Whether the state is available, and has not stopped at a fault.</summary>
+    public bool IsUsable => Fault is null && !IsUnavailable;
+
     public void SetFault(StateMachineFault fault) => Fault = fault;
 
     public void SetFetching(bool isFetching) => IsFetching = isFetching;

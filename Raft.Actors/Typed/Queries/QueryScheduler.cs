@@ -61,13 +61,12 @@ internal sealed class QueryScheduler(
         }
 
         var now = Now;
-        var isTrusted = condition is { Fault: null, IsUnavailable: false };
-        if (!isTrusted || now - _foreground?.StartedAt >= MaxForegroundTime)
+        if (!condition.IsUsable || now - _foreground?.StartedAt >= MaxForegroundTime)
         {
             DetachForeground();
         }
 
-        if (!isTrusted || now - _sweptAt >= SweepInterval)
+        if (!condition.IsUsable || now - _sweptAt >= SweepInterval)
         {
             Sweep(now);
         }

@@ -84,17 +84,8 @@ internal sealed class IndexCorrections(IRowReader store) : IRowReader
         }
     }
 
-    private static StoredRow? Nearer(StoredRow? stored, StoredRow? local, SeekMode mode)
-    {
-        if (local is not { } added)
-        {
-            return stored;
-        }
-
-        var order = stored?.KeySpan.SequenceCompareTo(added.KeySpan);
-        var isStoredNearer = mode == SeekMode.Before ? order > 0 : order < 0;
-        return isStoredNearer ? stored : added;
-    }
+    private static StoredRow? Nearer(StoredRow? stored, StoredRow? local, SeekMode mode) =>
+        local is { } added && !RowOverlay.IsNearer(stored, added, mode) ? added : stored;
 
     public sealed class View(IRowReader store, IStoreView hidden, IStoreView added, IStoreView keysByRow)
         : IRowReader, IDisposable

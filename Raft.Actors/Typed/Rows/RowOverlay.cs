@@ -55,7 +55,8 @@ internal sealed class RowOverlay(RowTree writes, IRowReader below) : IRowReader
         return written is { } write && !IsNearer(stored, write, mode) ? write : stored;
     }
 
-    private static bool IsNearer(StoredRow? stored, StoredRow written, SeekMode mode)
+    /// <summary>Returns whether a search finds a lower layer's row before an upper layer's, which wins a tie.</summary>
+    public static bool IsNearer(StoredRow? stored, StoredRow written, SeekMode mode)
     {
         var order = stored?.KeySpan.SequenceCompareTo(written.KeySpan);
         return mode == SeekMode.Before ? order > 0 : order < 0;

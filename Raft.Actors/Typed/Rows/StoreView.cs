@@ -113,8 +113,7 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
                 return original;
             }
 
-            var order = original?.KeySpan.SequenceCompareTo(row.KeySpan);
-            var isOriginalNearest = mode == SeekMode.Before ? order >= 0 : order <= 0;
+            var isOriginalNearest = original is { } saved && !RowOverlay.IsNearer(row, saved, mode);
             return isOriginalNearest ? original : unpack(row);
         }
     }

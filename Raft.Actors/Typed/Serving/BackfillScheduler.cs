@@ -42,7 +42,7 @@ internal sealed class BackfillScheduler(
     /// <param name="hasChecked">Whether the data check has advanced, on which the backfill depends.</param>
     public void Run(bool hasChecked)
     {
-        if (!state.IsLeader || condition is not { Fault: null, IsUnavailable: false })
+        if (!state.IsLeader || !condition.IsUsable)
         {
             _failed.Clear();
             faults.SetMaintenanceFailure(null);

@@ -63,7 +63,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     public void Refresh()
     {
         _reportedFor = null;
-        if (typed.Approval is not null && condition is { Fault: null, IsUnavailable: false })
+        if (typed.Approval is not null && condition.IsUsable)
         {
             _reporter.SchemaDigest = ITypedSlots.GetSchemaDigest(typed.Slots);
         }
@@ -74,7 +74,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     /// <exception cref="StateDamagedException">A row is damaged.</exception>
     public bool Run()
     {
-        if (condition is not { Fault: null, IsUnavailable: false })
+        if (!condition.IsUsable)
         {
             _examined = null;
             _reportedFor = null;
