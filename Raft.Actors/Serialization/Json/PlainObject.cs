@@ -74,7 +74,7 @@ internal sealed class PlainObject<T>(JsonTypeInfo info, ConstructorInfo? constru
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
-            // The application's constructor or Equals has failed. The contract meets the same error, and reports it with its path.
+            // The application's constructor or Equals has failed. The contract meets the same error, and reports it.
             return true;
         }
     }
