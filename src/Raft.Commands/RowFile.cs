@@ -71,7 +71,7 @@ internal static class RowFile
             }
             else if (PropertyRepair.FindObstacle(line, present, properties) is { } obstacle)
             {
-                problems.Add(obstacle);
+                problems.Add($"for the row '{row.Key}', {obstacle}");
             }
             else
             {
@@ -79,12 +79,12 @@ internal static class RowFile
             }
         }
 
-        problems.AddRange(replaced.Values.Select(missing => $"{file} lacks the row of {missing.Source}"));
+        problems.AddRange(replaced.Values.Select(missing => $"{file} lacks the row '{missing.Row.Key}' of {missing.Source}"));
         if (problems.Count > 0)
         {
             throw new IOException(
-                $"{problems.Count} of the rows were not put back; repair those with 'table put' or 'table delete': "
-                + string.Join("; ", problems.Take(MaxNamedProblems)));
+                $"{problems.Count} of the rows were not put back; check the files and the properties' names, and repair what is "
+                + $"still spoiled with 'table put': {string.Join("; ", problems.Take(MaxNamedProblems))}");
         }
     }
 
