@@ -284,7 +284,8 @@ internal static class RecoveryActions
             await cluster.TryAsync(service.Partitions!.RebuildMapAsync(force: attemptsWithoutFaults > 2));
             if (!service.State.Map.IsRecovered)
             {
-                await Task.WhenAll(lost.Select(RecoverPartitionAsync));
+                var isOnlySuspected = attemptsWithoutFaults > 0;
+                await Task.WhenAll(lost.Select(group => RecoverPartitionAsync(group, isOnlySuspected)));
                 lost = [];
                 attemptsWithoutFaults += cluster.IsHealed ? 1 : 0;
                 if (attemptsWithoutFaults == 2 && service.State.Map.NeedsRebuild)
@@ -455,12 +456,18 @@ internal static class RecoveryActions
         process.StartProcess();
     }
 
-    private static async Task RecoverPartitionAsync(ReplicaGroup group)
+    private static async Task RecoverPartitionAsync(ReplicaGroup group, bool isOnlySuspected = false)
     {
         var service = group.Service;
         var recoveries = CountRecoveries();
         while (service.State.Map.Find(group.Id) is { } partition && (partition.IsRecovering || CountRecoveries() == recoveries))
         {
+            // A group that had no leader may just have been in an election. Its recovery is then rightly refused.
+            if (isOnlySuspected && !partition.IsRecovering && group.Leader is not null)
+            {
+                return;
+            }
+
             if (!partition.IsRecovering)
             {
                 await service.Cluster.TryAsync(service.Partitions!.RecoverAsync(group.Id));
