@@ -96,6 +96,26 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    public async Task Property_is_put_back_in_the_slot_of_each_row()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var app = await StartAsync(directory, isPartitioned: true, "shop");
+        await ApplyAsync(3, new Put(1, "good"));
+        await ApplyAsync(900, new Put(1, "good"), new Put(2, "good"));
+        var old = await RunAsync("table export .state");
+        await File.WriteAllTextAsync(directory["old"], old);
+        await ApplyAsync(3, new Put(1, "later"));
+        await ApplyAsync(900, new Put(1, "later"));
+        await File.WriteAllTextAsync(directory["spoiled"], await RunAsync("table export .state"));
+
+        string[] files = [directory["old"], "--replacing", directory["spoiled"]];
+        var report = await RunAsync("table import --property Writes", files);
+
+        Assert.StartsWith("2 written", report, Ordinal);
+        Assert.Equal(old, await RunAsync("table export .state"));
+    }
+
+    [Fact]
     public async Task Old_value_is_put_back_with_the_version_that_its_history_shows()
     {
         using var directory = new TemporaryDirectory();

@@ -80,6 +80,18 @@ public sealed class ImportTests : IDisposable
         Assert.Matches("^1 of the rows .* line 1 has no property", Assert.Throws<IOException>(() => rows.MoveNext()).Message);
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData(" \r\n\n")]
+    public void Empty_list_of_rows_to_replace_is_refused(string text)
+    {
+        File.WriteAllText(_directory["spoiled"], text);
+
+        var rows = RowFile.ReadReplacing(Write("old", "5"), _directory["spoiled"], []);
+
+        Assert.Contains("spoiled lists no rows", Assert.Throws<IOException>(rows.ToList).Message, StringComparison.Ordinal);
+    }
+
     private string Write(string file, string value, int version = 0)
     {
         File.WriteAllText(_directory[file], $$"""{"table":"Invoices","key":"1","value":{{value}},"version":{{version}}}""");

@@ -42,7 +42,7 @@ internal static class RowFile
     /// <param name="file">The values to write.</param>
     /// <param name="replacedFile">The rows as they are now.</param>
     /// <param name="properties">The properties to write; empty for whole rows.</param>
-    /// <exception cref="IOException">Some rows cannot be put back. All others are returned before that.</exception>
+    /// <exception cref="IOException">None is listed, or some cannot be put back. All others are returned first.</exception>
     public static IEnumerable<SourcedRow> ReadReplacing(string file, string replacedFile, string[] properties)
     {
         var replaced = new Dictionary<(string?, string?, int?, string?), SourcedRow>();
@@ -52,6 +52,11 @@ internal static class RowFile
             {
                 throw new IOException($"{line.Source}: an earlier line has the same row; list each once");
             }
+        }
+
+        if (replaced.Count == 0)
+        {
+            throw new IOException($"{replacedFile} lists no rows, so none would be put back; check the command that made it");
         }
 
         var problems = new List<string>();
