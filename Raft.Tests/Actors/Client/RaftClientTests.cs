@@ -370,6 +370,24 @@ public sealed partial class RaftClientTests : FakeServerTest
         Assert.Equal(isResent, (await _caller.ExpectMsgAsync<DeadlineExceeded>()).Attempts > 1);
     }
 
+    [Fact]
+    public async Task Stopped_client_cancels_a_read_that_its_server_still_runs()
+    {
+        var status = Statuses.Of("n1", RaftRole.Leader, 1, new Server(new ServerId("n1"), Settings.Contacts[0])) with
+        {
+            HasQueryBacklog = true,
+            OwnQueryWait = TimeSpan.FromMinutes(1),
+        };
+        var client = StartClient(Settings with { Contacts = [Settings.Contacts[0]] }, one => one is GetStatus ? status : null);
+        client.Tell(new ClientRequest(new Read("report"), TimeSpan.FromMinutes(1)), _caller);
+        Assert.IsType<Read>((await NextRequestAsync()).Request);
+        await Servers.ExpectNoMsgAsync(5 * Settings.AttemptTimeout);
+
+        Sys.Stop(client);
+
+        Assert.IsType<CancelRead>((await NextRequestAsync()).Request);
+    }
+
     public static TheoryData<object> Permanent =>
     [
         new TooLarge(10, 5), new InvalidRequest("a type that is not listed"),

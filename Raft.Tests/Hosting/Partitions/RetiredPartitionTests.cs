@@ -17,6 +17,7 @@ public sealed class RetiredPartitionTests
     private int _owner = 1;
     private IActorRef? _waitingClient;
     private object? _response;
+    private Action? _onRetired;
 
     [Fact]
     public void Query_moves_to_the_new_owner_of_its_slot()
@@ -36,6 +37,18 @@ public sealed class RetiredPartitionTests
 
         var failure = Assert.IsType<Unavailable>(_response);
         Assert.Equal(RaftOutcome.Unknown, failure.Outcome);
+        Assert.Contains("no longer gives it any slots", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Late_result_of_a_query_is_not_passed_on()
+    {
+        _onRetired = () => _waitingClient!.Tell(new ReadResult(1, "stale"));
+
+        SendAndRetire(new Read("report"));
+
+        var failure = Assert.IsType<Unavailable>(_response);
+        Assert.Equal(RaftOutcome.NotDone, failure.Outcome);
         Assert.Contains("no longer gives it any slots", failure.Message, StringComparison.Ordinal);
     }
 
@@ -61,7 +74,7 @@ public sealed class RetiredPartitionTests
         {
             sender?.Tell(new SessionRegistered(1, TimeSpan.FromHours(1), MaxResults: 256));
         }
-        else if (request is Apply)
+        else if (request is Apply or Read && partition == 1)
         {
             _waitingClient = sender;
         }
@@ -72,6 +85,10 @@ public sealed class RetiredPartitionTests
         else if (partition == Partition.MapId)
         {
             sender?.Tell(new ReadResult(1, PartitionJson.Write(new MapResult(CreateMap()))));
+            if (_owner == 2 && _onRetired is not null)
+            {
+                _world.Schedule(TimeSpan.FromMilliseconds(1), null, _onRetired);
+            }
         }
         else if (partition == 2)
         {
