@@ -9,7 +9,7 @@ internal sealed partial record Mutation
     [
         ForTyped("planted: backfill keeps its cursor when the plan changes", "Typed/Releases/Backfill.cs",
             "ServedBuilds = stamp.ServedBuilds,",
-            "ServedBuilds = stamp.ServedBuilds, BackfillFrom = stamp.BackfillFrom ?? [],", "release"),
+            "ServedBuilds = stamp.ServedBuilds, BackfillFrom = stamp.BackfillFrom ?? [],", "plain,release"),
         ForTyped("planted: row saved twice forgets its first save", "Typed/Tables/TrackedRow.cs",
             "Stored = next;", "Stored ??= next;"),
         ForTyped("planted: updates skip the unique check while the index is built", "Typed/Tables/OpenIndexes.cs",
