@@ -102,8 +102,7 @@ public sealed class RaftExtension : IExtension
     public IActorRef Start(RaftSettings settings, Func<TypedStateMachine> stateMachine, OutboxHandlers? outbox = null)
     {
         var listed = PayloadCodec.ResolveTypes(_system.Settings.Config.GetStringList("raft.types", []));
-        var declared = stateMachine().Validate();
-        declared.RequireDistinctFrom(stateMachine());
+        var declared = TypedStateMachine.CreateValidated(stateMachine);
         if (declared.MessageTypes.Except(listed).FirstOrDefault() is { } missing)
         {
             throw new RaftConfigurationException(

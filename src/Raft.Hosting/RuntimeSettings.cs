@@ -111,7 +111,8 @@ internal sealed class RuntimeSettings
     /// <summary>An empty state machine of each typed group, for its declarations.</summary>
     public Dictionary<string, TypedStateMachine> TypedMachines => field ??= Builder.Groups
         .Where(static group => group.NewTypedMachine is not null)
-        .ToDictionary(static group => group.Name, group => CreateValidated(group.NewTypedMachine!));
+        .ToDictionary(
+            static group => group.Name, group => TypedStateMachine.CreateValidated(() => group.NewTypedMachine!(Services)));
 
     public IServiceProvider Services { get; }
 
@@ -316,12 +317,5 @@ internal sealed class RuntimeSettings
                 + "client, such as 10.0.0.9 with port 0 for any free port"
             : $"raft.servers has no address of server '{GroupSections.ForGroup(Config, Builder.Groups[0].Name)
                 .GetString("raft.server-id")}' to listen at; add it, or set {ListeningAddress.HostAndPort}");
-    }
-
-    private TypedStateMachine CreateValidated(Func<IServiceProvider, TypedStateMachine> factory)
-    {
-        var machine = factory(Services).Validate();
-        machine.RequireDistinctFrom(factory(Services));
-        return machine;
     }
 }

@@ -47,9 +47,9 @@ public sealed class RaftTestGroup
     /// <summary>Creates a group with a <see cref="TypedStateMachine{TState}"/>, and starts its servers.</summary>
     /// <param name="servers">The number of servers, 1 to 9.</param>
     /// <param name="factory">Creates the empty state machine of a server.</param>
-    /// <exception cref="RaftConfigurationException">A type cannot be serialized. The message gives the reason.</exception>
+    /// <exception cref="RaftConfigurationException">A type cannot be serialized, or the factory reuses an instance.</exception>
     public RaftTestGroup(int servers, Func<TypedStateMachine> factory)
-        : this(servers, factory, factory().Validate().MessageTypes, isWatched: true)
+        : this(servers, factory, TypedStateMachine.CreateValidated(factory).MessageTypes, isWatched: true)
     {
     }
 

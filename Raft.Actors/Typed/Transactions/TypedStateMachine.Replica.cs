@@ -213,6 +213,15 @@ public abstract partial class TypedStateMachine
         return this;
     }
 
+    /// <summary>Creates a state machine for its declarations, and refuses a factory that a server could not use.</summary>
+    /// <inheritdoc cref="Validate" path="/exception"/>
+    internal static TypedStateMachine CreateValidated(Func<TypedStateMachine> factory)
+    {
+        var machine = factory().Validate();
+        machine.RequireDistinctFrom(factory());
+        return machine;
+    }
+
     /// <summary>Refuses the factory that has returned both this instance and another, if they are the same.</summary>
     /// <exception cref="RaftConfigurationException">It is refused.</exception>
     internal void RequireDistinctFrom(TypedStateMachine? other)

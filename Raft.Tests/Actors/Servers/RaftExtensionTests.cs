@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Raft.Settings;
+using Raft.TestKit;
 using Raft.Tests.Actors.Protocol.Serialization;
 using Raft.Tests.Actors.Typed.Transactions;
 using Raft.Tests.Infrastructure;
@@ -53,6 +54,8 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
             () => RaftExtension.Get(system).Start(Settings("ledger"), () => machine));
 
         Assert.Contains("returns one instance", refusal.Message, StringComparison.Ordinal);
+        var inTestKit = Assert.Throws<RaftConfigurationException>(() => new RaftTestGroup(1, () => machine));
+        Assert.Equal(refusal.Message, inTestKit.Message);
     }
 
     [Fact]
