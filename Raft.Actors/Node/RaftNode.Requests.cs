@@ -149,14 +149,14 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Discards an on-disk state that does not match the log. Only a leader can supply a new state, so this server steps
+    /// Stops using an on-disk state that does not match the log. Only a leader can supply a new state, so this server steps
     /// down.
     /// </summary>
     private void OnStateInvalidated(StateInvalidated invalidated)
     {
         _logger.Error(
-            "{Server} discarded its on-disk state and waits for the leader's: {Reason} "
-                + "(docs/guide/low-level-state-machines.md, Failures)",
+            "{Server} stopped using its on-disk state and waits for the leader's: {Reason}. Keep the files: after a forced "
+                + "recovery they may be the last copy (docs/guide/low-level-state-machines.md, Failures)",
             PersistenceId, invalidated.Reason);
         _machine.MarkStateMissing();
         if (_state.Role != RaftRole.Follower)

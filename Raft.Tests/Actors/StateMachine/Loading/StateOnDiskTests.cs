@@ -82,7 +82,7 @@ public sealed class StateOnDiskTests : IDisposable
     /// applied, and acknowledged writes would be lost.
     /// </summary>
     [Fact]
-    public async Task On_disk_state_that_is_ahead_of_a_recovered_log_is_not_served()
+    public async Task On_disk_state_that_is_ahead_of_a_recovered_log_is_kept_but_not_served()
     {
         await RunAsync(server => VisitAsync(server, 1));
         DirectoryCopy.Create(_directory["data"], _directory["short"]);
@@ -101,6 +101,11 @@ public sealed class StateOnDiskTests : IDisposable
         await RecoverAsync();
 
         await RunAsync(server => UntilNotServingAsync(server, "does not match its log"));
+
+        Directory.Move(State, _directory["long", "g", "n1", "state"]);
+        Directory.Move(_directory["data"], _directory["short"]);
+        Directory.Move(_directory["long"], _directory["data"]);
+        await RunAsync(server => VisitAsync(server, 6));
     }
 
     private static async Task VisitAsync(IActorRef server, long count)
