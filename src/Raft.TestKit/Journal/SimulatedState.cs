@@ -21,9 +21,6 @@ internal sealed class SimulatedState(SeededRandom random)
     /// <summary>The last commit that is guaranteed to survive a power failure.</summary>
     public StateCommit? Synced => _commits[0];
 
-    /// <summary>The last commit, which a crash may or may not keep.</summary>
-    public StateCommit? Latest => _commits[^1];
-
     /// <summary>Opens the state and returns its last commit.</summary>
     public StateCommit? Open()
     {

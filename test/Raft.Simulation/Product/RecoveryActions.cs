@@ -1,5 +1,4 @@
 using Raft.Actors.Servers.Maintenance;
-using Raft.Actors.StateMachine.Replica;
 using Raft.Backups;
 using Raft.Partitions;
 
@@ -340,13 +339,9 @@ internal static class RecoveryActions
     }
 
     // A leader may apply entries that only its followers have synced. Its state then promises more than its disk can keep.
-    // A fetched on-disk state is ahead of the log too, until the entries follow (low-level-state-machines.md, Failures).
     public static bool CanSurvive(Replica replica) =>
         replica.IsIntact && replica.Group.Voters.Contains(replica) && replica.Node!.Value.Configuration.Voters.Length >= 3
-        && replica.Disk.Audit().LastIndex >= Math.Max(replica.Node.Value.LastApplied, IndexOfStateOnDisk(replica));
-
-    private static long IndexOfStateOnDisk(Replica replica) =>
-        replica.Disk.State.Latest is { Bookmark.IsEmpty: false } commit ? Bookmark.Read(commit.Bookmark, out _).Index : 0;
+        && replica.Disk.Audit().LastIndex >= replica.Node.Value.LastApplied;
 
     public static Service? PickService(StepRun run, Func<Service, bool> isSuitable) =>
         run.Pick(run.Cluster.Services.Where(service => !service.IsRewinding && isSuitable(service)));
