@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Actors.Protocol;
 
 /// <summary>
@@ -24,7 +26,7 @@ internal sealed record ReadChanges(long From, ReadOnlyMemory<byte> Prefix) : IRa
     /// without a leader responds with <see cref="Unavailable"/> instead of waiting, because the group may be committing
     /// changes that it never sees.
     /// </summary>
-    public TimeSpan Wait { get; init; }
+    [Key(2)] public TimeSpan Wait { get; init; }
 }
 
 /// <summary>The response to a successful <see cref="ReadChanges"/>.</summary>

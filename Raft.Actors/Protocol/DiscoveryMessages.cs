@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Actors.Protocol;
 
 /// <summary>
@@ -19,19 +21,22 @@ internal sealed record ServerDescription(
     ServerId ServerId, string Address, int BootstrapExpect, bool IsEmpty, Configuration Configuration) : IRaftReply
 {
     /// <summary>For an empty server, the coordinator that received its bootstrap vote; none if it has not voted.</summary>
-    public ServerId BootstrapVotedFor { get; init; }
+    [Key(5)] public ServerId BootstrapVotedFor { get; init; }
 
     /// <summary>
     /// Whether the server has known no leader since its process started or its group was recovered by force, so that nobody has
     /// removed it since then.
     /// </summary>
-    public bool IsNewcomer { get; init; }
+    [Key(6)] public bool IsNewcomer { get; init; }
 
     /// <summary>The identity of the server's journal.</summary>
-    public JournalIdentity Journal { get; init; }
+    [Key(7)] public JournalIdentity Journal { get; init; }
 
-    /// <summary>The term and index of the server's last entry.</summary>
-    public (long Term, long Index) LastEntry { get; init; }
+    /// <summary>The term of the server's last entry.</summary>
+    [Key(8)] public long LastLogTerm { get; init; }
+
+    /// <summary>The index of the server's last entry.</summary>
+    [Key(9)] public long LastLogIndex { get; init; }
 }
 
 /// <summary>From discovery to its own empty node: another server has the group's data. There is no response.</summary>

@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Actors.Protocol;
 
 /// <summary>This server cannot serve its state to a backup.</summary>
@@ -37,8 +39,8 @@ internal sealed record ReadExport(long Export, long Chunk) : IRaftRequest, Akka.
 internal sealed record ExportChunk(long Index, int Version, ReadOnlyMemory<byte> Bytes, uint Checksum, bool IsLast) : IRaftReply
 {
     /// <summary>The state machine's name, as in <see cref="ServerBuild"/>.</summary>
-    public string StateMachine { get; init; } = string.Empty;
+    [Key(5)] public string StateMachine { get; init; } = string.Empty;
 
     /// <summary>The log time at which the export was opened.</summary>
-    public long LogTime { get; init; }
+    [Key(6)] public long LogTime { get; init; }
 }

@@ -79,7 +79,8 @@ internal sealed record CheckRestore(long Bytes, string? StateMachine) : IRaftReq
 /// <param name="AvailableBytes">The free disk space beyond the reserve; null if it is unknown.</param>
 /// <param name="DiskBytes">The size of the disk, by which a server's disks are distinguished.</param>
 /// <param name="MaxCommandBytes">The value of <c>raft.admission.max-command-bytes</c>.</param>
-internal sealed record RestoreRoom(long NeededBytes, long? AvailableBytes, long DiskBytes, int MaxCommandBytes) : IRaftReply;
+internal sealed record RestoreRoom(long NeededBytes, [Signed] long? AvailableBytes, long DiskBytes, int MaxCommandBytes)
+    : IRaftReply;
 
 /// <summary>
 /// Asks one replica to build the state of a complete upload beside its current state. Repeat it while the response is

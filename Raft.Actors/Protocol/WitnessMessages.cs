@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Actors.Protocol;
 
 /// <summary>
@@ -33,8 +35,8 @@ internal sealed record ReadWitness(long Index) : IRaftRequest;
 internal sealed record WitnessReport(JournalIdentity Journal, bool IsCopy, bool IsDisputed) : IRaftReply
 {
     /// <summary>Whether the hash is not ready yet, so that the request must be repeated.</summary>
-    public bool IsHashing { get; init; }
+    [Key(3)] public bool IsHashing { get; init; }
 
     /// <summary>The view's hash; null if the state has no canonical form, or consistency checks are off.</summary>
-    public StateHash? Hash { get; init; }
+    [Key(4)] public StateHash? Hash { get; init; }
 }

@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Messages;
 
 /// <summary>The node is not the leader. The request was not applied.</summary>
@@ -43,7 +45,7 @@ public sealed record EnqueueTimedOut(TimeSpan Waited) : RaftFailure(RaftOutcome.
 /// <summary>Admission control rejected the request because too many are in flight. The request was not applied.</summary>
 /// <param name="InFlight">The number of commands in flight or, for a read, the number of waiting reads.</param>
 /// <param name="RetryAfter">The suggested delay before a retry.</param>
-public sealed record Overloaded(int InFlight, TimeSpan RetryAfter) : RaftFailure(RaftOutcome.NotDone)
+public sealed record Overloaded([Signed] int InFlight, TimeSpan RetryAfter) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message =>
@@ -58,7 +60,7 @@ public sealed record Overloaded(int InFlight, TimeSpan RetryAfter) : RaftFailure
 /// <param name="Limit">
 /// The limit in bytes: <c>raft.admission.max-command-bytes</c> or <c>max-response-bytes</c>, or what fits into a frame.
 /// </param>
-public sealed record TooLarge(long Size, long Limit) : RaftFailure(RaftOutcome.NotDone)
+public sealed record TooLarge([Signed] long Size, [Signed] long Limit) : RaftFailure(RaftOutcome.NotDone)
 {
     /// <inheritdoc />
     public override bool IsPermanent => true;
@@ -72,7 +74,10 @@ public sealed record TooLarge(long Size, long Limit) : RaftFailure(RaftOutcome.N
             + "split it, or raise the limit and Akka.Remote's maximum-frame-size on every node";
 
     /// <summary>Whether the result is too large, and not the request.</summary>
-    public bool IsResult { get; init; }
+    [Key(4)] public bool IsResult { get; init; }
+
+    /// <summary>Sends the outcome, which for this failure does not follow from the constructor's arguments.</summary>
+    [Key(5)] internal RaftOutcome SentOutcome { get => Outcome; init => Outcome = value; }
 }
 
 /// <summary>
@@ -90,7 +95,7 @@ public sealed record CommandFailed(string ExceptionType, string Reason) : RaftFa
     public override string Message => $"the command failed with {ExceptionType}, and changed nothing: {Reason}";
 
     /// <summary>The exception's base types and properties, as JSON; null if it has none of its own.</summary>
-    internal string? Details { get; init; }
+    [Key(4)] internal string? Details { get; init; }
 
     /// <summary>What a session counts for retaining this failure.</summary>
     internal int Size => Reason.Length + (Details?.Length ?? 0);
@@ -117,7 +122,8 @@ public sealed record IdempotencyConflict(string Reason, RaftOutcome Outcome) : R
 /// <param name="UsedBytes">The usage before the write, in bytes.</param>
 /// <param name="AddedBytes">The bytes by which the write would have increased the usage.</param>
 /// <param name="QuotaBytes">The quota, in bytes.</param>
-public sealed record QuotaExceeded(long UsedBytes, long AddedBytes, long QuotaBytes) : RaftFailure(RaftOutcome.NotDone)
+public sealed record QuotaExceeded([Signed] long UsedBytes, [Signed] long AddedBytes, [Signed] long QuotaBytes)
+    : RaftFailure(RaftOutcome.NotDone)
 {
     /// <summary>Always true: the write fails until data is removed or the quota is raised.</summary>
     public override bool IsPermanent => true;
@@ -242,10 +248,10 @@ public sealed record StorageFailed(string Reason, RaftOutcome Outcome) : RaftFai
 public sealed record StateMachineFailed(long Index, string Reason, RaftOutcome Outcome) : RaftFailure(Outcome)
 {
     /// <summary>The full name of the type of the exception that a query threw; otherwise null.</summary>
-    public string? ExceptionType { get; init; }
+    [Key(4)] public string? ExceptionType { get; init; }
 
     /// <summary>The exception's base types and properties, as JSON; null if it has none of its own.</summary>
-    internal string? Details { get; init; }
+    [Key(5)] internal string? Details { get; init; }
 
     /// <summary>True for a query: the state machine rejected that query and keeps running.</summary>
     public override bool IsPermanent => Index == 0;
@@ -274,7 +280,7 @@ public sealed record Unavailable(string Reason) : RaftFailure(RaftOutcome.NotDon
     /// <summary>
     /// Whether the node will stay down until its process is restarted. This property is not sent over the network.
     /// </summary>
-    public bool OnlyRestartHelps { get; init; }
+    [IgnoreMember] public bool OnlyRestartHelps { get; init; }
 
     /// <inheritdoc />
     public override string Message => $"the node is unavailable ({Reason}); try again or send the request to another node";

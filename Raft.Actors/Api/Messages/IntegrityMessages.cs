@@ -1,4 +1,5 @@
 using System.Globalization;
+using MessagePack;
 
 namespace Raft.Messages;
 
@@ -15,7 +16,7 @@ public sealed record VerifyReplicas : IRaftRequest
     /// a source unless the last consistency check found no majority. The source takes effect only if this check finds no
     /// majority either, and every voter that has a state participates.
     /// </summary>
-    public ServerId Source { get; init; }
+    [Key(0)] public ServerId Source { get; init; }
 }
 
 /// <summary>The data of an <see cref="EntryKind.StartCheck"/> entry.</summary>
@@ -193,28 +194,28 @@ public sealed record IntegrityStatus
     /// <summary>
     /// The result of the last consistency check that the server has applied since it started; null if there is none.
     /// </summary>
-    public ConsistencyCheck? LastCheck { get; init; }
+    [Key(0)] public ConsistencyCheck? LastCheck { get; init; }
 
     /// <summary>
     /// The reason why the server's state is not compared with the others; null if it is compared, or if that is not known
     /// yet.
     /// </summary>
-    public string? NotChecked { get; init; }
+    [Key(1)] public string? NotChecked { get; init; }
 
     /// <summary>
     /// Damage on this server or divergence in the group that is not repaired yet, or a state that no snapshot can store; null if
     /// none is known.
     /// </summary>
-    public string? Problem { get; init; }
+    [Key(2)] public string? Problem { get; init; }
 
     /// <summary>
     /// Whether the server has stopped serving clients because its state is damaged or has diverged. It still votes and
     /// replicates the log.
     /// </summary>
-    public bool IsIsolated { get; init; }
+    [Key(3)] public bool IsIsolated { get; init; }
 
     /// <summary>The number of times that the server's state or storage has been repaired since its process started.</summary>
-    public int Repairs { get; init; }
+    [Key(4)] public int Repairs { get; init; }
 }
 
 /// <summary>

@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Messages;
 
 /// <summary>
@@ -12,14 +14,14 @@ public abstract record MembershipRequest(ServerId Server) : IRaftRequest
     /// The index of the configuration that the change is based on (<c>prevIndex</c> in hashicorp/raft). The change is refused
     /// if the current configuration has a different index. Zero, the default, disables the check.
     /// </summary>
-    public long PreviousIndex { get; init; }
+    [Key(2)] public long PreviousIndex { get; init; }
 
     /// <summary>
     /// Whether to skip the safety checks; false by default. Without it, a change is refused if it would leave no responsive
     /// majority, if no server with that id responds at the address, or if the server to remove still holds partition
     /// replicas.
     /// </summary>
-    public bool Force { get; init; }
+    [Key(3)] public bool Force { get; init; }
 }
 
 /// <summary>
@@ -33,7 +35,7 @@ public abstract record MembershipRequest(ServerId Server) : IRaftRequest
 public sealed record AddVoter(ServerId Server, string Address) : MembershipRequest(Server)
 {
     /// <summary>How long the server may make no progress. Null means 1 minute.</summary>
-    public TimeSpan? CatchUpTimeout { get; init; }
+    [Key(4)] public TimeSpan? CatchUpTimeout { get; init; }
 }
 
 /// <summary>
@@ -71,7 +73,7 @@ public sealed record GetConfiguration : IRaftRequest;
 public sealed record ConfigurationInfo(long Index, Configuration Configuration, bool IsCommitted) : IRaftReply
 {
     /// <summary>The status of the responding node and, if it is the leader, of the other members.</summary>
-    public ImmutableArray<MemberStatus> Members { get; init; } = [];
+    [Key(3)] public ImmutableArray<MemberStatus> Members { get; init; } = [];
 }
 
 /// <summary>The capabilities and status that a member has announced to the leader.</summary>
@@ -82,33 +84,33 @@ public sealed record MemberStatus(ServerId ServerId)
     public const int MaxNames = 16;
 
     /// <summary>The RaftAkka version that the member runs; null if it has not announced one yet.</summary>
-    public string? Software { get; init; }
+    [Key(1)] public string? Software { get; init; }
 
     /// <summary>The highest log entry kind that the member supports (<see cref="EntryKind"/>).</summary>
-    public byte HighestEntryKind { get; init; }
+    [Key(2)] public byte HighestEntryKind { get; init; }
 
     /// <summary>
     /// The version that the member's state machine supports (<see cref="IVersionedStateMachine"/>).
     /// </summary>
-    public int StateMachineVersion { get; init; }
+    [Key(3)] public int StateMachineVersion { get; init; }
 
     /// <summary>
     /// The number of types that the responding node supports but the member does not, counting their list and array types
     /// too.
     /// </summary>
-    public int UnsupportedTypeCount { get; init; }
+    [Key(4)] public int UnsupportedTypeCount { get; init; }
 
     /// <summary>
     /// The names of up to <see cref="MaxNames"/> types in the responding node's <c>raft.types</c> that the member does not
     /// support.
     /// </summary>
-    public ImmutableArray<string> UnsupportedTypes { get; init; } = [];
+    [Key(5)] public ImmutableArray<string> UnsupportedTypes { get; init; } = [];
 
     /// <summary>The reason why the member is not serving clients; null if it is serving or its status is unknown.</summary>
-    public string? NotServing { get; init; }
+    [Key(6)] public string? NotServing { get; init; }
 
     /// <summary>The reason why a server that has caught up is not promoted to voter yet; otherwise null.</summary>
-    public string? PendingPromotionReason { get; init; }
+    [Key(7)] public string? PendingPromotionReason { get; init; }
 }
 
 /// <summary>

@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft;
 
 /// <summary>Indicates whether a command was applied, and so whether it is safe to retry.</summary>
@@ -19,7 +21,7 @@ public enum RaftOutcome : byte
 /// The base type of all failure responses. <see cref="Outcome"/> says whether the request may have taken effect.
 /// </summary>
 /// <param name="Outcome">Whether the request was applied.</param>
-public abstract record RaftFailure(RaftOutcome Outcome) : IRaftReply
+public abstract record RaftFailure([property: IgnoreMember] RaftOutcome Outcome) : IRaftReply
 {
     /// <summary>A one-sentence description of the problem and its remedy.</summary>
     public abstract string Message { get; }
@@ -31,5 +33,5 @@ public abstract record RaftFailure(RaftOutcome Outcome) : IRaftReply
     public virtual bool IsPermanent => false;
 
     /// <summary>Whether the request was refused only because what it asks for is already so.</summary>
-    internal bool IsRedundant { get; init; }
+    [Key(3)] internal bool IsRedundant { get; init; }
 }

@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Messages;
 
 /// <summary>
@@ -7,7 +9,7 @@ namespace Raft.Messages;
 public sealed record ApplyBarrier : IRaftRequest
 {
     /// <summary>How long the barrier may wait to be accepted into the log; see <see cref="Apply.EnqueueTimeout"/>.</summary>
-    public TimeSpan? EnqueueTimeout { get; init; }
+    [Key(0)] public TimeSpan? EnqueueTimeout { get; init; }
 }
 
 /// <summary>
@@ -57,10 +59,10 @@ public sealed record LeaderVerified(long Term, long CommitIndex) : IRaftReply;
 public sealed record LeaderInfo(long Term, ServerId LeaderId, string? LeaderAddress) : IRaftReply
 {
     /// <summary>Whether the group holds a partition map, so that commands need a partition client.</summary>
-    internal bool IsPartitioned { get; init; }
+    [Key(3)] internal bool IsPartitioned { get; init; }
 
     /// <summary>The requests that the responding server handles; null if they are not known.</summary>
-    internal RequestContract? Contract { get; init; }
+    [Key(4)] internal RequestContract? Contract { get; init; }
 }
 
 /// <summary>The response to <see cref="Shutdown"/>: the node has stopped, and its journal is closed.</summary>

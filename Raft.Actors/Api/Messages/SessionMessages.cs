@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Messages;
 
 /// <summary>
@@ -8,7 +10,7 @@ namespace Raft.Messages;
 public sealed record RegisterSession : IRaftRequest
 {
     /// <summary>The maximum time to wait for admission to the log; see <see cref="Apply.EnqueueTimeout"/>.</summary>
-    public TimeSpan? EnqueueTimeout { get; init; }
+    [Key(0)] public TimeSpan? EnqueueTimeout { get; init; }
 }
 
 /// <summary>

@@ -1,3 +1,4 @@
+using MessagePack;
 using Raft.Settings;
 
 namespace Raft.Messages;
@@ -17,31 +18,31 @@ public sealed record ReloadSettings : IRaftRequest
     /// The new <see cref="RaftSettings.HeartbeatTimeout"/>. It immediately affects a leader's heartbeat interval and a
     /// follower's timeout.
     /// </summary>
-    public TimeSpan? HeartbeatTimeout { get; init; }
+    [Key(0)] public TimeSpan? HeartbeatTimeout { get; init; }
 
     /// <summary>The new <see cref="RaftSettings.ElectionTimeout"/>.</summary>
-    public TimeSpan? ElectionTimeout { get; init; }
+    [Key(1)] public TimeSpan? ElectionTimeout { get; init; }
 
     /// <summary>The new <see cref="RaftSettings.LeaderLeaseTimeout"/>.</summary>
-    public TimeSpan? LeaderLeaseTimeout { get; init; }
+    [Key(2)] public TimeSpan? LeaderLeaseTimeout { get; init; }
 
     /// <summary>The new <see cref="SnapshotSettings.Interval"/>.</summary>
-    public TimeSpan? SnapshotInterval { get; init; }
+    [Key(3)] public TimeSpan? SnapshotInterval { get; init; }
 
     /// <summary>The new <see cref="SnapshotSettings.ThresholdEntries"/>.</summary>
-    public long? SnapshotThresholdEntries { get; init; }
+    [Key(4), Signed] public long? SnapshotThresholdEntries { get; init; }
 
     /// <summary>The new <see cref="SnapshotSettings.ThresholdBytes"/>, in bytes.</summary>
-    public long? SnapshotThresholdBytes { get; init; }
+    [Key(5), Signed] public long? SnapshotThresholdBytes { get; init; }
 
     /// <summary>
     /// The new <see cref="SnapshotSettings.TrailingEntries"/>. Raising it does not restore entries that were already
     /// compacted.
     /// </summary>
-    public long? TrailingEntries { get; init; }
+    [Key(6), Signed] public long? TrailingEntries { get; init; }
 
     /// <summary>The new <see cref="SnapshotSettings.TrailingBytes"/>, in bytes.</summary>
-    public long? TrailingBytes { get; init; }
+    [Key(7), Signed] public long? TrailingBytes { get; init; }
 
     /// <summary>Returns the current values of all reloadable settings.</summary>
     internal static ReloadSettings Of(RaftSettings settings) => new()

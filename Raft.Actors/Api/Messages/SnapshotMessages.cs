@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Messages;
 
 /// <summary>
@@ -33,7 +35,7 @@ public sealed record SnapshotTransfer(long Index, long BytesSent, long Bytes)
     public int Percent => Bytes == 0 ? 0 : (int)(100 * BytesSent / Bytes);
 
     /// <summary>The time from the start of the transfer to the last acknowledgement.</summary>
-    public TimeSpan Elapsed { get; init; }
+    [Key(3)] public TimeSpan Elapsed { get; init; }
 }
 
 /// <summary>Describes a node's latest complete snapshot.</summary>
@@ -74,7 +76,7 @@ public sealed record SnapshotRestored(long Index, long Term, long Size) : IRaftR
 public sealed record RestoreRefused(string Reason, RaftOutcome Outcome) : RaftFailure(Outcome)
 {
     /// <summary>Whether another upload is in progress, so that a later attempt may succeed.</summary>
-    internal bool IsBusy { get; init; }
+    [Key(4)] internal bool IsBusy { get; init; }
 
     /// <inheritdoc />
     public override string Message => $"the snapshot was not restored: {Reason}";

@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Messages;
 
 /// <summary>Requests a node's status. Any node responds immediately with <see cref="RaftStatus"/>.</summary>
@@ -48,138 +50,138 @@ public sealed record RaftStatus(
     string Group,
     ServerId ServerId,
     RaftRole Role,
-    long Term,
+    [Signed] long Term,
     ServerId VotedFor,
     ServerId LeaderId,
     string? LeaderAddress,
-    long CommitIndex,
-    long LastApplied,
-    long FirstLogIndex,
-    long LastLogIndex,
-    long LastLogTerm,
-    long DurableIndex,
+    [Signed] long CommitIndex,
+    [Signed] long LastApplied,
+    [Signed] long FirstLogIndex,
+    [Signed] long LastLogIndex,
+    [Signed] long LastLogTerm,
+    [Signed] long DurableIndex,
     Configuration Configuration,
-    int InFlight,
+    [Signed] int InFlight,
     TimeSpan? LastLeaderContact,
     ImmutableArray<FollowerStatus> Followers) : IRaftReply
 {
     /// <summary>The latest complete snapshot.</summary>
-    public SnapshotStatus Snapshot { get; init; } = SnapshotStatus.None;
+    [Key(17)] public SnapshotStatus Snapshot { get; init; } = SnapshotStatus.None;
 
     /// <summary>The manual snapshot restore in progress; null if there is none.</summary>
-    public RestoreStatus? Restore { get; init; }
+    [Key(18)] public RestoreStatus? Restore { get; init; }
 
     /// <summary>The group's identity; none until the server has learned it.</summary>
-    public GroupIdentity Identity { get; init; }
+    [Key(19)] public GroupIdentity Identity { get; init; }
 
     /// <summary>The identity of the server's journal.</summary>
-    public JournalIdentity Journal { get; init; }
+    [Key(20)] public JournalIdentity Journal { get; init; }
 
     /// <summary>The reason why the node is not serving clients; null if it is serving.</summary>
-    public string? NotServing { get; init; }
+    [Key(21)] public string? NotServing { get; init; }
 
     /// <summary>
     /// The reason why the server does not keep up; null if it does. It may be replaying its log, be blocked by a query or by its
     /// disk, or be more than <c>raft.health.max-lag</c> behind another replica. Such a server is not ready, and does not lead
     /// while a healthy voter can.
     /// </summary>
-    public string? Lagging { get; init; }
+    [Key(22)] public string? Lagging { get; init; }
 
     /// <summary>
     /// The reason why the server is slow; null if it is not. Its journal writes take more than a quarter of
     /// <c>raft.journal.stall-timeout</c>, or it leads although another voter is much faster. This does not affect readiness.
     /// </summary>
-    public string? Slow { get; init; }
+    [Key(23)] public string? Slow { get; init; }
 
     /// <summary>How long the server needs for its work.</summary>
-    internal Pace Pace { get; init; }
+    [Key(24)] internal Pace Pace { get; init; }
 
     /// <summary>
     /// On a leader, describes a server whose wall clock is more than <c>raft.health.max-clock-skew</c> from the others'. Null if
     /// there is none, and on all other servers.
     /// </summary>
-    public string? ClockProblem { get; init; }
+    [Key(25)] public string? ClockProblem { get; init; }
 
     /// <summary>Describes stored rows, timers or messages that this server's release cannot use; otherwise null.</summary>
-    public string? ReleaseConflict { get; init; }
+    [Key(26)] public string? ReleaseConflict { get; init; }
 
     /// <summary>
     /// Whether <see cref="ReleaseConflict"/> keeps the server from becoming ready, which stops a rolling deploy. Otherwise it
     /// only degrades the server's health (docs/guide/releases.md).
     /// </summary>
-    public bool IsReleaseRefused { get; init; }
+    [Key(27)] public bool IsReleaseRefused { get; init; }
 
     /// <summary>The data check, index builds and migrations of a typed state machine that are not finished.</summary>
-    public ImmutableArray<DataProgress> DataProgress { get; init; } = [];
+    [Key(28)] public ImmutableArray<DataProgress> DataProgress { get; init; } = [];
 
     /// <summary>Whether the server's readiness waits for its data check.</summary>
-    internal bool IsReleaseUnchecked { get; init; }
+    [Key(29)] internal bool IsReleaseUnchecked { get; init; }
 
     /// <summary>Whether the present data would not admit the release, even if earlier data has.</summary>
-    internal bool IsReleaseUnproven { get; init; }
+    [Key(30)] internal bool IsReleaseUnproven { get; init; }
 
     /// <summary>Whether the server has no state, and cannot compute one from its own snapshots and log.</summary>
-    internal bool LacksState { get; init; }
+    [Key(31)] internal bool LacksState { get; init; }
 
     /// <summary>Changes with the schemas of a typed partition's data; 0 in any other group, and while it is unknown.</summary>
-    internal ulong SchemaDigest { get; init; }
+    [Key(32)] internal ulong SchemaDigest { get; init; }
 
     /// <summary>On a leader, the highest command version for which all members have passed the data check; otherwise 0.</summary>
-    internal int ConfirmedVersion { get; init; }
+    [Key(33)] internal int ConfirmedVersion { get; init; }
 
     /// <summary>
     /// Whether the state machine has been blocked on this server alone for <c>raft.health.max-blocked</c>, which fails the
     /// liveness check.
     /// </summary>
-    public bool NeedsRestart { get; init; }
+    [Key(34)] public bool NeedsRestart { get; init; }
 
     /// <summary>The server's <c>raft.leader-priority</c>.</summary>
-    public int LeaderPriority { get; init; }
+    [Key(35)] public int LeaderPriority { get; init; }
 
     /// <summary>On a follower, the other followers with a vote that it cannot reach. An election would need them.</summary>
-    public ImmutableArray<ServerId> UnreachablePeers { get; init; } = [];
+    [Key(36)] public ImmutableArray<ServerId> UnreachablePeers { get; init; } = [];
 
     /// <summary>The time for which the state machine has been running its current query; null while it runs none.</summary>
-    internal TimeSpan? QueryDuration { get; init; }
+    [Key(37)] internal TimeSpan? QueryDuration { get; init; }
 
     /// <summary>Whether the state machine is working through a queue of queries, each of which will get a response.</summary>
-    internal bool HasQueryBacklog { get; init; }
+    [Key(38)] internal bool HasQueryBacklog { get; init; }
 
     /// <summary>How long the oldest query of the requester's process has been in that queue; null if it has none there.</summary>
-    internal TimeSpan? OwnQueryWait { get; init; }
+    [Key(39)] internal TimeSpan? OwnQueryWait { get; init; }
 
     /// <summary>On a follower, the voters of which it will know within a heartbeat timeout whether it can reach them.</summary>
-    internal ImmutableArray<ServerId> UnconfirmedPeers { get; init; } = [];
+    [Key(40)] internal ImmutableArray<ServerId> UnconfirmedPeers { get; init; } = [];
 
     /// <summary>The library version that the node runs; null if it does not report one.</summary>
-    public string? Software { get; init; }
+    [Key(41)] public string? Software { get; init; }
 
     /// <summary>
     /// The entry at which the state machine keeps throwing, which leaves the node running without a state; null if there is
     /// none.
     /// </summary>
-    public StateMachineFailure? Failure { get; init; }
+    [Key(42)] public StateMachineFailure? Failure { get; init; }
 
     /// <summary>On a leader, the latency of recent commands; null if there were none.</summary>
-    internal CommandTimes? CommandTimes { get; init; }
+    [Key(43)] internal CommandTimes? CommandTimes { get; init; }
 
     /// <summary>
     /// Whether the group is quiescent and sends no heartbeats of its own (<c>raft.quiesce-after</c>). The time since the last
     /// contact is then reported as zero for each server covered by coalesced heartbeats.
     /// </summary>
-    public bool IsQuiescent { get; init; }
+    [Key(44)] public bool IsQuiescent { get; init; }
 
     /// <summary>
     /// Whether the server's disk is down to <c>raft.admission.disk-reserve</c>. Writes that need this server for their quorum
     /// then fail with <see cref="DiskFull"/>.
     /// </summary>
-    public bool IsDiskFull { get; init; }
+    [Key(45)] public bool IsDiskFull { get; init; }
 
     /// <summary>The server's state machine, build and runtime; null if it does not report them.</summary>
-    public ServerBuild? Build { get; init; }
+    [Key(46)] public ServerBuild? Build { get; init; }
 
     /// <summary>The result of the last replica consistency check, and any known damage or divergence of the state.</summary>
-    public IntegrityStatus Integrity { get; init; } = IntegrityStatus.Unchecked;
+    [Key(47)] public IntegrityStatus Integrity { get; init; } = IntegrityStatus.Unchecked;
 }
 
 /// <summary>
@@ -205,22 +207,22 @@ public sealed record StateMachineFailure(long Index, long Term, string Reason);
 /// <param name="NextIndex">The index of the next entry to send.</param>
 /// <param name="LastContact">The time since the follower last responded; null if it has not responded in this term.</param>
 public sealed record FollowerStatus(
-    ServerId ServerId, ProgressState State, long MatchIndex, long NextIndex, TimeSpan? LastContact)
+    ServerId ServerId, ProgressState State, [Signed] long MatchIndex, [Signed] long NextIndex, TimeSpan? LastContact)
 {
     /// <summary>The reason why the follower is not healthy, as far as the leader knows; null if it is.</summary>
-    public string? Problem { get; init; }
+    [Key(5)] public string? Problem { get; init; }
 
     /// <summary>The snapshot transfer to the follower that is in progress; null if there is none.</summary>
-    public SnapshotTransfer? Transfer { get; init; }
+    [Key(6)] public SnapshotTransfer? Transfer { get; init; }
 
     /// <summary>The library version that the follower has announced; null if it has announced none in this term.</summary>
-    public string? Software { get; init; }
+    [Key(7)] public string? Software { get; init; }
 
     /// <summary>
     /// The number of types that the leader supports but the follower does not, according to its announcement.
     /// </summary>
-    public int UnsupportedTypeCount { get; init; }
+    [Key(8)] public int UnsupportedTypeCount { get; init; }
 
     /// <summary>The follower's state machine, build and runtime; null if it has not announced them in this term.</summary>
-    public ServerBuild? Build { get; init; }
+    [Key(9)] public ServerBuild? Build { get; init; }
 }

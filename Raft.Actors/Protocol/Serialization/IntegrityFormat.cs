@@ -59,18 +59,6 @@ internal static class IntegrityFormat
     public static WitnessState ReadWitnessState(ref WireReader reader) =>
         new(reader.Bytes()) { Exporter = reader.Server(), Export = reader.Index() };
 
-    public static void Write(ref WireWriter writer, WitnessReport report)
-    {
-        writer.Journal(report.Journal);
-        writer.Bool(report.IsCopy);
-        writer.Bool(report.IsDisputed);
-        writer.Bool(report.IsHashing);
-        Write(ref writer, report.Hash);
-    }
-
-    public static WitnessReport ReadWitnessReport(ref WireReader reader) =>
-        new(reader.Journal(), reader.Bool(), reader.Bool()) { IsHashing = reader.Bool(), Hash = ReadHash(ref reader) };
-
     public static void Write(ref WireWriter writer, ReplicaReport report)
     {
         var block = writer.BeginBlock();
@@ -105,54 +93,6 @@ internal static class IntegrityFormat
             IsCopy = reader.Bool(),
             IsDamaged = reader.Bool(),
             IsolatedAt = reader.Bool() ? reader.Index() : null,
-        };
-    }
-
-    public static void Write(ref WireWriter writer, RaftStatus status)
-    {
-        var block = writer.BeginBlock();
-        var integrity = status.Integrity;
-        Write(ref writer, status.Build);
-        foreach (var follower in status.Followers.IsDefault ? [] : status.Followers)
-        {
-            Write(ref writer, follower.Build);
-        }
-
-        writer.OptionalText(integrity.NotChecked);
-        writer.OptionalText(integrity.Problem);
-        writer.Bool(integrity.IsIsolated);
-        writer.Index(integrity.Repairs);
-        writer.Bool(integrity.LastCheck is not null);
-        if (integrity.LastCheck is { } check)
-        {
-            Write(ref writer, check);
-        }
-
-        writer.EndBlock(block);
-    }
-
-    public static RaftStatus ReadInto(RaftStatus status, ref WireReader message)
-    {
-        var reader = new WireReader(message.Block());
-        var build = ReadBuild(ref reader);
-        var followers = status.Followers.ToArray();
-        for (var i = 0; i < followers.Length; i++)
-        {
-            followers[i] = followers[i] with { Build = ReadBuild(ref reader) };
-        }
-
-        return status with
-        {
-            Build = build,
-            Followers = ImmutableCollectionsMarshal.AsImmutableArray(followers),
-            Integrity = new IntegrityStatus
-            {
-                NotChecked = reader.OptionalText(),
-                Problem = reader.OptionalText(),
-                IsIsolated = reader.Bool(),
-                Repairs = reader.Int(),
-                LastCheck = reader.Bool() ? ReadCheck(ref reader) : null,
-            },
         };
     }
 

@@ -43,6 +43,17 @@ internal sealed class MessageFormat
     /// <summary>Estimates a message's serialized size in bytes.</summary>
     public Func<object, int> SizeHint { get; }
 
+    /// <summary>Creates the format of a peer message from its declaration.</summary>
+    public static MessageFormat Peer<T>(string manifest)
+        where T : IPeerMessage
+    {
+        var record = RecordOf<T>();
+        return Peer<T>(
+            manifest,
+            (ref writer, message) => record.Value.Write(ref writer, message, sizeHint: 0),
+            (ref reader, header) => (IPeerMessage)record.Value.Read(ref reader, header));
+    }
+
     public static MessageFormat Peer<T>(
         string manifest, WriteMessage<T> write, ReadPeerMessage read, Func<T, int>? sizeHint = null)
         where T : IPeerMessage =>
@@ -89,15 +100,10 @@ internal sealed class MessageFormat
         where T : IRaftRequest =>
         Request<T>(manifest, (ref writer, message, _) => write(ref writer, message), (ref reader, _) => read(ref reader));
 
-    /// <summary>Creates the format of a request from its field layout.</summary>
-    public static MessageFormat Request<T>(string manifest, Layout<T> layout)
-        where T : class, IRaftRequest =>
-        Request(manifest, Fields.WriterOf(layout), Fields.ReaderOf(layout));
-
-    /// <summary>Creates the format of a request without fields.</summary>
+    /// <summary>Creates the format of a request from its declaration.</summary>
     public static MessageFormat Request<T>(string manifest)
-        where T : IRaftRequest, new() =>
-        Request<T>(manifest, static (ref _, _) => { }, static (ref _) => new T());
+        where T : IRaftRequest =>
+        Declared<T>(manifest, RequestFormat.Version, sizeHint: null);
 
     public static MessageFormat Reply<T>(string manifest, WriteMessageWithPayload<T> write, ReadMessageWithPayload read)
         where T : notnull =>
@@ -107,15 +113,10 @@ internal sealed class MessageFormat
         where T : notnull =>
         Reply<T>(manifest, (ref writer, message, _) => write(ref writer, message), (ref reader, _) => read(ref reader));
 
-    /// <summary>Creates the format of a reply from its field layout.</summary>
-    public static MessageFormat Reply<T>(string manifest, Layout<T> layout)
-        where T : class =>
-        Reply(manifest, Fields.WriterOf(layout), Fields.ReaderOf(layout));
-
-    /// <summary>Creates the format of a reply without fields.</summary>
-    public static MessageFormat Reply<T>(string manifest)
-        where T : notnull, new() =>
-        Reply<T>(manifest, static (ref _, _) => { }, static (ref _) => new T());
+    /// <summary>Creates the format of a reply from its declaration.</summary>
+    public static MessageFormat Reply<T>(string manifest, Func<T, int>? sizeHint = null)
+        where T : notnull =>
+        Declared(manifest, ReplyFormat.Version, sizeHint);
 
     /// <summary>Creates the format of a journal event, which writes and checks its own version.</summary>
     public static MessageFormat JournalEvent<T>(string manifest, WriteMessage<T> write, ReadMessage read, Func<T, int> sizeHint)
@@ -126,6 +127,21 @@ internal sealed class MessageFormat
     public static MessageFormat SnapshotRecord<T>(string manifest, WriteMessage<T> write, ReadMessage read, Func<T, int> sizeHint)
         where T : ISnapshotRecord =>
         Stored(manifest, write, read, sizeHint);
+
+    // A process sends few of the types, so each is inspected at its first use.
+    private static Lazy<RecordFormat> RecordOf<T>() =>
+        new(static () => new RecordFormat(typeof(T)), LazyThreadSafetyMode.PublicationOnly);
+
+    private static MessageFormat Declared<T>(string manifest, byte version, Func<T, int>? sizeHint)
+        where T : notnull
+    {
+        var record = RecordOf<T>();
+        return Versioned<T>(
+            manifest,
+            version,
+            (ref writer, message, _) => record.Value.Write(ref writer, message, sizeHint?.Invoke(message) ?? 0),
+            (ref reader, _) => record.Value.Read(ref reader, header: null));
+    }
 
     private static MessageFormat Stored<T>(string manifest, WriteMessage<T> write, ReadMessage read, Func<T, int> sizeHint)
         where T : notnull =>

@@ -38,38 +38,6 @@ internal static class PeerFormat
         Recoveries = ConfigurationCodec.ReadRecoveries(ref reader),
     };
 
-    public static void Write(ref WireWriter writer, RequestPreVote message)
-    {
-        writer.Index(message.LastLogIndex);
-        writer.Index(message.LastLogTerm);
-    }
-
-    public static RequestPreVote ReadRequestPreVote(ref WireReader reader, PeerHeader header) =>
-        new(header, reader.Index(), reader.Index());
-
-    public static void Write(ref WireWriter writer, PreVoteResponse message)
-    {
-        writer.Index(message.CampaignTerm);
-        writer.Bool(message.Granted);
-    }
-
-    public static PreVoteResponse ReadPreVoteResponse(ref WireReader reader, PeerHeader header) =>
-        new(header, reader.Index(), reader.Bool());
-
-    public static void Write(ref WireWriter writer, RequestVote message)
-    {
-        writer.Index(message.LastLogIndex);
-        writer.Index(message.LastLogTerm);
-        writer.Bool(message.LeadershipTransfer);
-    }
-
-    public static RequestVote ReadRequestVote(ref WireReader reader, PeerHeader header) =>
-        new(header, reader.Index(), reader.Index(), reader.Bool());
-
-    public static void Write(ref WireWriter writer, VoteResponse message) => writer.Bool(message.Granted);
-
-    public static VoteResponse ReadVoteResponse(ref WireReader reader, PeerHeader header) => new(header, reader.Bool());
-
     public static void Write(ref WireWriter writer, AppendEntries message)
     {
         writer.Index(message.Sequence);
@@ -104,10 +72,6 @@ internal static class PeerFormat
 
     public static AppendEntriesResponse ReadAppendEntriesResponse(ref WireReader reader, PeerHeader header) =>
         new(header, reader.Index(), reader.Bool(), reader.Index(), reader.Index(), reader.Index(), reader.Bool());
-
-    public static void Write(ref WireWriter writer, Quiesce message) => writer.Hash(message.Token);
-
-    public static Quiesce ReadQuiesce(ref WireReader reader, PeerHeader header) => new(header, reader.Hash());
 
     public static void Write(ref WireWriter writer, CoalescedHeartbeat message)
     {

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Raft.Actors.Protocol.Serialization;
 
 /// <summary>The peers that are authorized to send a message type.</summary>
@@ -76,8 +78,8 @@ internal static class SenderRules
     /// <exception cref="MalformedMessageException">The sender's ID is malformed.</exception>
     public static ReadOnlySpan<byte> ReadFirstField(ReadOnlySpan<byte> message)
     {
-        var reader = WireReader.FromSpan(message);
+        var reader = new WireReader(message.ToArray());
         _ = reader.Byte();
-        return reader.NameBytes();
+        return Encoding.ASCII.GetBytes(RecordFormat.ReadFirstServer(reader.Unread).Value);
     }
 }

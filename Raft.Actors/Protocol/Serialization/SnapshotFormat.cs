@@ -101,33 +101,6 @@ internal static class SnapshotFormat
     public static InstallSnapshot ReadInstallSnapshot(ref WireReader reader, PeerHeader header) =>
         new(header, reader.Index(), ReadDescriptor(ref reader), reader.Index(), reader.Bytes());
 
-    public static void Write(ref WireWriter writer, InstallSnapshotResponse message)
-    {
-        writer.Index(message.Sequence);
-        writer.Byte((byte)message.Status);
-        writer.Index(message.Offset);
-    }
-
-    public static InstallSnapshotResponse ReadInstallSnapshotResponse(ref WireReader reader, PeerHeader header) =>
-        new(
-            header,
-            reader.Index(),
-            (InstallStatus)reader.Choice((byte)InstallStatus.Refused, "snapshot install status"),
-            reader.Index());
-
-    public static void Write(ref WireWriter writer, StateTransferRequest message)
-    {
-        writer.Index(message.Stream);
-        writer.Index(message.Offset);
-        writer.Bool(message.IsRepeated);
-        writer.Index(message.Lineage.Epoch);
-        writer.Index(message.Lineage.LastSkip);
-        writer.Bytes(message.Mark.Span);
-    }
-
-    public static StateTransferRequest ReadStateTransferRequest(ref WireReader reader, PeerHeader header) =>
-        new(header, reader.Index(), reader.Index(), reader.Bool(), new Lineage(reader.Index(), reader.Index()), reader.Bytes());
-
     public static void Write(ref WireWriter writer, StateChunk message)
     {
         writer.Index(message.Stream);

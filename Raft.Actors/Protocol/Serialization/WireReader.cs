@@ -29,6 +29,9 @@ internal ref struct WireReader
     /// <summary>The number of unread bytes.</summary>
     public readonly int Remaining => _bytes.Length - _position;
 
+    /// <summary>The unread bytes, for another decoder. <see cref="Skip"/> then passes what it has consumed.</summary>
+    public readonly ReadOnlyMemory<byte> Unread => _source[_position..];
+
     /// <summary>Verifies the trailing checksum, and returns a reader for the unread bytes before it.</summary>
     public readonly WireReader CheckedBody()
     {
@@ -47,6 +50,24 @@ internal ref struct WireReader
     /// Creates a reader over borrowed memory. It supports only numbers and names, which keep no reference to the buffer.
     /// </summary>
     public static WireReader FromSpan(ReadOnlySpan<byte> bytes) => new(bytes);
+
+    /// <summary>Decodes a string, and refuses invalid UTF-8.</summary>
+    public static string ToText(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            return StrictUtf8.GetString(bytes);
+        }
+        catch (DecoderFallbackException exception)
+        {
+            throw new MalformedMessageException("a string is not valid UTF-8", exception);
+        }
+    }
+
+    /// <summary>Decodes a server ID; the empty string yields the default value, which means no server.</summary>
+    public static ServerId ToServer(ReadOnlySpan<byte> bytes) => bytes.IsEmpty ? default : new ServerId(ToName(bytes));
+
+    public void Skip(int count) => _position += count;
 
     public byte Byte()
     {
@@ -136,14 +157,7 @@ internal ref struct WireReader
         var length = Length();
         var bytes = _bytes.Slice(_position, length);
         _position += length;
-        try
-        {
-            return StrictUtf8.GetString(bytes);
-        }
-        catch (DecoderFallbackException exception)
-        {
-            throw new MalformedMessageException("a string is not valid UTF-8", exception);
-        }
+        return ToText(bytes);
     }
 
     /// <summary>Reads a string of any length for display only: it is truncated and stripped of control characters.</summary>
@@ -164,11 +178,7 @@ internal ref struct WireReader
         OptionalText() is { Length: Traces.TraceParentLength } traceParent ? traceParent : null;
 
     /// <summary>Reads a server ID; the empty string yields the default value, which means no server.</summary>
-    public ServerId Server()
-    {
-        var text = Name();
-        return text.Length == 0 ? default : new ServerId(text);
-    }
+    public ServerId Server() => ToServer(NameBytes());
 
     /// <summary>Reads a 16-byte group identity, which may be unset.</summary>
     public GroupIdentity Group() => new(new UInt128(Fixed(), Fixed()));
@@ -197,13 +207,7 @@ internal ref struct WireReader
     }
 
     /// <summary>Reads and validates a group name or server ID; returns the empty string for an unset ID.</summary>
-    public string Name()
-    {
-        var text = Encoding.Latin1.GetString(NameBytes());
-        return text.Length == 0 || ServerId.IsValid(text)
-            ? text
-            : throw new MalformedMessageException("a name contains invalid characters");
-    }
+    public string Name() => ToName(NameBytes());
 
     /// <summary>Reads the raw bytes of a group name or server ID for comparison, without validating its characters.</summary>
     public ReadOnlySpan<byte> NameBytes()
@@ -255,6 +259,14 @@ internal ref struct WireReader
     }
 
     private static MalformedMessageException Truncated() => new("the data is truncated in the middle of a field");
+
+    private static string ToName(ReadOnlySpan<byte> bytes)
+    {
+        var text = Encoding.Latin1.GetString(bytes);
+        return text.Length == 0 || ServerId.IsValid(text)
+            ? text
+            : throw new MalformedMessageException("a name is too long, or contains invalid characters");
+    }
 
     private ulong Fixed()
     {

@@ -93,6 +93,12 @@ internal ref struct WireWriter
     public void Bytes(ReadOnlySpan<byte> value)
     {
         Varint((ulong)value.Length);
+        Raw(value);
+    }
+
+    /// <summary>Writes bytes without their length.</summary>
+    public void Raw(ReadOnlySpan<byte> value)
+    {
         Reserve(value.Length);
         value.CopyTo(_buffer.AsSpan(_length));
         _length += value.Length;

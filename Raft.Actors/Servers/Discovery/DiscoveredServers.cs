@@ -25,7 +25,7 @@ internal sealed class DiscoveredServers(TimeSpan maxAge)
             BootstrapVotedFor = observation.Description.BootstrapVotedFor,
             IsNewcomer = observation.Description.IsNewcomer,
             Journal = observation.Description.Journal,
-            LastEntry = observation.Description.LastEntry,
+            LastEntry = (observation.Description.LastLogTerm, observation.Description.LastLogIndex),
         }),
     ];
 

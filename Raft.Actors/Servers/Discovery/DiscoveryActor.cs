@@ -208,7 +208,8 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             BootstrapVotedFor = isEmpty ? status.VotedFor : default,
             IsNewcomer = !_hasKnownLeader || TermLimits.IsRecoveryBetween(status.LastLogTerm, status.Term),
             Journal = status.Journal,
-            LastEntry = (status.LastLogTerm, status.LastLogIndex),
+            LastLogTerm = status.LastLogTerm,
+            LastLogIndex = status.LastLogIndex,
         };
     }
 

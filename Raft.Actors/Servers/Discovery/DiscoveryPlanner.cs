@@ -39,7 +39,7 @@ internal sealed record DiscoveredServer(ServerId Id, string Address, TimeSpan Se
     /// <inheritdoc cref="ServerDescription.Journal" />
     public JournalIdentity Journal { get; init; }
 
-    /// <inheritdoc cref="ServerDescription.LastEntry" />
+    /// <summary>The term and index of the server's last entry.</summary>
     public (long Term, long Index) LastEntry { get; init; }
 
     /// <summary>Returns whether this server has entries that the forced recoveries of a configuration have abandoned.</summary>

@@ -6,7 +6,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Actors.Protocol.Serialization;
 
 /// <summary>
-/// Tests the recipe "How to add a field" in CONTRIBUTING.md with a later build that has appended a field to every message.
+/// Tests the recipe "How to add a field" in CONTRIBUTING.md with a later build that has appended a field to every message,
+/// in the way of a hand-written format. <see cref="RecordFormatTests"/> adds numbered fields.
 /// </summary>
 public sealed class AddedFieldTests(ITestOutputHelper output) : GroupTest(output)
 {
@@ -14,7 +15,6 @@ public sealed class AddedFieldTests(ITestOutputHelper output) : GroupTest(output
     private const long Default = 0;
 
     private static readonly RaftMessageSerializer Serializer = new(null!, Samples.Codec);
-    private static readonly Layout<Addition> AddedField = (ref f, m) => new(f.HasMore ? f.Index(m?.Value) : Default);
 
     [Fact]
     public void Every_network_message_is_read_unchanged_by_the_other_build()
@@ -71,7 +71,7 @@ public sealed class AddedFieldTests(ITestOutputHelper output) : GroupTest(output
         format.Write(ref writer, message, Samples.Codec);
         if (isSenderLater)
         {
-            Fields.WriterOf(AddedField)(ref writer, new Addition(Sent));
+            writer.Index(Sent);
         }
 
         var bytes = writer.ToArray();
@@ -82,7 +82,7 @@ public sealed class AddedFieldTests(ITestOutputHelper output) : GroupTest(output
 
         var reader = new WireReader(bytes);
         var read = format.Read(ref reader, Samples.Codec);
-        return (read, ((Addition)Fields.ReaderOf(AddedField)(ref reader)).Value);
+        return (read, reader.Remaining > 0 ? reader.Index() : Default);
     }
 
     private async Task CatchUpAsync(TestServer leader, TestServer behind, string command)
@@ -99,6 +99,4 @@ public sealed class AddedFieldTests(ITestOutputHelper output) : GroupTest(output
         Network.Heal();
         await Eventually(async () => Assert.Equal(taken.Index, (await StatusOf(behind)).Snapshot.Index));
     }
-
-    private sealed record Addition(long Value);
 }

@@ -285,7 +285,8 @@ internal static class Samples
             new ServerId("n1"), "akka.tcp://raft@10.0.0.1:4053", 3, false, new(Servers.Servers) { Recoveries = Recoveries })
         {
             Journal = Journal,
-            LastEntry = (1L << 32, 301),
+            LastLogTerm = 1L << 32,
+            LastLogIndex = 301,
         }),
         ("SafetyRestored", new SafetyRestored()),
         ("SnapshotBegun", new SnapshotBegun(7)),
