@@ -1,5 +1,7 @@
 using System.Collections.Frozen;
+using System.IO.Hashing;
 using System.Reflection;
+using System.Runtime.InteropServices;
 using System.Text;
 
 namespace Raft.Actors.Protocol;
@@ -17,9 +19,6 @@ internal sealed class Capabilities
     /// </summary>
     internal const int MaxTypes = 32 * 1024;
 
-    private const ulong FnvOffsetBasis = 14695981039346656037;
-    private const ulong FnvPrime = 1099511628211;
-
     private readonly FrozenSet<ulong> _types;
 
     internal Capabilities(string software, byte highestEntryKind, ImmutableArray<ulong> types, int stateMachineVersion = 0)
@@ -29,8 +28,8 @@ internal sealed class Capabilities
         Types = types;
         StateMachineVersion = stateMachineVersion;
         _types = types.ToFrozenSet();
-        var digest = types.Aggregate(Mix(Hash(Encoding.UTF8.GetBytes(software)), highestEntryKind), Mix);
-        Digest = stateMachineVersion == 0 ? digest : Mix(digest, (ulong)stateMachineVersion);
+        var versions = Encoding.UTF8.GetBytes($"{software}\n{highestEntryKind}\n{stateMachineVersion}\n");
+        Digest = Hash([.. versions, .. MemoryMarshal.AsBytes(types.AsSpan())]);
     }
 
     /// <summary>The version of the RaftAkka library that the server runs.</summary>
@@ -62,19 +61,6 @@ internal sealed class Capabilities
     /// <summary>Returns a copy with a different state machine version.</summary>
     internal Capabilities With(int stateMachineVersion) => new(Software, HighestEntryKind, Types, stateMachineVersion);
 
-    /// <summary>Computes the FNV-1a hash of a type name.</summary>
-    internal static ulong Hash(ReadOnlySpan<byte> name)
-    {
-        var hash = FnvOffsetBasis;
-        foreach (var octet in name)
-        {
-            hash = unchecked((hash ^ octet) * FnvPrime);
-        }
-
-        return hash;
-    }
-
-    private static ulong Mix(ulong hash, byte value) => unchecked((hash ^ value) * FnvPrime);
-
-    private static ulong Mix(ulong hash, ulong value) => Hash([.. BitConverter.GetBytes(hash), .. BitConverter.GetBytes(value)]);
+    /// <summary>Hashes a name in the same way in every process and release. Stored data depends on the result.</summary>
+    internal static ulong Hash(ReadOnlySpan<byte> name) => XxHash3.HashToUInt64(name);
 }

@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.IO.Hashing;
+using System.Runtime.InteropServices;
 
 namespace Raft.Messages;
 
@@ -25,20 +27,9 @@ public readonly record struct GroupIdentity(UInt128 Value)
     internal static GroupIdentity Of(Configuration initialConfiguration)
     {
         ArgumentNullException.ThrowIfNull(initialConfiguration);
-        const ulong offset = 14695981039346656037;
-        const ulong prime = 1099511628211;
-        var hash = offset;
-        var firstJournal = 0UL;
-        foreach (var server in initialConfiguration.Servers)
-        {
-            firstJournal = firstJournal == 0 ? server.Journal.Value : firstJournal;
-            foreach (var octet in BitConverter.GetBytes(server.Journal.Value))
-            {
-                hash = unchecked((hash ^ octet) * prime);
-            }
-        }
-
-        return new GroupIdentity(new UInt128(firstJournal, hash));
+        var journals = initialConfiguration.Servers.Select(static server => server.Journal.Value).ToArray();
+        var firstJournal = journals.FirstOrDefault(static journal => journal != 0);
+        return new GroupIdentity(new UInt128(firstJournal, XxHash3.HashToUInt64(MemoryMarshal.AsBytes(journals.AsSpan()))));
     }
 
     /// <summary>Parses an identity from the 32 hexadecimal digits that <see cref="ToString"/> returns.</summary>

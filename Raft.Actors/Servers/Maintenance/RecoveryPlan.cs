@@ -1,4 +1,4 @@
-using System.Numerics;
+using System.IO.Hashing;
 using System.Text;
 using Raft.Actors.Protocol.Serialization;
 
@@ -136,14 +136,8 @@ internal sealed record RecoveryPlan
 
     private static long NextTerm(ServerId server, JournalIdentity journal, long term)
     {
-        var hash = 2166136261u;
-        foreach (var octet in Encoding.ASCII.GetBytes($"{server}/{journal}"))
-        {
-            hash = unchecked((hash ^ octet) * 16777619u);
-        }
-
-        // Use the upper bits of the FNV-1a hash, which are the best mixed.
-        var offset = BitOperations.RotateLeft(hash, OffsetBits) & ((1 << OffsetBits) - 1);
+        var hash = XxHash3.HashToUInt64(Encoding.ASCII.GetBytes($"{server}/{journal}"));
+        var offset = (long)(hash & ((1 << OffsetBits) - 1));
         return checked((((term >> TermBits) + 1) << TermBits) + offset);
     }
 }

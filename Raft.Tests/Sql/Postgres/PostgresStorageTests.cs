@@ -257,9 +257,9 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
     }
 
     [Fact]
-    public void Advisory_lock_key_is_a_stable_FNV_1a_hash()
+    public void Advisory_lock_key_is_a_stable_XXH3_hash()
     {
-        Assert.Equal(unchecked((long)0xaf63dc4c8601ec8c), PostgresGroupStorage.LockKey("a")); // published FNV-1a test vector
+        Assert.Equal(0x2D06800538D394C2, PostgresGroupStorage.LockKey(string.Empty)); // published XXH3 test vector
         Assert.NotEqual(PostgresGroupStorage.LockKey("raft/kv/n1"), PostgresGroupStorage.LockKey("raft/kv/n2"));
     }
 

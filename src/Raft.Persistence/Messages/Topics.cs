@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using System.IO.Hashing;
+using System.Runtime.InteropServices;
 
 namespace Raft.Persistence.Messages;
 
@@ -20,19 +22,10 @@ internal static class Topics
     public const int Any = 0;
 
     /// <summary>
-    /// Hashes a persistence ID or tag to a topic number. It uses FNV-1a because all processes must agree, and
+    /// Hashes a persistence ID or tag to a topic number. It uses XXH3 because all processes must agree, and
     /// <see cref="string.GetHashCode()"/> differs between them.
     /// </summary>
-    public static int Of(string name)
-    {
-        var hash = 2166136261;
-        foreach (var character in name)
-        {
-            hash = (hash ^ character) * 16777619;
-        }
-
-        return 1 + (int)(hash % (Count - 1));
-    }
+    public static int Of(string name) => 1 + (int)(XxHash3.HashToUInt64(MemoryMarshal.AsBytes(name.AsSpan())) % (Count - 1));
 
     public static ReadOnlyMemory<byte> KeyOf(EntityCommand? command)
     {

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Globalization;
+using System.IO.Hashing;
 using System.Net.Sockets;
 using System.Text;
 using LinqToDB;
@@ -180,17 +181,9 @@ internal sealed class PostgresGroupStorage : GroupStorage
         }
     }
 
-    /// <summary>Computes the advisory lock key with 64-bit FNV-1a, which is stable across processes and versions.</summary>
-    internal static long LockKey(string persistenceId)
-    {
-        var hash = 14695981039346656037UL;
-        foreach (var octet in Encoding.UTF8.GetBytes(persistenceId))
-        {
-            hash = unchecked((hash ^ octet) * 1099511628211UL);
-        }
-
-        return unchecked((long)hash);
-    }
+    /// <summary>Computes the advisory lock key with 64-bit XXH3, which is stable across processes and versions.</summary>
+    internal static long LockKey(string persistenceId) =>
+        unchecked((long)XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(persistenceId)));
 
     // The lock lasts as long as its session, so this connection is kept open and unpooled. Both sides send keepalives;
     // otherwise PostgreSQL would take two hours to detect a dead host, and would hold its lock until then.

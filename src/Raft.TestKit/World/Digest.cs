@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using System.IO.Hashing;
 
 namespace Raft.TestKit.World;
 
@@ -9,6 +9,10 @@ internal static class Digest
 
     public const ulong Start = 0xcbf29ce484222325UL;
 
+    /// <summary>
+    /// Hashes a name with FNV-1a. A seed's random streams derive from their names, so another function would turn every seed
+    /// that a test or a bug report names into a different run.
+    /// </summary>
     public static ulong Of(string text, ulong hash = Start)
     {
         foreach (var character in text)
@@ -19,21 +23,7 @@ internal static class Digest
         return hash;
     }
 
-    public static ulong Of(ReadOnlySpan<byte> bytes, ulong hash = Start)
-    {
-        var words = MemoryMarshal.Cast<byte, ulong>(bytes);
-        foreach (var word in words)
-        {
-            hash = Mix(hash, word);
-        }
-
-        foreach (var trailingByte in bytes[(words.Length * sizeof(ulong))..])
-        {
-            hash = (hash ^ trailingByte) * Prime;
-        }
-
-        return hash;
-    }
+    public static ulong Of(ReadOnlySpan<byte> bytes, ulong hash = Start) => XxHash3.HashToUInt64(bytes, unchecked((long)hash));
 
     public static ulong Mix(ulong hash, ulong word)
     {

@@ -109,8 +109,8 @@ public sealed class HostileBytesTests
         });
 
     [Theory]
-    [InlineData("j.e", "07FFFFFFFFFFFFFFFF7F01")]
-    [InlineData("j.e", "07FFFFFFFF0701")]
+    [InlineData("j.e", "08FFFFFFFFFFFFFFFF7F01")]
+    [InlineData("j.e", "08FFFFFFFF0701")]
     [InlineData("r.s", "0ADD7FFFFFFFA167")]
     [InlineData("f.ir", "0A91DB7FFFFFFF")]
     [InlineData("p.ae", "0F01670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"

@@ -316,7 +316,7 @@ public sealed class CoordinationClient : IAsyncDisposable
         string.Create(CultureInfo.InvariantCulture, $"{Environment.MachineName}-{Environment.ProcessId}-{Guid.NewGuid():N}");
 
     /// <summary>
-    /// Returns the partition key for a name when locks are partitioned. The name's bucket is the 64-bit FNV-1a hash of its
+    /// Returns the partition key for a name when locks are partitioned. The name's bucket is the 64-bit XXH3 hash of its
     /// UTF-8 bytes, modulo the number of buckets.
     /// </summary>
     internal static string PartitionKeyOf(string name) => KeyOfBucket(BucketOf(name, PartitionedBucketCount));
