@@ -7,7 +7,7 @@ namespace Raft.Tests.Fuzz;
 
 /// <summary>
 /// Runs a small number of hostile inputs against each Raft.Fuzz target (docs/internals/testing.md, Fuzzing); <c>.ci/full</c>
-/// runs many more. A failure reports its seed, with which Raft.Fuzz can reproduce it.
+/// runs many more, with coverage feedback. <c>RAFT_TEST_SEED</c> repeats a failure.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", TestSeed.Category)]

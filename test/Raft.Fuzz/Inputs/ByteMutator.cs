@@ -8,9 +8,10 @@ internal static class ByteMutator
     private const int MaxGrowth = 4096;
 
     /// <summary>
-    /// Boundary values of the integer types, encoded as the varints that Protobuf and RaftAkka use (7 bits per byte).
+    /// Boundary values of the integer types, encoded as the varints that Protobuf and RaftAkka use (7 bits per byte), and as
+    /// MessagePack's integers, lengths and nil.
     /// </summary>
-    private static readonly byte[][] Varints =
+    private static readonly byte[][] Boundaries =
     [
         [0], [1], [0x7F], [0x80, 1], [0xFF, 0x7F], [0xFF, 0xFF, 3],
         [0xFF, 0xFF, 0xFF, 0xFF, 7],
@@ -19,6 +20,12 @@ internal static class ByteMutator
         [0xFE, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0x7F],
         [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0x7F],
         [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 1],
+        [0xC0], [0xFF], [0x90], [0x9F], [0xA0], [0xDC, 0x80, 1],
+        [0xCE, 0x80, 0, 0, 0],
+        [0xDB, 0x7F, 0xFF, 0xFF, 0xFF],
+        [0xDD, 0xFF, 0xFF, 0xFF, 0xFF],
+        [0xCF, 0x80, 0, 0, 0, 0, 0, 0, 0],
+        [0xD3, 0x80, 0, 0, 0, 0, 0, 0, 0],
     ];
 
     private static readonly int[] Integers = [0, 1, -1, 127, 255, 256, 65535, 65536, int.MaxValue, int.MinValue, 1 << 24];
@@ -61,9 +68,9 @@ internal static class ByteMutator
                 bytes.InsertRange(position, more);
                 break;
             case 5:
-                var varint = Varints[random.Next(Varints.Length)];
-                bytes.RemoveRange(position, Math.Min(bytes.Count - position, random.Next(1 + varint.Length)));
-                bytes.InsertRange(position, varint);
+                var boundary = Boundaries[random.Next(Boundaries.Length)];
+                bytes.RemoveRange(position, Math.Min(bytes.Count - position, random.Next(1 + boundary.Length)));
+                bytes.InsertRange(position, boundary);
                 break;
             case 6 when bytes.Count - position >= sizeof(int):
                 Span<byte> number = stackalloc byte[sizeof(int)];

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Raft.Fuzz.Running;
 
-/// <summary>Runs a sequence of inputs against a target. Each input has its own seed, so that it can be reproduced.</summary>
+/// <summary>Runs a sequence of inputs against a target. The first seed determines them all, so a run can be repeated.</summary>
 internal static class Fuzzer
 {
     /// <summary>The number of inputs between checks of the target's cumulative state.</summary>
@@ -59,7 +59,6 @@ internal sealed record FuzzReport(string Target, ulong FirstSeed, long Inputs, T
     /// <inheritdoc />
     public override string ToString() => Finding is null
         ? $"{Target}: {Inputs} inputs from seed {FirstSeed} in {Elapsed.TotalSeconds:F0} s, no findings"
-        : $"{Target}: failed at seed {FirstSeed + (ulong)Inputs} (or at an earlier seed, starting at {FirstSeed}): "
-            + $"{Finding.Message}"
+        : $"{Target}: failed after {Inputs} inputs from seed {FirstSeed}: {Finding.Message}"
             + (Finding.InnerException is { } cause ? $"{Environment.NewLine}{cause}" : string.Empty);
 }

@@ -27,10 +27,26 @@ internal sealed class InboundFilterTarget : IFuzzTarget
     public string Name => "inbound-filter";
 
     /// <inheritdoc />
+    public Corpus Corpus { get; } = new();
+
+    /// <inheritdoc />
     public Task TryAsync(Random random)
     {
         var frame = HostileFrames.Frame(random, Raft);
-        frame = random.Next(6) == 0 ? frame : ByteMutator.Mutate(frame, HostileFrames.Frame(random, Raft), random);
+        if (random.Next(6) > 0)
+        {
+            frame = ByteMutator.Mutate(Corpus.Choose(Name, frame, random), HostileFrames.Frame(random, Raft), random);
+        }
+
+        Corpus.Run(Name, frame, () => Try(frame));
+        return Task.CompletedTask;
+    }
+
+    /// <inheritdoc />
+    public Task CheckAsync() => Task.CompletedTask;
+
+    private void Try(byte[] frame)
+    {
         FrameRejection? refusal;
         try
         {
@@ -46,12 +62,7 @@ internal sealed class InboundFilterTarget : IFuzzTarget
             AdmittedCount++;
             CheckAgainstAkkaParser(frame);
         }
-
-        return Task.CompletedTask;
     }
-
-    /// <inheritdoc />
-    public Task CheckAsync() => Task.CompletedTask;
 
     private static void CheckAgainstAkkaParser(byte[] frame)
     {

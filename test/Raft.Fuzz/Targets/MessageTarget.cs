@@ -21,6 +21,9 @@ internal sealed class MessageTarget : IFuzzTarget
     public string Name => "messages";
 
     /// <inheritdoc />
+    public Corpus Corpus { get; } = new();
+
+    /// <inheritdoc />
     public Task TryAsync(Random random)
     {
         var golden = GoldenMessages.Any(random);
@@ -30,8 +33,8 @@ internal sealed class MessageTarget : IFuzzTarget
             1 => UnknownManifests[random.Next(UnknownManifests.Length)],
             _ => golden.Manifest,
         };
-        var bytes = ByteMutator.Mutate(golden.Bytes, GoldenMessages.Any(random).Bytes, random);
-        CostLimit.Enforce(bytes.Length, manifest, () => TryRead(bytes, manifest));
+        var bytes = ByteMutator.Mutate(Corpus.Choose(manifest, golden.Bytes, random), GoldenMessages.Any(random).Bytes, random);
+        Corpus.Run(manifest, bytes, () => CostLimit.Enforce(bytes.Length, manifest, () => TryRead(bytes, manifest)));
         return Task.CompletedTask;
     }
 

@@ -72,13 +72,16 @@ internal sealed class PayloadTarget : IFuzzTarget
     public string Name => _format == PayloadFormat.Json ? "json" : "hyperion";
 
     /// <inheritdoc />
+    public Corpus Corpus { get; } = new();
+
+    /// <inheritdoc />
     public Task TryAsync(Random random)
     {
         var bytes = CreateInput(random);
         _loaded = null;
 
         // A handler traverses what was read, so a small input must not stand for a large value either.
-        CostLimit.Enforce(bytes.Length, "a payload", () => Walk(Read(bytes), 0));
+        Corpus.Run(Name, bytes, () => CostLimit.Enforce(bytes.Length, "a payload", () => Walk(Read(bytes), 0)));
         return _loaded is { } assembly
             ? throw new FuzzFindingException($"payload {Convert.ToHexString(bytes)}: .NET loaded {assembly}")
             : Task.CompletedTask;
@@ -96,7 +99,7 @@ internal sealed class PayloadTarget : IFuzzTarget
         }
 
         bytes = random.Next(4) == 0 ? ReplaceTypeName(bytes, random) : bytes;
-        return random.Next(8) == 0 ? bytes : ByteMutator.Mutate(bytes, Any(random), random);
+        return random.Next(8) == 0 ? bytes : ByteMutator.Mutate(Corpus.Choose(Name, bytes, random), Any(random), random);
     }
 
     private byte[] Any(Random random) => _samples[random.Next(_samples.Length)];

@@ -19,6 +19,9 @@ namespace Raft.Fuzz.Targets;
 /// </summary>
 internal sealed class RowTarget : IFuzzTarget
 {
+    private const string Transaction = "transaction";
+    private const string Snapshot = "snapshot";
+
     private readonly List<byte[]> _transactions = [];
     private readonly StoredRow[] _rows;
 
@@ -44,15 +47,22 @@ internal sealed class RowTarget : IFuzzTarget
     public string Name => "rows";
 
     /// <inheritdoc />
+    public Corpus Corpus { get; } = new();
+
+    /// <inheritdoc />
     public Task TryAsync(Random random)
     {
         if (random.Next(2) == 0)
         {
-            Try("transaction", Mutate(_transactions[random.Next(_transactions.Count)], random), RewriteTransaction);
+            var transaction = Mutate(Corpus.Choose(Transaction, _transactions[random.Next(_transactions.Count)], random), random);
+            Corpus.Run(Transaction, transaction, () => Try(Transaction, transaction, RewriteTransaction));
         }
         else
         {
-            Try("snapshot", random.Next(2) == 0 ? Mutate(ToSnapshot(_rows), random) : ForgeRow(random), RewriteSnapshot);
+            var snapshot = random.Next(2) == 0
+                ? Mutate(Corpus.Choose(Snapshot, ToSnapshot(_rows), random), random)
+                : ForgeRow(random);
+            Corpus.Run(Snapshot, snapshot, () => Try(Snapshot, snapshot, RewriteSnapshot));
         }
 
         return Task.CompletedTask;

@@ -24,6 +24,9 @@ internal sealed class TargetList : IAsyncDisposable
     /// <summary>The names of all targets, in the recommended order.</summary>
     public static IReadOnlyCollection<string> Names => ByName.Keys;
 
+    /// <summary>The names of the targets that have a <see cref="Corpus"/>.</summary>
+    public static IReadOnlyCollection<string> Guided { get; } = ["messages", "json", "hyperion", "rows", "inbound-filter"];
+
     /// <summary>Creates a target.</summary>
     /// <exception cref="FormatException">No target has this name.</exception>
     public Task<IFuzzTarget> FindAsync(string name) => ByName.TryGetValue(name, out var create)
