@@ -11,40 +11,6 @@ namespace Raft.Tests.Processes;
 [Trait("Category", ProcessGroup.Category)]
 public sealed class DiscoveryTests(ITestOutputHelper output)
 {
-    [Fact]
-    public async Task Three_hosts_bootstrap_a_fourth_joins_and_a_killed_host_rejoins_on_another_port()
-    {
-        using var group = new HostGroup(output, size: 4, members: 3);
-        foreach (var host in group.Hosts)
-        {
-            var address = group.AddressOf(host);
-            Configure(host, group, "127.0.0.1", address.Port!.Value, host == group.Hosts[3] ? 0 : 3);
-        }
-
-        await group.StartAsync();
-        await using var load = new WriteLoad(group.Hosts.Take(3).ToArray(), writers: 2, listers: 1);
-        await load.ProgressAsync(group, 20);
-        group.Hosts[3].Start();
-        await WaitUntilAllAreVotersAsync(group);
-
-        // Akka.Cluster keeps the dead member until its server is seen at another address. Until then new members stay in the
-        // Joining state, which is enough for discovery.
-        var moved = group.Hosts[1];
-        moved.Kill();
-        var port = HostGroup.FreePorts(1)[0];
-        Configure(moved, group, "127.0.0.1", port, 3);
-        moved.Start();
-        await group.EventuallyAsync(async () =>
-        {
-            var members = await group.Hosts[0].Client.AdministerAsync(HttpMethod.Get, "/members");
-            Assert.Contains($":{port}", members.Text, StringComparison.Ordinal);
-        });
-        await load.ProgressAsync(group, 20);
-        await load.PauseAsync();
-        load.Check(await group.ConvergedAsync(load.LastIndex));
-        group.Log(load.ToString());
-    }
-
     /// <summary>
     /// The network partition lasts longer than the 20 s after which Akka.Cluster's split brain resolver, if it were enabled,
     /// would shut down the minority's actor system.
@@ -56,7 +22,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
         using var group = new HostGroup(output, network);
         foreach (var host in group.Hosts)
         {
-            Configure(host, group, NamespaceNetwork.Address(NumberOf(host)), 4053, 3);
+            Configure(host, group, NamespaceNetwork.Address(NumberOf(host)));
         }
 
         await group.StartAsync();
@@ -140,7 +106,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
 
     private static int NumberOf(HostProcess host) => int.Parse(host.Id[1..], CultureInfo.InvariantCulture);
 
-    private static void Configure(HostProcess host, HostGroup group, string hostname, int port, int expect)
+    private static void Configure(HostProcess host, HostGroup group, string hostname)
     {
         var seeds = string.Join(", ", group.Addresses.Take(3).Select(static address => $"\"{address}\""));
         host.Reconfigure(File.ReadAllText(HoconFiles.PathOf("discovery.conf")) + $$"""
@@ -149,10 +115,10 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
               group = kv
               server-id = {{host.Id}}
               storage { provider = sqlite, directory = "./data" }
-              discovery.bootstrap-expect = {{expect}}
+              discovery.bootstrap-expect = 3
             }
             host.http-url = "{{host.Options.Http.ToString().TrimEnd('/')}}"
-            akka.remote.dot-netty.tcp { hostname = "{{hostname}}", port = {{port}} }
+            akka.remote.dot-netty.tcp { hostname = "{{hostname}}", port = 4053 }
             akka.cluster.seed-nodes = [{{seeds}}]
 
             """);

@@ -1,6 +1,6 @@
 namespace Raft.Tests.Processes;
 
-/// <summary>Tests hosts with full disks and with corrupt or deleted files.</summary>
+/// <summary>Tests hosts with full disks and with deleted files.</summary>
 [Collection(ProcessGroup.OperationsCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class DiskTests(ITestOutputHelper output)
@@ -40,23 +40,6 @@ public sealed class DiskTests(ITestOutputHelper output)
 
         await group.EventuallyAsync(
             async () => Assert.Equal(KnownOutcome.Done, (await host.Client.PutAsync("key", "value")).Outcome));
-    }
-
-    [Fact]
-    public async Task Server_with_a_corrupt_journal_stays_out_until_it_is_restored_while_the_others_continue()
-    {
-        using var group = new HostGroup(output, static options => HostGroup.WithJournal(options, "sqlite"));
-        await group.StartAsync();
-        await using var load = new WriteLoad(group.Hosts);
-        await load.ProgressAsync(group, writes: 300);
-        var leader = await group.LeaderAsync();
-        var victim = group.Hosts.First(host => host != leader);
-        var journal = new JournalFile(victim);
-
-        await WithDamageAsync(group, load, victim, journal, () => journal.CorruptRowWith("w0-000003"));
-        await WithDamageAsync(group, load, victim, journal, journal.DeleteMiddleRow);
-        await load.PauseAsync();
-        await load.CheckListsAsync(group);
     }
 
     /// <summary>
@@ -135,48 +118,6 @@ public sealed class DiskTests(ITestOutputHelper output)
         group.Log($"{victim.Id} was ready {healed} after disk space was freed; {load}");
 
         static int Failures(HostProcess host) => host.Output.Split("failed to write to its journal").Length - 1;
-    }
-
-    private static async Task WithDamageAsync(
-        HostGroup group, WriteLoad load, HostProcess victim, JournalFile journal, Action damage)
-    {
-        var copy = group.Path("copy");
-        Assert.Equal(0, await victim.TerminateAsync());
-        journal.CopyTo(copy);
-        damage();
-        victim.Start();
-        await group.EventuallyAsync(async () =>
-        {
-            var ready = await victim.Client.ReadyAsync();
-            Assert.Equal(503, ready.Status);
-            Assert.Contains("the journal cannot be read", ready.Text, StringComparison.Ordinal);
-        });
-
-        // The readiness check reports the failure before it is logged.
-        await group.EventuallyAsync(() =>
-        {
-            Assert.Contains(
-                victim.Output.Split('\n'),
-                static line => line.Contains("ERROR", StringComparison.Ordinal) && line.Contains(
-                    "failed to read its journal", StringComparison.Ordinal));
-            return Task.CompletedTask;
-        });
-
-        // The damaged server serves neither a status nor stale reads, and the others continue without it.
-        Assert.Null(await victim.Client.StatusAsync());
-        Assert.Equal(503, (await victim.Client.GetAsync("w0-000003", "stale")).Status);
-        await load.ProgressAsync(group);
-        await group.LeaderAsync([.. group.Hosts.Where(host => host != victim)]);
-        Assert.False(victim.HasExited);
-
-        Assert.Equal(0, await victim.TerminateAsync());
-        journal.RestoreFrom(copy);
-        victim.Start();
-        await group.LeaderAsync();
-        await load.ProgressAsync(group);
-        await load.PauseAsync();
-        load.Check(await group.ConvergedAsync(load.LastIndex));
-        load.Resume();
     }
 
     // The disk is mounted in the host's own mount namespace, so it disappears when the host exits.

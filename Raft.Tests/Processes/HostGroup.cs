@@ -170,12 +170,6 @@ internal sealed class HostGroup : IDisposable
     public static string JoiningConfiguration(int number, int port, string http) => Configuration(number, "[]", http)
         + $"akka.remote.dot-netty.tcp {{ hostname = \"127.0.0.1\", port = {port} }}\n";
 
-    /// <summary>
-    /// Returns a host's configuration with every host in <c>raft.servers</c>, whether or not it is a member.
-    /// </summary>
-    public string ConfigurationOfAll(HostProcess host) => Configuration(
-        int.Parse(host.Id[1..], CultureInfo.InvariantCulture), ServersOf(Hosts.Count), host.Options.Http.ToString().TrimEnd('/'));
-
     /// <summary>Starts the group's members, and waits for a leader.</summary>
     public async Task StartAsync()
     {

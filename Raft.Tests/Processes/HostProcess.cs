@@ -173,15 +173,6 @@ internal sealed class HostProcess : IDisposable
         return (process.ExitCode, output + error.Result);
     }
 
-    /// <summary>Starts a Raft.Host command, and kills it (kill -9) after a delay if it is still running.</summary>
-    public async Task RunAndKillAsync(TimeSpan after, params string[] arguments)
-    {
-        using var process = StartCommand(arguments);
-        await Task.Delay(after);
-        process.Kill();
-        await process.WaitForExitAsync();
-    }
-
     private Process StartCommand(string[] arguments) => Spawner.Start(
         new ProcessStartInfo("dotnet", [Path.Combine(HostOptions.CurrentBuild, "Raft.Host.dll"), .. arguments])
         {

@@ -5,14 +5,13 @@ using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
 using Raft.Collections.StateMachine;
 using Raft.Settings;
-using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
 /// <summary>A key-value write, as recorded in the log.</summary>
 internal sealed record JournalWrite(long Index, long Term, string Key);
 
-/// <summary>Reads, copies and corrupts the journal of a stopped host.</summary>
+/// <summary>Reads the journal of a stopped host.</summary>
 internal sealed class JournalFile(HostProcess host)
 {
     private string Directory => Path.Combine(host.Options.DataDirectory, "kv", host.Id);
@@ -72,51 +71,6 @@ internal sealed class JournalFile(HostProcess host)
             record => codec.Decode(persistenceId, record.SequenceNr, record.Body).Payload)];
     }
 
-    /// <summary>
-    /// Copies the journal. An older copy is deleted first, because its leftover write-ahead log would roll the database back.
-    /// </summary>
-    public void CopyTo(string directory)
-    {
-        if (System.IO.Directory.Exists(directory))
-        {
-            System.IO.Directory.Delete(directory, recursive: true);
-        }
-
-        DirectoryCopy.Create(Directory, directory);
-    }
-
-    /// <summary>
-    /// Restores a copy of the journal, and deletes its "origin" file so that the server accepts the copy as current
-    /// (docs/operations/troubleshooting.md).
-    /// </summary>
-    public void RestoreFrom(string directory)
-    {
-        System.IO.Directory.Delete(Directory, recursive: true);
-        DirectoryCopy.Create(directory, Directory);
-        File.Delete(Path.Combine(Directory, "origin"));
-    }
-
-    /// <summary>Flips a bit in the first row that contains the given string.</summary>
-    public void CorruptRowWith(string text)
-    {
-        var (sequence, message) = Query(
-                "SELECT sequence_number, message FROM raft_journal ORDER BY sequence_number",
-                static row => (row.GetInt64(0), (byte[])row.GetValue(1)))
-            .First(row => row.Item2.AsSpan().IndexOf(System.Text.Encoding.UTF8.GetBytes(text)) >= 0);
-        message[message.AsSpan().IndexOf(System.Text.Encoding.UTF8.GetBytes(text)) + (text.Length / 2)] ^= 1;
-        Execute(
-            "UPDATE raft_journal SET message = $message WHERE sequence_number = $sequence",
-            ("$message", message),
-            ("$sequence", sequence));
-    }
-
-    /// <summary>Deletes a row in the middle of the journal.</summary>
-    public void DeleteMiddleRow()
-    {
-        var last = Query("SELECT max(sequence_number) FROM raft_journal", static row => row.GetInt64(0)).Single();
-        Execute("DELETE FROM raft_journal WHERE sequence_number = $sequence", ("$sequence", last / 2));
-    }
-
     private List<T> Query<T>(string sql, Func<SqliteDataReader, T> read)
     {
         using var connection = new SqliteConnection($"Data Source={Database};Pooling=false");
@@ -133,24 +87,5 @@ internal sealed class JournalFile(HostProcess host)
         }
 
         return rows;
-    }
-
-    private void Execute(string sql, params (string Name, object Value)[] parameters)
-    {
-        using var connection = new SqliteConnection($"Data Source={Database};Pooling=false");
-        connection.Open();
-        using var command = connection.CreateCommand();
-#pragma warning disable CA2100 // The statements are constants of this class.
-        command.CommandText = sql;
-#pragma warning restore CA2100
-        foreach (var (name, value) in parameters)
-        {
-            command.Parameters.AddWithValue(name, value);
-        }
-
-        if (command.ExecuteNonQuery() != 1)
-        {
-            throw new InvalidOperationException("the statement did not change exactly one row: " + sql);
-        }
     }
 }

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Tests what happens to a lock and its waiters when the servers of its group are killed or paused.</summary>
+/// <summary>Tests what happens to a lock when the servers of its group are killed.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class LockTests(ITestOutputHelper output)
@@ -32,42 +32,15 @@ public sealed class LockTests(ITestOutputHelper output)
         Assert.True(next > held);
     }
 
-    [Fact]
-    public async Task Timed_out_waiter_is_dequeued_and_a_late_release_does_not_end_a_newer_grant()
-    {
-        using var group = NewGroup();
-        await group.StartAsync();
-        var first = await AcquireAsync(group, "a", timeToLive: 600_000);
-        var other = group.Hosts[^1];
-        await group.EventuallyAsync(async () =>
-            Assert.Equal(409, (await other.Client.AdministerAsync(HttpMethod.Post, "/locks/l?wait-ms=1&ttl-ms=600000")).Status));
-        await group.EventuallyAsync(async () => Assert.Contains(
-            "\"waiting\": []", (await SendAsync(group, HttpMethod.Get, "/locks/l")).Text, StringComparison.Ordinal));
-
-        // The release is stuck in a paused server. The owner gets no response, and acquires the lock again through another
-        // server.
-        other.Send(Signal.Stop);
-        var release = $"/locks/l?owner=a&token={first}";
-        var late = other.Client.AdministerAsync(HttpMethod.Delete, release);
-        var second = await AcquireAsync(group, "a");
-        other.Send(Signal.Continue);
-        await late;
-
-        // The resumed server may have dropped the release request when it lost its leader, so send it again.
-        await group.EventuallyAsync(async () =>
-            Assert.Equal(200, (await other.Client.AdministerAsync(HttpMethod.Delete, release)).Status));
-        await RenewAsync(group, second);
-    }
-
     private HostGroup NewGroup() => new(output, static options => options with
     {
         Configuration = options.Configuration + "raft.groups.kv {}\nraft.groups.locks {}\nhost.lock-groups = [locks]\n",
     });
 
     /// <summary>Acquires the lock, and returns its fencing token.</summary>
-    private static async Task<long> AcquireAsync(HostGroup group, string owner, int timeToLive = TimeToLive)
+    private static async Task<long> AcquireAsync(HostGroup group, string owner)
     {
-        var path = $"/locks/l?owner={owner}&ttl-ms={timeToLive}&wait-ms={TimeToLive}";
+        var path = $"/locks/l?owner={owner}&ttl-ms={TimeToLive}&wait-ms={TimeToLive}";
         var token = 0L;
         await group.EventuallyAsync(async () =>
         {

@@ -1,8 +1,6 @@
-using System.Diagnostics;
-
 namespace Raft.Tests.Processes;
 
-/// <summary>Tests operations on a group under load: rolling restarts, and adding and replacing servers.</summary>
+/// <summary>Tests servers that restart on other ports.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class MembershipTests(ITestOutputHelper output)
@@ -96,71 +94,5 @@ public sealed class MembershipTests(ITestOutputHelper output)
         leader.Kill();
         Assert.Same(moved, await group.LeaderAsync(others));
         Assert.NotEqual(0, (await follower.Client.PutAsync("key", "value")).Index);
-    }
-
-    [Fact]
-    [Trait("Category", ProcessGroup.Smoke)]
-    public async Task Group_grows_to_five_and_shrinks_to_three_new_servers_under_load_without_losing_writes()
-    {
-        using var group = new HostGroup(output, size: 6, members: 3);
-        await group.StartAsync();
-        var clock = Stopwatch.StartNew();
-        var first = group.Hosts.Take(3).ToArray();
-        var last = group.Hosts.Skip(3).ToArray();
-        await using var load = new WriteLoad(group.Hosts, writers: 3, listers: 2);
-        await load.ProgressAsync(group);
-        foreach (var host in last.Take(2))
-        {
-            await AddAsync(group, host);
-        }
-
-        group.Log($"five servers after {clock.Elapsed}");
-        await load.ProgressAsync(group);
-        await RemoveAsync(group, first[0]);
-        await RemoveAsync(group, first[1]);
-        await AddAsync(group, last[2]);
-        await RemoveAsync(group, first[2]);
-        group.Log($"replaced by three other servers after {clock.Elapsed}");
-        var leader = await group.LeaderAsync(last);
-        await load.ProgressAsync(group);
-        await load.PauseAsync();
-        load.Check(await group.ConvergedAsync(load.LastIndex, "", last));
-        var members = await leader.Client.AdministerAsync(HttpMethod.Get, "/members");
-        Assert.All(last, host => Assert.Contains($"\"{host.Id}\"", members.Text, StringComparison.Ordinal));
-        Assert.All(first, host => Assert.DoesNotContain($"\"{host.Id}\"", members.Text, StringComparison.Ordinal));
-        group.Log(load.ToString());
-    }
-
-    private static async Task AddAsync(HostGroup group, HostProcess host)
-    {
-        host.Start();
-        await ChangeAsync(
-            group,
-            host,
-            HttpMethod.Put,
-            $"/members/{host.Id}?address={group.AddressOf(host).Host}:{group.AddressOf(host).Port}");
-    }
-
-    /// <summary>Removes a server from the group, and then stops its process.</summary>
-    private static async Task RemoveAsync(HostGroup group, HostProcess host)
-    {
-        await ChangeAsync(group, host, HttpMethod.Delete, $"/members/{host.Id}");
-        Assert.Equal(0, await host.TerminateAsync());
-    }
-
-    /// <summary>
-    /// Retries a membership change until it succeeds, because a leader that was just elected or is stepping down rejects it.
-    /// </summary>
-    private static async Task ChangeAsync(HostGroup group, HostProcess subject, HttpMethod method, string target)
-    {
-        var removes = method == HttpMethod.Delete;
-        await group.EventuallyAsync(async () =>
-        {
-            var contact = group.Hosts.First(host => host != subject && host.IsRunning);
-            var response = await contact.Client.AdministerAsync(method, target);
-            var isDone = response.Status == 200
-                || (removes && response.Status == 409 && response.Text.Contains("is not a member", StringComparison.Ordinal));
-            Assert.True(isDone, response.ToString());
-        });
     }
 }

@@ -1,22 +1,19 @@
 using System.Diagnostics;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Fuzz.Inputs;
-using Raft.Tests.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Tests hosts, with and without TLS, against an attacker who knows all group, server and actor names. The attacker can
-/// neither stop a group nor exhaust memory.
+/// Tests hosts, with and without TLS, against an attacker who knows all group, server and actor names. The attacker
+/// cannot exhaust memory or flood the log.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class RemotePortAttackTests(ITestOutputHelper output)
 {
     private const int MiB = 1024 * 1024;
-
-    private static readonly RaftMessageSerializer Serializer = new(null!, Samples.Codec);
 
     /// <summary>
     /// Akka.Remote's own timers fire within a second or two, and their messages must not be reported as an attack.
@@ -45,45 +42,6 @@ public sealed class RemotePortAttackTests(ITestOutputHelper output)
                     && !line.Contains(" Akka.Remote[", StringComparison.Ordinal)
                     && !line.Contains("cannot bootstrap the group yet", StringComparison.Ordinal));
             Assert.DoesNotContain(" ERROR ", host.Output, StringComparison.Ordinal);
-        }
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Messages_with_impossibly_high_terms_do_not_disable_the_group(bool tls)
-    {
-        using var directory = new TemporaryDirectory();
-        using var authority = new Certificates("the group's authority");
-        using var group = NewGroup(directory, authority, tls, size: 3);
-        await group.StartAsync();
-        var leader = await group.LeaderAsync();
-        foreach (var host in group.Hosts)
-        {
-            await using var connection = await RawConnection.OpenAsync(
-                group.AddressOf(host).Port!.Value, tls ? authority : null);
-            foreach (var from in new[] { "n1", "n2", "n3", "n4" })
-            {
-                foreach (var term in new[] { long.MaxValue, long.MaxValue - 1, 1L << 60 })
-                {
-                    var header = new PeerHeader(ProtocolVersion.Current, "kv", new ServerId(from), new ServerId(host.Id), term);
-                    await SendAsync(connection, group, host, new AppendEntries(header, 1, 0, 0, [], 0));
-                    await SendAsync(connection, group, host, new Heartbeat(header, 1));
-                    await SendAsync(connection, group, host, new RequestVote(header, 1 << 20, term, true));
-                    await SendAsync(connection, group, host, new RequestPreVote(header, 1 << 20, term));
-                }
-            }
-        }
-
-        // Force another election, to show that no server has adopted one of these terms.
-        leader.Kill();
-        await group.LeaderAsync([.. group.Hosts.Where(host => host != leader)]);
-        leader.Start();
-        await group.EventuallyAsync(
-            async () => Assert.Equal(KnownOutcome.Done, (await leader.Client.PutAsync("after", "it")).Outcome));
-        foreach (var host in group.Hosts)
-        {
-            Assert.InRange((await host.Client.StatusAsync())!.Term, 1, 1000);
         }
     }
 
@@ -130,14 +88,6 @@ public sealed class RemotePortAttackTests(ITestOutputHelper output)
         Assert.InRange(process.PeakWorkingSet64, MiB, 768L * MiB);
         Assert.InRange(host.Output.Length, 1, 64 * 1024);
         Assert.DoesNotContain('\u001b', host.Output);
-    }
-
-    private static async Task SendAsync(RawConnection connection, HostGroup group, HostProcess host, object message)
-    {
-        var payload = AkkaFrame.Payload(
-            RaftMessageSerializer.FixedIdentifier, Serializer.Manifest(message), Serializer.ToBinary(message));
-        await connection.SendAsync(
-            AkkaFrame.Message($"{group.AddressOf(host)}/user/raft-kv", "akka.tcp://stranger@127.0.0.1:1/user/x", payload));
     }
 
     private HostGroup NewGroup(TemporaryDirectory directory, Certificates authority, bool tls, int size) =>

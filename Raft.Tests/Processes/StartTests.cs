@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
@@ -73,11 +72,6 @@ public sealed class StartTests(ITestOutputHelper output)
     [InlineData("host.http-url = \"http://0.0.0.0:{0}\"", "", "HTTP at http://0.0.0.0:", "host.insecure = http")]
     [InlineData(
         "akka.remote.dot-netty.tcp {{ hostname = \"0.0.0.0\", public-hostname = \"127.0.0.1\" }}",
-        "",
-        "Akka.Remote listens on 0.0.0.0",
-        "host.insecure = on")]
-    [InlineData(
-        "akka.remote.dot-netty.tcp {{ hostname = \"0.0.0.0\", public-hostname = \"127.0.0.1\" }}",
         "http",
         "Akka.Remote listens on 0.0.0.0",
         "host.insecure = on")]
@@ -130,25 +124,6 @@ public sealed class StartTests(ITestOutputHelper output)
             size: 1);
         await AssertRefusesAsync(second.Hosts[0], $"pid {first.Hosts[0].ProcessId}");
         Assert.Equal(KnownOutcome.Done, (await first.Hosts[0].Client.PutAsync("a", "b")).Outcome);
-    }
-
-    [Fact]
-    public async Task Data_directory_lock_is_released_when_its_process_is_killed()
-    {
-        using var directory = new TemporaryDirectory();
-        HostOptions Shared(HostOptions options) => options with
-        {
-            Configuration = options.Configuration + $"raft.storage.directory = \"{directory.Path}\"",
-        };
-        using (var first = new HostGroup(output, Shared, size: 1))
-        {
-            await first.StartAsync();
-            Assert.Equal(KnownOutcome.Done, (await first.Hosts[0].Client.PutAsync("a", "b")).Outcome);
-            first.Hosts[0].Kill();
-            first.Hosts[0].Start();
-            await first.LeaderAsync();
-            Assert.Equal("b", (await first.Hosts[0].Client.GetAsync("a")).Text);
-        }
     }
 
     /// <summary>

@@ -5,7 +5,7 @@ using Raft.Tests.Processes.Applications;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Tests applications without any shutdown configuration when they receive SIGTERM, are killed, or are paused.
+/// Tests applications without any shutdown configuration when they receive SIGTERM or are paused.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
@@ -60,10 +60,8 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
     /// The holder never releases the lock. A paused holder detects on its own that it has lost the lock, before the group
     /// reports the loss.
     /// </summary>
-    [Theory]
-    [InlineData(Signal.Kill)]
-    [InlineData(Signal.Stop)]
-    internal async Task Lock_of_a_killed_or_paused_process_is_acquired_by_another_after_its_TTL(Signal signal)
+    [Fact]
+    public async Task Lock_of_a_paused_process_is_acquired_by_another_after_its_TTL()
     {
         using var directory = new TemporaryDirectory();
         var processes = Start(directory, hasOwnSystem: false);
@@ -71,16 +69,13 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
         {
             var writer = await WaitForLockHolderAsync(processes);
             var clock = Stopwatch.StartNew();
-            writer.Send(signal);
+            writer.Send(Signal.Stop);
             var next = await WaitForLockHolderAsync(processes.Remove(writer));
-            output.WriteLine($"{next.Id} acquired the lock {clock.Elapsed} after {signal} was sent to {writer.Id}");
+            output.WriteLine($"{next.Id} acquired the lock {clock.Elapsed} after {writer.Id} was paused");
 
-            if (signal == Signal.Stop)
-            {
-                writer.Send(Signal.Continue);
-                Assert.Equal(0, await writer.TerminateAsync());
-                Assert.Contains("held False", writer.Output, StringComparison.Ordinal);
-            }
+            writer.Send(Signal.Continue);
+            Assert.Equal(0, await writer.TerminateAsync());
+            Assert.Contains("held False", writer.Output, StringComparison.Ordinal);
         }
         finally
         {

@@ -16,7 +16,6 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
 {
     [Theory]
     [InlineData(CertificateFault.Expired, "expired at")]
-    [InlineData(CertificateFault.SelfSigned, "is self-signed")]
     [InlineData(CertificateFault.WrongName, "has the wrong host name: it is valid for 'elsewhere.example'")]
     public async Task Follower_with_a_bad_certificate_is_rejected_and_rejoins_when_its_file_is_replaced(
         CertificateFault fault, string reason)

@@ -17,6 +17,8 @@ public sealed class HttpOriginTests
         { "DELETE", "/members/n2" },
         { "POST", "/leader" },
         { "POST", "/snapshots" },
+        { "POST", "/backup" },
+        { "POST", "/restore" },
         { "POST", "/entries/7/skip?term=1" },
         { "POST", "/sessions" },
         { "PUT", "/sessions/7" },

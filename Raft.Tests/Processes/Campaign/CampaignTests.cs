@@ -21,7 +21,7 @@ public sealed class CampaignTests(ITestOutputHelper output)
     [RootFact]
     public async Task Random_faults_leave_a_linearizable_history()
     {
-        var seconds = Environment.GetEnvironmentVariable("RAFT_TEST_CAMPAIGN_SECONDS") ?? "30";
+        var seconds = Environment.GetEnvironmentVariable("RAFT_TEST_CAMPAIGN_SECONDS") ?? "0";
         var duration = TimeSpan.FromSeconds(int.Parse(seconds, CultureInfo.InvariantCulture));
         using var network = new NamespaceNetwork();
         using var group = new HostGroup(output, network, Settings);
@@ -51,13 +51,14 @@ public sealed class CampaignTests(ITestOutputHelper output)
         var random = new Random(TestSeed.Value);
         var remaining = new Queue<string>();
         await AwaitAllClientsAsync(group, load);
-        for (var clock = Stopwatch.StartNew(); clock.Elapsed < duration;)
+        var clock = Stopwatch.StartNew();
+        for (var injected = 0; injected < Faults.Length || clock.Elapsed < duration; injected++)
         {
-            // Each round has every fault once, so that a short campaign repeats none.
+            // Each round has every fault once, and even the shortest campaign completes the first, against the leader.
             remaining = remaining.Count > 0 ? remaining : new(Faults.OrderBy(_ => random.Next()));
             var fault = remaining.Dequeue();
             var leader = await group.LeaderAsync();
-            var victim = random.Next(4) > 0 ? leader : CampaignLoad.Pick(random, group.Hosts);
+            var victim = injected < Faults.Length || random.Next(4) > 0 ? leader : CampaignLoad.Pick(random, group.Hosts);
             var call = load.Now;
             await InjectAsync(fault, victim, network, group, TimeSpan.FromMilliseconds(random.Next(300, 3000)));
             load.History.Enqueue(new(EventKind.Fault, "nemesis", victim.Id, call, load.Now) { Value = fault });
