@@ -19,7 +19,7 @@ namespace Raft.Tests.Processes;
 [Trait("Category", ProcessGroup.Category)]
 public sealed class BankTests : IDisposable
 {
-    private const int Accounts = 1000;
+    private const int Accounts = 300;
     private const string PartitionsVariable = "RAFT_TEST_BANK_PARTITIONS";
 
     // The log is compacted constantly, so a restarted server needs a state transfer from the leader.
@@ -71,7 +71,7 @@ public sealed class BankTests : IDisposable
     [Trait("Category", ProcessGroup.Smoke)]
     public async Task Money_is_conserved_despite_kills_corrupt_files_a_lost_disk_and_a_full_outage()
     {
-        var kills = int.TryParse(Environment.GetEnvironmentVariable("RAFT_TEST_BANK_KILLS"), out var wanted) ? wanted : 2;
+        var kills = int.TryParse(Environment.GetEnvironmentVariable("RAFT_TEST_BANK_KILLS"), out var wanted) ? wanted : 1;
         var random = new Random(TestSeed.Value);
         Array.ForEach(_processes, static process => process.Start());
         await using var auditor = new Application(

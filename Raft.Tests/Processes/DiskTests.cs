@@ -5,20 +5,19 @@ namespace Raft.Tests.Processes;
 [Trait("Category", ProcessGroup.Category)]
 public sealed class DiskTests(ITestOutputHelper output)
 {
-    [RootTheory]
-    [InlineData("sqlite")]
-    [InlineData("files")]
-    public async Task Full_disk_stops_only_its_own_server_which_recovers_when_space_is_freed(string journal)
+    [RootFact]
+    public async Task Full_disk_stops_only_its_own_server_which_recovers_when_space_is_freed()
     {
-        using var group = new HostGroup(output, options => OnSmallDisk(HostGroup.WithJournal(options, journal), mebibytes: 24));
+        using var group = new HostGroup(output, static options => OnSmallDisk(options, mebibytes: 24));
         await group.StartAsync();
         var processes = group.Hosts.Select(static host => host.ProcessId).ToArray();
-        await using var load = new WriteLoad(group.Hosts);
+        await using var load = new WriteLoad(group.Hosts, isHeavy: true);
         await load.ProgressAsync(group);
 
+        // Fill the leader's disk, and then one with the other kind of journal. Only n2 uses SQLite.
         var leader = await group.LeaderAsync();
-        await FillAndFreeAsync(group, load, group.Hosts.First(host => host != leader));
-        await FillAndFreeAsync(group, load, await group.LeaderAsync());
+        await FillAndFreeAsync(group, load, leader);
+        await FillAndFreeAsync(group, load, group[leader.Id == "n2" ? "n1" : "n2"]);
 
         await load.PauseAsync();
         await load.CheckListsAsync(group);

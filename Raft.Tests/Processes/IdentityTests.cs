@@ -12,115 +12,35 @@ public sealed class IdentityTests(ITestOutputHelper output)
     private const long HighTerm = 1000;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
+    /// <summary>
+    /// A server logs each kind of rejection only once in 30 seconds, so the two impersonations are looked for in different logs.
+    /// </summary>
     [Fact]
-    public async Task Certificate_of_one_server_cannot_impersonate_another()
+    public async Task Stolen_client_and_foreign_certificates_cannot_impersonate_a_server()
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
-        using var group = NewGroup(directory, authority);
+        using var other = new Certificates("another authority");
+        var trusted = other.WriteAuthority(directory["trusted.pem"]);
+        using var group = NewGroup(
+            directory, authority, options => options with { Environment = options.Environment.Add("SSL_CERT_FILE", trusted) });
         await group.StartAsync();
         var leader = await group.LeaderAsync();
         Assert.Equal(KnownOutcome.Done, (await leader.Client.PutAsync("before", "it")).Outcome);
         var before = await group.ConvergedAsync();
         var term = (await leader.Client.StatusAsync())!.Term;
         var (victim, compromised) = (group.Hosts.First(host => host != leader), group.Hosts.Last(host => host != leader));
-        using var attacker = StartExternalSystem(TlsHocon(directory["authority.pem"], directory[compromised.Id + ".pfx"]));
+        var stolen = TlsHocon(directory["authority.pem"], directory[compromised.Id + ".pfx"]);
+        var client = authority.WriteServer(directory["app.pfx"], CertificateFault.None, "raft://kv/client/app");
+        var foreign = other.WriteServer(directory["forged.pfx"], CertificateFault.None, "raft://kv/server/n2");
 
-        // If accepted, these messages would corrupt a follower's log, stop the leader, or end its term.
-        await ForgeAsync(group, attacker, victim, leader, term, repeat: 20);
-        await ForgeAsync(group, attacker, leader, victim, term, repeat: 20);
-
-        // This request uses the same connection, so it arrives after all the forged messages. The stolen certificate is a
-        // server's, which may send client requests.
-        foreach (var host in new[] { victim, leader })
-        {
-            Assert.IsType<LeaderInfo>(await To(attacker, group, host).Ask<object>(new GetLeader(), Timeout));
-            await WaitForLogAsync(group, host, $"the sender's certificate is issued to server '{compromised.Id}' of group 'kv'");
-        }
+        await AssertServerCannotImpersonateAsync(group, leader, victim, term, stolen, compromised.Id);
+        await AssertClientCannotImpersonateAsync(group, leader, compromised, term, TlsHocon(directory["authority.pem"], client));
+        await AssertOtherAuthorityIsRejectedAsync(group, leader, TlsHocon(string.Empty, foreign, suppress: true));
+        await AssertAddressCannotBeClaimedAsync(group, leader, victim, stolen);
 
         await AssertUnchangedAsync(group, leader, term, before);
-        await attacker.Terminate();
-    }
-
-    [Fact]
-    public async Task Client_certificate_permits_client_requests_but_not_peer_messages()
-    {
-        using var directory = new TemporaryDirectory();
-        using var authority = new Certificates("the group's authority");
-        using var group = NewGroup(directory, authority);
-        await group.StartAsync();
-        var leader = await group.LeaderAsync();
-        var term = (await leader.Client.StatusAsync())!.Term;
-        var before = await group.ConvergedAsync();
-        var victim = group.Hosts.First(host => host != leader);
-        using var client = StartExternalSystem(TlsHocon(
-            directory["authority.pem"],
-            authority.WriteServer(directory["app.pfx"], CertificateFault.None, "raft://kv/client/app")));
-        await ForgeAsync(group, client, victim, leader, term, repeat: 20);
-        await ForgeAsync(group, client, leader, victim, term, repeat: 20);
-        Assert.IsType<LeaderInfo>(await To(client, group, victim).Ask<object>(new GetLeader(), Timeout));
-        await AssertUnchangedAsync(group, leader, term, before);
-        await WaitForLogAsync(group, victim, "the sender's certificate is issued to client 'app' of group 'kv'");
-
-        // The response arrives on a connection that the server opens to the client, and authenticates with its server
-        // certificate.
-        Assert.IsType<Applied>(await To(client, group, leader).Ask<object>(
-            new ApplyBarrier(), Timeout));
-        await client.Terminate();
-    }
-
-    [Fact]
-    public async Task Certificate_from_another_CA_is_rejected_even_if_the_machine_trusts_it()
-    {
-        using var directory = new TemporaryDirectory();
-        using var authority = new Certificates("the group's authority");
-        using var other = new Certificates("another authority");
-        var trusted = other.WriteAuthority(directory["trusted.pem"]);
-        await File.AppendAllTextAsync(
-            trusted, "\n" + await File.ReadAllTextAsync(authority.WriteAuthority(directory["authority.pem"])));
-        using var group = NewGroup(
-            directory, authority, options => options with { Environment = options.Environment.Add("SSL_CERT_FILE", trusted) });
-        await group.StartAsync();
-        var leader = await group.LeaderAsync();
-        using var attacker = StartExternalSystem(TlsHocon(
-            string.Empty, other.WriteServer(directory["forged.pfx"], CertificateFault.None, "raft://kv/server/n2"),
-            suppress: true));
-        await Assert.ThrowsAsync<AskTimeoutException>(
-            () => To(attacker, group, leader).Ask<object>(new GetLeader(), TimeSpan.FromSeconds(5)));
-        await WaitForLogAsync(group, leader, "has an unknown issuer: raft.tls.authority does not hold 'CN=another authority'");
-        await attacker.Terminate();
-    }
-
-    [Fact]
-    public async Task Handshake_that_claims_another_servers_address_is_rejected()
-    {
-        using var directory = new TemporaryDirectory();
-        using var authority = new Certificates("the group's authority");
-        using var group = NewGroup(directory, authority);
-        await group.StartAsync();
-        var leader = await group.LeaderAsync();
-        var term = (await leader.Client.StatusAsync())!.Term;
-        var (victim, compromised) = (group.Hosts.First(host => host != leader), group.Hosts.Last(host => host != leader));
-
-        // The attacker claims the leader's address with its own UID. To Akka.NET that looks like a restarted leader.
-        using var attacker = StartExternalSystem(
-            $"akka.remote.dot-netty.tcp.public-port = {group.AddressOf(leader).Port}\n"
-            + TlsHocon(directory["authority.pem"], directory[compromised.Id + ".pfx"]));
-        for (var time = 0; time < 20; time++)
-        {
-            To(attacker, group, victim).Tell(new GetLeader());
-            await Task.Delay(100);
-        }
-
-        await group.EventuallyAsync(() =>
-        {
-            Assert.Matches(
-                $"rejected a message from .*: it is a handshake, .*as the address of server '{leader.Id}'", victim.Output);
-            return Task.CompletedTask;
-        });
-        Assert.Equal(term, (await victim.Client.StatusAsync())!.Term);
-        Assert.Equal(KnownOutcome.Done, (await victim.Client.PutAsync("after", "it")).Outcome);
-        await attacker.Terminate();
+        Assert.Equal(KnownOutcome.Done, (await victim.Client.PutAsync("forwarded", "it")).Outcome);
     }
 
     [Fact]
@@ -178,6 +98,67 @@ public sealed class IdentityTests(ITestOutputHelper output)
             "the certificate is issued to server 'n2' of group 'kv', but this is server 'n1' of group 'kv'",
             line,
             StringComparison.Ordinal);
+    }
+
+    private static async Task AssertServerCannotImpersonateAsync(
+        HostGroup group, HostProcess leader, HostProcess victim, long term, string tls, string owner)
+    {
+        using var attacker = StartExternalSystem(tls);
+
+        // If accepted, these messages would corrupt a follower's log, stop the leader, or end its term.
+        await ForgeAsync(group, attacker, victim, leader, term, repeat: 20);
+        await ForgeAsync(group, attacker, leader, victim, term, repeat: 20);
+
+        // This request uses the same connection, so it arrives after all the forged messages. The stolen certificate is a
+        // server's, which may send client requests.
+        foreach (var host in new[] { victim, leader })
+        {
+            Assert.IsType<LeaderInfo>(await To(attacker, group, host).Ask<object>(new GetLeader(), Timeout));
+            await WaitForLogAsync(group, host, $"the sender's certificate is issued to server '{owner}' of group 'kv'");
+        }
+
+        await attacker.Terminate();
+    }
+
+    private static async Task AssertClientCannotImpersonateAsync(
+        HostGroup group, HostProcess leader, HostProcess victim, long term, string tls)
+    {
+        using var client = StartExternalSystem(tls);
+        await ForgeAsync(group, client, victim, leader, term, repeat: 20);
+        await ForgeAsync(group, client, leader, victim, term, repeat: 20);
+        Assert.IsType<LeaderInfo>(await To(client, group, victim).Ask<object>(new GetLeader(), Timeout));
+        await WaitForLogAsync(group, victim, "the sender's certificate is issued to client 'app' of group 'kv'");
+
+        // The response arrives on a connection that the server opens to the client, and authenticates with its server
+        // certificate.
+        Assert.IsType<Applied>(await To(client, group, leader).Ask<object>(new ApplyBarrier(), Timeout));
+        await client.Terminate();
+    }
+
+    /// <summary>The attacker's CA is in the machine's trust store, but not in <c>raft.tls.authority</c>.</summary>
+    private static async Task AssertOtherAuthorityIsRejectedAsync(HostGroup group, HostProcess leader, string tls)
+    {
+        using var attacker = StartExternalSystem(tls);
+        await Assert.ThrowsAsync<AskTimeoutException>(
+            () => To(attacker, group, leader).Ask<object>(new GetLeader(), TimeSpan.FromSeconds(2)));
+        await WaitForLogAsync(group, leader, "has an unknown issuer: raft.tls.authority does not hold 'CN=another authority'");
+        await attacker.Terminate();
+    }
+
+    private static async Task AssertAddressCannotBeClaimedAsync(
+        HostGroup group, HostProcess leader, HostProcess victim, string tls)
+    {
+        // The attacker claims the leader's address with its own UID. To Akka.NET that looks like a restarted leader.
+        using var attacker = StartExternalSystem(
+            $"akka.remote.dot-netty.tcp.public-port = {group.AddressOf(leader).Port}\n{tls}");
+        await group.EventuallyAsync(() =>
+        {
+            To(attacker, group, victim).Tell(new GetLeader());
+            Assert.Matches(
+                $"rejected a message from .*: it is a handshake, .*as the address of server '{leader.Id}'", victim.Output);
+            return Task.CompletedTask;
+        });
+        await attacker.Terminate();
     }
 
     /// <summary>

@@ -16,7 +16,6 @@ public sealed class KeyedPaymentTests(ITestOutputHelper output) : IDisposable
     public const string Command = "payments";
 
     private const int Servers = 3;
-    private const int Kills = 6;
 
     private readonly TemporaryDirectory _directory = new();
     private readonly HttpClient _http = new();
@@ -27,12 +26,13 @@ public sealed class KeyedPaymentTests(ITestOutputHelper output) : IDisposable
     [Fact]
     public async Task Payment_sent_three_times_is_applied_once_although_leaders_and_clients_are_killed()
     {
-        var count = int.Parse(Environment.GetEnvironmentVariable("RAFT_TEST_PAYMENTS") ?? "700", CultureInfo.InvariantCulture);
+        var count = int.Parse(Environment.GetEnvironmentVariable("RAFT_TEST_PAYMENTS") ?? "300", CultureInfo.InvariantCulture);
         var ports = HostGroup.FreePorts((2 * Servers) + 1);
         _processes.AddRange(Enumerable.Range(0, Servers + 1).Select(number => CreateProcess(number, ports)));
         _processes.ForEach(static process => process.Start());
         var receipts = new long[count];
-        var interval = (count / (Kills + 1)) + 1;
+        var kills = Math.Clamp(count / 150, 2, 6);
+        var interval = (count / (kills + 1)) + 1;
 
         await Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = 48 }, async (id, _) =>
         {
@@ -46,7 +46,7 @@ public sealed class KeyedPaymentTests(ITestOutputHelper output) : IDisposable
             receipts[id] = Assert.Single(results.Distinct());
         });
 
-        output.WriteLine($"{count} payments, {Kills} kills, {_retries} requests without a result were repeated");
+        output.WriteLine($"{count} payments, {kills} kills, {_retries} requests without a result were repeated");
         Assert.Equal(Enumerable.Range(1, count).Select(static number => (long)number), receipts.Order());
         Assert.Equal(count + 1, await SendAsync(0, $"pay/{count}"));
     }

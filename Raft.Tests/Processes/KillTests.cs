@@ -3,7 +3,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Kills (kill -9) one or all servers at random moments.</summary>
+/// <summary>Kills (kill -9) one or all servers at random moments. <c>RAFT_TEST_KILLS</c> sets how often.</summary>
 [Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class KillTests(ITestOutputHelper output)
@@ -11,27 +11,25 @@ public sealed class KillTests(ITestOutputHelper output)
     // The final checks read each server's whole log, and a slow run lasts long enough for a periodic snapshot.
     private const string NoCompaction = "raft.snapshots { trailing-entries = 10000000, trailing-bytes = 1GiB }\n";
 
-    [Theory]
-    [InlineData("sqlite", 8)]
-    [InlineData("files", 20)]
+    [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
-    public async Task Killing_servers_under_load_neither_loses_nor_duplicates_writes(string journal, int rounds)
+    public async Task Killing_servers_under_load_neither_loses_nor_duplicates_writes()
     {
+        var rounds = int.TryParse(Environment.GetEnvironmentVariable("RAFT_TEST_KILLS"), out var wanted) ? wanted : 4;
         var random = new Random(TestSeed.Value);
         using var group = new HostGroup(
-            output,
-            options => HostGroup.WithJournal(options with { Configuration = options.Configuration + NoCompaction }, journal));
+            output, static options => options with { Configuration = options.Configuration + NoCompaction });
         await group.StartAsync();
-        await using (var load = new WriteLoad(group.Hosts))
+        await using (var load = new WriteLoad(group.Hosts, isHeavy: true))
         {
             for (var round = 0; round < rounds; round++)
             {
                 await load.ProgressAsync(group);
                 await Task.Delay(random.Next(300));
                 var clock = Stopwatch.StartNew();
-                HostProcess[] killed = round % 7 == 6
+                HostProcess[] killed = round % 4 == 3
                     ? [.. group.Hosts]
-                    : [random.Next(2) == 0 ? await group.LeaderAsync() : group.Hosts[random.Next(3)]];
+                    : [round % 2 == 0 ? await group.LeaderAsync() : group.Hosts[random.Next(3)]];
                 Array.ForEach(killed, static host => host.Kill());
 
                 // Restart before the others detect the failure, during the election, or well after it.

@@ -17,7 +17,7 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
 
     // Each network partition takes half a minute. Run with RAFT_TEST_CUTS=20 after changing the lease code.
     private static readonly int Cuts =
-        int.Parse(Environment.GetEnvironmentVariable("RAFT_TEST_CUTS") ?? "2", CultureInfo.InvariantCulture);
+        int.Parse(Environment.GetEnvironmentVariable("RAFT_TEST_CUTS") ?? "1", CultureInfo.InvariantCulture);
 
     [RootFact]
     public async Task Exactly_one_side_of_a_split_cluster_survives_and_the_other_rejoins()

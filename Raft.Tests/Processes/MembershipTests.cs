@@ -10,7 +10,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
     {
         using var group = new HostGroup(output, size: 5);
         await group.StartAsync();
-        await using var load = new WriteLoad(group.Hosts, writers: 4, listers: 0);
+        await using var load = new WriteLoad(group.Hosts, writers: 4, listers: 0, isHeavy: true);
         await load.ProgressAsync(group, 50);
 
         // Restart the leader last, so that leadership is not transferred to a server that has yet to restart.

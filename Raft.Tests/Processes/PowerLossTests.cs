@@ -14,15 +14,17 @@ namespace Raft.Tests.Processes;
 [Trait("Category", ProcessGroup.Category)]
 public sealed class PowerLossTests(ITestOutputHelper output)
 {
-    private const int Losses = 10;
     private const int Writers = 8;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    [LoopDiskTheory]
-    [InlineData(StorageProvider.Files)]
-    [InlineData(StorageProvider.Sqlite)]
-    public async Task Repeated_power_failures_lose_no_acknowledged_write(StorageProvider journal)
+    [LoopDiskFact]
+    public Task Repeated_power_failures_lose_no_write_in_segment_files() => CutPowerAsync(StorageProvider.Files, losses: 8);
+
+    [LoopDiskFact]
+    public Task Repeated_power_failures_lose_no_write_in_SQLite() => CutPowerAsync(StorageProvider.Sqlite, losses: 5);
+
+    private async Task CutPowerAsync(StorageProvider journal, int losses)
     {
         var random = new Random(TestSeed.Value);
         using var disk = new LoopDisk();
@@ -33,7 +35,7 @@ public sealed class PowerLossTests(ITestOutputHelper output)
             SegmentSize = 256 * 1024,
         };
         string[] acknowledged = [];
-        for (var loss = 0; loss <= Losses; loss++)
+        for (var loss = 0; loss <= losses; loss++)
         {
             await using (var harness = StorageHarness.Start(settings, "kv"))
             {

@@ -1,6 +1,6 @@
 namespace Raft.Tests.Processes;
 
-/// <summary>Tests the default quota on three hosts with the heap that .NET takes in a container of 512 MiB.</summary>
+/// <summary>Tests the default quota on a leader and a follower with the heap that .NET takes in a container of 512 MiB.</summary>
 [Collection(ProcessGroup.OperationsCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class QuotaTests(ITestOutputHelper output)
@@ -8,7 +8,7 @@ public sealed class QuotaTests(ITestOutputHelper output)
     [Fact]
     public async Task Writer_that_never_stops_gets_507_while_reads_removals_and_a_new_quota_work()
     {
-        using var group = new HostGroup(output, static options => options with
+        using var group = new HostGroup(output, size: 2, change: static options => options with
         {
             Environment = options.Environment.Add("DOTNET_GCHeapHardLimit", "0x18000000"),
         });

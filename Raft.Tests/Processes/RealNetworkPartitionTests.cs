@@ -38,7 +38,9 @@ public sealed class RealNetworkPartitionTests(ITestOutputHelper output)
         Assert.Equal(KnownOutcome.NotDone, (await old.Client.GetAsync("lost")).Outcome);
         Assert.Equal(503, (await old.Client.ReadyAsync()).Status);
         await load.ProgressAsync(group);
+        await load.PauseAsync();
         await Task.Delay(TimeSpan.FromSeconds(65) - clock.Elapsed);
+        load.Resume();
         await load.ProgressAsync(group);
 
         network.Heal();

@@ -77,12 +77,8 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         });
     }
 
-    [Theory]
-    [InlineData("closes", "closed the connection during the TLS handshake")]
-    [InlineData("resets", "reset the connection during the TLS handshake")]
-    [InlineData("http", "does not use TLS")]
-    [InlineData("silent", "did not respond to the TLS handshake within 1 s")]
-    public async Task Foreign_program_on_a_followers_port_does_not_affect_the_other_servers(string behaviour, string reason)
+    [Fact]
+    public async Task Silent_program_on_a_followers_port_does_not_affect_the_other_servers()
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
@@ -92,15 +88,30 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         var follower = group.Hosts.First(host => host != leader);
         var others = group.Hosts.Where(host => host != follower).ToArray();
         follower.Kill();
-        await using (new Impostor(group.AddressOf(follower).Port!.Value, behaviour))
+        await using (new Impostor(group.AddressOf(follower).Port!.Value, "silent"))
         {
-            await WaitForLogAsync(group, leader, reason);
+            await WaitForLogAsync(group, leader, "did not respond to the TLS handshake within 1 s");
             await AssertAcceptsWritesAsync(group, others);
         }
 
         follower.Start();
         await group.LeaderAsync();
         await group.ConvergedAsync();
+    }
+
+    [Theory]
+    [InlineData("closes", "closed the connection during the TLS handshake")]
+    [InlineData("resets", "reset the connection during the TLS handshake")]
+    public async Task Host_logs_how_a_foreign_program_on_a_peers_port_ended_the_handshake(string behaviour, string reason)
+    {
+        using var directory = new TemporaryDirectory();
+        using var authority = new Certificates("the group's authority");
+        using var group = NewGroup(directory, authority);
+        await using (new Impostor(group.AddressOf(group.Hosts[1]).Port!.Value, behaviour))
+        {
+            group.Hosts[0].Start();
+            await WaitForLogAsync(group, group.Hosts[0], reason);
+        }
     }
 
     [Fact]

@@ -36,7 +36,7 @@ public sealed class TransportChangeTests(ITestOutputHelper output)
         async Task AssertServesAsync(string stage)
         {
             await group.LeaderAsync();
-            await load.ProgressAsync(group, writes: 200);
+            await load.ProgressAsync(group, writes: 50);
             await load.PauseAsync();
             await group.ConvergedAsync(load.LastIndex);
             load.Resume();

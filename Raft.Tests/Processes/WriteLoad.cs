@@ -12,13 +12,13 @@ namespace Raft.Tests.Processes;
 /// </summary>
 internal sealed class WriteLoad : IAsyncDisposable
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan RejectionBackoff = TimeSpan.FromMilliseconds(50);
 
     // A paused server blocks each client for this long, after which the request's outcome is unknown.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     private readonly HostClient[] _hosts;
+    private readonly TimeSpan _interval;
     private readonly ConcurrentQueue<string> _violations = new();
     private readonly ConcurrentQueue<long> _acknowledged = new();
     private readonly CancellationTokenSource _stop = new();
@@ -27,8 +27,17 @@ internal sealed class WriteLoad : IAsyncDisposable
     private volatile TaskCompletionSource? _paused;
     private int _busy;
 
-    public WriteLoad(IReadOnlyList<HostProcess> hosts, int writers = 4, int listers = 2)
+    /// <summary>Starts the clients.</summary>
+    /// <param name="hosts">The hosts among which each request picks one at random.</param>
+    /// <param name="writers">The number of writer clients.</param>
+    /// <param name="listers">The number of lister clients.</param>
+    /// <param name="isHeavy">
+    /// Whether the clients hardly pause, so that a fault is likely to strike a write in flight. That takes a core, which other
+    /// tests need to start their hosts.
+    /// </param>
+    public WriteLoad(IReadOnlyList<HostProcess> hosts, int writers = 4, int listers = 2, bool isHeavy = false)
     {
+        _interval = TimeSpan.FromMilliseconds(isHeavy ? 5 : 40);
         _hosts = [.. hosts.Select(static host => host.NewClient(Timeout))];
         for (var i = 0; i < writers + listers; i++)
         {
@@ -223,7 +232,7 @@ internal sealed class WriteLoad : IAsyncDisposable
                 Interlocked.Decrement(ref _busy);
             }
 
-            await (_paused?.Task ?? Task.Delay(Pause));
+            await (_paused?.Task ?? Task.Delay(_interval));
         }
     }
 

@@ -11,7 +11,7 @@ public sealed class BackupProcessTests(ITestOutputHelper output)
     [Trait("Category", ProcessGroup.Smoke)]
     public async Task Backup_restored_through_a_follower_of_a_new_group_survives_a_leader_kill()
     {
-        using var old = new HostGroup(output);
+        using var old = new HostGroup(output, size: 1);
         await old.StartAsync();
         var value = new string('x', 50_000);
         for (var i = 0; i < 20; i++)
@@ -24,10 +24,7 @@ public sealed class BackupProcessTests(ITestOutputHelper output)
         {
             var backup = old.Hosts[0].Run("backup", "create", file, "--url", old.Hosts[0].Options.Http.ToString());
             Assert.True(backup.ExitCode == 0, backup.Text);
-            foreach (var host in old.Hosts)
-            {
-                host.Kill();
-            }
+            old.Hosts[0].Kill();
 
             using var group = new HostGroup(output);
             await group.StartAsync();

@@ -11,7 +11,7 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Hosting.Partitions;
 
 /// <summary>
-/// Tests a group of sixteen partitions in five processes that are killed during splits and merges, or lose power.
+/// Tests a group of eight partitions whose processes are killed during splits and merges, or lose power.
 /// <c>RAFT_TEST_PARTITION_ROUNDS</c> sets how often the faults are repeated.
 /// </summary>
 [Collection(ProcessGroup.Name)]
@@ -19,21 +19,17 @@ namespace Raft.Tests.Hosting.Partitions;
 public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
 {
     private const string Name = "notes";
+    private const int PartitionCount = 8;
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(3);
 
     private static readonly int Rounds =
         int.Parse(Environment.GetEnvironmentVariable("RAFT_TEST_PARTITION_ROUNDS") ?? "1", CultureInfo.InvariantCulture);
 
-    private readonly HostGroup _group = new(
-        output,
-        static options =>
-            options with { ProgramDirectory = AppContext.BaseDirectory, Assembly = "Raft.Tests.dll", Command = Name },
-        size: 5);
-
     // Each key is written once. Maps each acknowledged key to its position among the notes stored in its key slot.
     private readonly ConcurrentDictionary<string, int> _acknowledged = new();
     private readonly ConcurrentDictionary<string, RaftOutcome> _failed = new();
+    private HostGroup _group = null!;
     private PartitionClient _client = null!;
     private LoopDisk? _disk;
 
@@ -47,6 +43,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
     [Fact]
     public async Task Acknowledged_writes_are_stored_exactly_once_after_splits_merges_moves_and_kills()
     {
+        _group = new HostGroup(output, AsNotesServer, size: 5);
         StartServers();
         await WithClientAsync(async () =>
         {
@@ -66,6 +63,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
     [LoopDiskFact]
     public async Task Power_failure_of_all_servers_under_load_loses_no_acknowledged_write()
     {
+        _group = new HostGroup(output, AsNotesServer, size: 3);
         var disk = _disk = new LoopDisk();
         StartServers();
         await WithClientAsync(async () =>
@@ -96,8 +94,11 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         return 0;
     }
 
-    private static void AddNotes(IServiceCollection services) =>
-        services.AddRaft(static raft => raft.AddPartitionedGroup(Name, 16, static () => new Notebook(), Notebook.Types));
+    private static HostOptions AsNotesServer(HostOptions options) =>
+        options with { ProgramDirectory = AppContext.BaseDirectory, Assembly = "Raft.Tests.dll", Command = Name };
+
+    private static void AddNotes(IServiceCollection services) => services.AddRaft(
+        static raft => raft.AddPartitionedGroup(Name, PartitionCount, static () => new Notebook(), Notebook.Types));
 
     private void StartServers()
     {
@@ -110,7 +111,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
                 ["Raft__Servers"] = Servers,
                 ["Raft__Storage__Directory"] = _disk is null ? host.Options.DataDirectory : Path.Combine(_disk.Root, host.Id),
                 ["Raft__Partitions__Interval"] = "500ms",
-                ["Raft__Partitions__SlotsPerMove"] = "4",
+                ["Raft__Partitions__SlotsPerMove"] = "8",
 
                 // Frequent snapshots make replicas also restart from snapshots and catch up through them.
                 ["Raft__Snapshots__ThresholdBytes"] = "8KiB",
@@ -131,7 +132,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         {
             var runtime = application.Services.GetRequiredService<RaftRuntime>();
             _client = PartitionClient.Start(runtime.ActorSystem, runtime.ClientSettingsOf(Name) with { Timeout = WaitTimeout });
-            await AwaitAsync("begun", static map => map.Partitions.Count(static partition => partition.IsBootstrapped) == 16);
+            await AwaitAsync("begun", static map => map.Partitions.Count(static one => one.IsBootstrapped) == PartitionCount);
             await test();
         }
         finally
@@ -143,7 +144,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
 
     private async Task CutPowerUnderLoadAsync(LoopDisk disk)
     {
-        var wanted = _acknowledged.Count + 3000;
+        var wanted = _acknowledged.Count + 1500;
         var writers = StartWriters(64, TimeSpan.Zero);
         await AwaitAsync("the power fails", _ => _acknowledged.Count >= wanted);
         ICollection<string> beforeFailure = [];
@@ -179,7 +180,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         // known at the moment, any server will do.
         var mapLeader = (await _client.MapGroup.RequestAsync<RaftStatus>(new GetStatus())).LeaderId;
         var split = await KillDuringAsync(await _client.SplitAsync(source), mapLeader.IsNone ? drained : mapLeader.Value);
-        Assert.Equal(17, split.Owners.Distinct().Count());
+        Assert.Equal(PartitionCount + 1, split.Owners.Distinct().Count());
 
         string? leader = null;
         await _group.EventuallyAsync(

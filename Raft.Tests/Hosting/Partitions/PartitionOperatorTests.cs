@@ -156,22 +156,28 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
         }
     }
 
-    [Theory]
-    [InlineData("DELETE", "raft/groups/notes.p1/members/n1", 409, "placed automatically")]
-    [InlineData("POST", "raft/groups/notes.p1/members/n1/promote", 409, "placed automatically")]
-    [InlineData("POST", "raft/groups/notes.p1/locks/a", 404, "no lock group")]
-    [InlineData("GET", "raft/groups/notes.p99/status", 404, "n1 has no replica of")]
-    [InlineData("GET", "raft/groups/other.p1/status", 404, "no server of group")]
-    [InlineData("GET", "closed/groups/notes.p1/status", 403, "this request is disabled")]
-    public async Task Unsuitable_request_to_a_partition_is_refused(string method, string path, int status, string reason)
+    [Fact]
+    public async Task Unsuitable_requests_to_a_partition_are_refused()
     {
+        (string Method, string Path, int Status, string Reason)[] refusals =
+        [
+            ("DELETE", "raft/groups/notes.p1/members/n1", 409, "placed automatically"),
+            ("POST", "raft/groups/notes.p1/members/n1/promote", 409, "placed automatically"),
+            ("POST", "raft/groups/notes.p1/locks/a", 404, "no lock group"),
+            ("GET", "raft/groups/notes.p99/status", 404, "n1 has no replica of"),
+            ("GET", "raft/groups/other.p1/status", 404, "no server of group"),
+            ("GET", "closed/groups/notes.p1/status", 403, "this request is disabled"),
+        ];
         await AwaitAsync("raft/health/ready", static response => (bool?)response["ready"] == true);
 
-        using var request = new HttpRequestMessage(new HttpMethod(method), $"{Url}/{path}");
-        using var response = await _http.SendAsync(request);
+        foreach (var (method, path, status, reason) in refusals)
+        {
+            using var request = new HttpRequestMessage(new HttpMethod(method), $"{Url}/{path}");
+            using var response = await _http.SendAsync(request);
 
-        Assert.Contains(reason, await response.Content.ReadAsStringAsync());
-        Assert.Equal(status, (int)response.StatusCode);
+            Assert.Contains(reason, await response.Content.ReadAsStringAsync());
+            Assert.Equal((path, status), (path, (int)response.StatusCode));
+        }
     }
 
     public async Task InitializeAsync()

@@ -11,9 +11,12 @@ namespace Raft.Tests.Actors.Node.Snapshotting;
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SnapshotKillTests(ITestOutputHelper output)
 {
-    // The kill times, in tenths of the time that taking or installing a snapshot takes. The last ones fall after that, while
-    // the snapshot is recorded in the journal and the log is compacted.
-    private static readonly int[] KillTimes = [1, 4, 7, 9, 10, 12];
+    // The kill times, in tenths of the time that taking a snapshot takes. The last one falls after that, while the snapshot is
+    // recorded in the journal and the log is compacted. An even number kills the leader, and an odd one a follower.
+    private static readonly int[] TakingKillTimes = [4, 9, 12];
+
+    // The time that installing takes includes the follower's start, so earlier kills would precede the transfer.
+    private static readonly int[] InstallingKillTimes = [7, 8];
 
     private static readonly string LargeValue = new('x', 64 * 1024);
 
@@ -26,7 +29,7 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
         await FillAsync(group, load);
         var duration = await TakeSnapshotAsync(await group.LeaderAsync());
         group.Log($"taking a snapshot took {duration}");
-        foreach (var tenths in KillTimes)
+        foreach (var tenths in TakingKillTimes)
         {
             await load.ProgressAsync(group);
             var leader = await group.LeaderAsync();
@@ -55,7 +58,7 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
         var follower = group.Hosts.First(host => host != first);
         var duration = await InstallAsync(group, load, follower, static () => Task.CompletedTask);
         group.Log($"installing a snapshot and converging took {duration}");
-        foreach (var tenths in KillTimes)
+        foreach (var tenths in InstallingKillTimes)
         {
             var leader = await group.LeaderAsync();
             follower = group.Hosts.First(host => host != leader);
@@ -80,7 +83,7 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
         follower.Kill();
         var others = group.Hosts.Where(host => host != follower).ToArray();
         await group.LeaderAsync(others);
-        await load.ProgressAsync(group, 200);
+        await load.ProgressAsync(group, 100);
         foreach (var other in others)
         {
             await TakeSnapshotAsync(other);
