@@ -44,47 +44,6 @@ public sealed class IdentityTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Group_enables_certificate_identities_by_a_rolling_restart()
-    {
-        using var directory = new TemporaryDirectory();
-        using var authority = new Certificates("the group's authority");
-        var trusted = authority.WriteAuthority(directory["authority.pem"]);
-        using var group = new HostGroup(
-            output,
-            options => options with
-            {
-                Configuration = options.Configuration
-                    + TlsHocon(string.Empty, authority.WriteServer(directory[options.Id + ".pfx"])),
-                Environment = options.Environment.Add("SSL_CERT_FILE", trusted),
-            },
-            scheme: "akka.ssl.tcp");
-        await group.StartAsync();
-        await using var load = new WriteLoad(group.Hosts);
-        await load.ProgressAsync(group);
-
-        // One server runs with identities = log while the others' certificates do not carry identities yet.
-        await RestartAsync(group, group.Hosts[0], $"raft.tls {{ authority = \"{trusted}\", identities = log }}\n");
-        await load.ProgressAsync(group);
-        await WaitForLogAsync(group, group.Hosts[0], "raft.tls.identities = on would reject");
-
-        // The new certificates are reloaded without a restart, but open connections keep using the old ones.
-        foreach (var host in group.Hosts)
-        {
-            authority.WriteServer(directory[host.Id + ".pfx"], CertificateFault.None, $"raft://kv/server/{host.Id}");
-            await WaitForLogAsync(group, host, "reloaded the certificate");
-        }
-
-        foreach (var host in group.Hosts)
-        {
-            await RestartAsync(group, host, $"raft.tls {{ authority = \"{trusted}\" }}\n");
-            await load.ProgressAsync(group);
-        }
-
-        await load.PauseAsync();
-        load.Check(await group.ConvergedAsync(load.LastIndex));
-    }
-
-    [Fact]
     public async Task Host_refuses_to_start_with_another_servers_certificate()
     {
         using var directory = new TemporaryDirectory();
@@ -251,5 +210,52 @@ public sealed class IdentityTests(ITestOutputHelper output)
                         directory[options.Id + ".pfx"], CertificateFault.None, $"raft://kv/server/{options.Id}")),
             }),
             scheme: "akka.ssl.tcp");
+    }
+
+    /// <summary>Tests that tolerate elections, and so run beside others.</summary>
+    [Collection(ProcessGroup.RestartCollection)]
+    [Trait("Category", ProcessGroup.Category)]
+    public sealed class Rollout(ITestOutputHelper output)
+    {
+        [Fact]
+        public async Task Group_enables_certificate_identities_by_a_rolling_restart()
+        {
+            using var directory = new TemporaryDirectory();
+            using var authority = new Certificates("the group's authority");
+            var trusted = authority.WriteAuthority(directory["authority.pem"]);
+            using var group = new HostGroup(
+                output,
+                options => options with
+                {
+                    Configuration = options.Configuration
+                        + TlsHocon(string.Empty, authority.WriteServer(directory[options.Id + ".pfx"])),
+                    Environment = options.Environment.Add("SSL_CERT_FILE", trusted),
+                },
+                scheme: "akka.ssl.tcp");
+            await group.StartAsync();
+            await using var load = new WriteLoad(group.Hosts);
+            await load.ProgressAsync(group);
+
+            // One server runs with identities = log while the others' certificates do not carry identities yet.
+            await RestartAsync(group, group.Hosts[0], $"raft.tls {{ authority = \"{trusted}\", identities = log }}\n");
+            await load.ProgressAsync(group);
+            await WaitForLogAsync(group, group.Hosts[0], "raft.tls.identities = on would reject");
+
+            // The new certificates are reloaded without a restart, but open connections keep using the old ones.
+            foreach (var host in group.Hosts)
+            {
+                authority.WriteServer(directory[host.Id + ".pfx"], CertificateFault.None, $"raft://kv/server/{host.Id}");
+                await WaitForLogAsync(group, host, "reloaded the certificate");
+            }
+
+            foreach (var host in group.Hosts)
+            {
+                await RestartAsync(group, host, $"raft.tls {{ authority = \"{trusted}\" }}\n");
+                await load.ProgressAsync(group);
+            }
+
+            await load.PauseAsync();
+            load.Check(await group.ConvergedAsync(load.LastIndex));
+        }
     }
 }

@@ -3,7 +3,7 @@ using System.Text.Json;
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests what happens to a lock when the servers of its group are killed.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.WaitingCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class LockTests(ITestOutputHelper output)
 {

@@ -5,11 +5,11 @@ using Raft.Tests.Processes.Applications;
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests a server that is started twice on one machine from copied settings.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SamePortTests(ITestOutputHelper output)
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     [Theory]
     [InlineData(false)]

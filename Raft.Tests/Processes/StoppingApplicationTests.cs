@@ -52,34 +52,7 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
         }
         finally
         {
-            DisposeAll(processes);
-        }
-    }
-
-    /// <summary>
-    /// The holder never releases the lock. A paused holder detects on its own that it has lost the lock, before the group
-    /// reports the loss.
-    /// </summary>
-    [Fact]
-    public async Task Lock_of_a_paused_process_is_acquired_by_another_after_its_TTL()
-    {
-        using var directory = new TemporaryDirectory();
-        var processes = Start(directory, hasOwnSystem: false);
-        try
-        {
-            var writer = await WaitForLockHolderAsync(processes);
-            var clock = Stopwatch.StartNew();
-            writer.Send(Signal.Stop);
-            var next = await WaitForLockHolderAsync(processes.Remove(writer));
-            output.WriteLine($"{next.Id} acquired the lock {clock.Elapsed} after {writer.Id} was paused");
-
-            writer.Send(Signal.Continue);
-            Assert.Equal(0, await writer.TerminateAsync());
-            Assert.Contains("held False", writer.Output, StringComparison.Ordinal);
-        }
-        finally
-        {
-            DisposeAll(processes);
+            DisposeAll(processes, output);
         }
     }
 
@@ -138,11 +111,14 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
         return processes;
     }
 
-    private void DisposeAll(ImmutableArray<HostProcess> processes) => Array.ForEach([.. processes], process =>
+    private static void DisposeAll(ImmutableArray<HostProcess> processes, ITestOutputHelper log)
     {
-        output.WriteLine($"{process.Id}:\n{process.Output}\n{process.Error}");
-        process.Dispose();
-    });
+        foreach (var process in processes)
+        {
+            log.WriteLine($"{process.Id}:\n{process.Output}\n{process.Error}");
+            process.Dispose();
+        }
+    }
 
     private static async Task<HostProcess> WaitForLockHolderAsync(ImmutableArray<HostProcess> processes)
     {
@@ -182,5 +158,38 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
         }
 
         return (count, longest);
+    }
+
+    /// <summary>Tests that mostly wait and measure no interval, and so run beside others.</summary>
+    [Collection(ProcessGroup.WaitingCollection)]
+    [Trait("Category", ProcessGroup.Category)]
+    public sealed class Paused(ITestOutputHelper output)
+    {
+        /// <summary>
+        /// The holder never releases the lock. A paused holder detects on its own that it has lost the lock, before the group
+        /// reports the loss.
+        /// </summary>
+        [Fact]
+        public async Task Lock_of_a_paused_process_is_acquired_by_another_after_its_TTL()
+        {
+            using var directory = new TemporaryDirectory();
+            var processes = Start(directory, hasOwnSystem: false);
+            try
+            {
+                var writer = await WaitForLockHolderAsync(processes);
+                var clock = Stopwatch.StartNew();
+                writer.Send(Signal.Stop);
+                var next = await WaitForLockHolderAsync(processes.Remove(writer));
+                output.WriteLine($"{next.Id} acquired the lock {clock.Elapsed} after {writer.Id} was paused");
+
+                writer.Send(Signal.Continue);
+                Assert.Equal(0, await writer.TerminateAsync());
+                Assert.Contains("held False", writer.Output, StringComparison.Ordinal);
+            }
+            finally
+            {
+                DisposeAll(processes, output);
+            }
+        }
     }
 }

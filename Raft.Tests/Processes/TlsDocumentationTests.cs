@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests that certificates created with the commands in docs/operations/security.md work.</summary>
-[Collection(ProcessGroup.OperationsCollection)]
+[Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class TlsDocumentationTests(ITestOutputHelper output)
 {

@@ -10,7 +10,7 @@ namespace Raft.Tests.Processes;
 /// Tests that a bad certificate, or another program on a server's port, affects only that server. The others keep working,
 /// log why they cannot connect to it, and reconnect once it is fixed.
 /// </summary>
-[Collection(ProcessGroup.OperationsCollection)]
+[Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class TlsFaultTests(ITestOutputHelper output)
 {
