@@ -13,6 +13,7 @@ public sealed class KillTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
+    [Trait("Category", ProcessGroup.Gate)]
     public async Task Killing_servers_under_load_neither_loses_nor_duplicates_writes()
     {
         var rounds = int.TryParse(Environment.GetEnvironmentVariable("RAFT_TEST_KILLS"), out var wanted) ? wanted : 4;

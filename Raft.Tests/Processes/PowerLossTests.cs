@@ -19,6 +19,7 @@ public sealed class PowerLossTests(ITestOutputHelper output)
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     [LoopDiskFact]
+    [Trait("Category", ProcessGroup.Gate)]
     public Task Repeated_power_failures_lose_no_write_in_segment_files() => CutPowerAsync(StorageProvider.Files, losses: 8);
 
     [LoopDiskFact]

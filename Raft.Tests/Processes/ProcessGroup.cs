@@ -25,4 +25,7 @@ public sealed class ProcessGroup
 
     /// <summary>An additional <c>Category</c> for one test of each main path. <c>.ci/run</c> runs these.</summary>
     public const string Smoke = "Smoke";
+
+    /// <summary>An additional <c>Category</c> for one quick test each of a kill, a power loss and TLS.</summary>
+    public const string Gate = "Gate";
 }

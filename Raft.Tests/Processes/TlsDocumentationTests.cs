@@ -11,6 +11,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
 {
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
+    [Trait("Category", ProcessGroup.Gate)]
     public async Task Certificates_from_the_documented_command_secure_a_group_and_are_renewed_while_it_runs()
     {
         using var directory = new TemporaryDirectory();
