@@ -111,7 +111,7 @@ internal sealed class HostProcess : IDisposable
         string[] command =
         [
             .. Options.Wrapper,
-            "dotnet", Path.Combine(Options.ProgramDirectory, Options.Assembly), Options.Command,
+            "dotnet", Path.Combine(PrecompiledProgram.DirectoryOf(Options), Options.Assembly), Options.Command,
             .. Options.Files.Append(file).SelectMany(static name => new[] { "--config", name }),
         ];
         var start = new ProcessStartInfo(command[0], command[1..])
