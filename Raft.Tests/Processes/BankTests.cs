@@ -19,7 +19,7 @@ namespace Raft.Tests.Processes;
 [Trait("Category", ProcessGroup.Category)]
 public sealed class BankTests : IDisposable
 {
-    private const int Accounts = 300;
+    private const int Accounts = 1000;
     private const string PartitionsVariable = "RAFT_TEST_BANK_PARTITIONS";
 
     // The log is compacted constantly, so a restarted server needs a state transfer from the leader.

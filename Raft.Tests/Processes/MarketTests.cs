@@ -5,7 +5,7 @@ namespace Raft.Tests.Processes;
 /// <summary>
 /// Runs three processes of test/Applications/market, which uses a group, partitions, a dictionary, locks and entities.
 /// </summary>
-[Collection(ProcessGroup.OperationsCollection)]
+[Collection(ProcessGroup.WaitingCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class MarketTests(ITestOutputHelper output) : IDisposable
 {

@@ -9,7 +9,7 @@ namespace Raft.Tests.Processes;
 /// Runs three hosts on one PostgreSQL server. Do not deploy them this way: they all fail with the database, and recover with
 /// it.
 /// </summary>
-[Collection(ProcessGroup.OperationsCollection)]
+[Collection(ProcessGroup.WaitingCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class PostgresHostTests(ITestOutputHelper output)
 {

@@ -7,7 +7,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests <c>raftctl</c> as users get it: packed, installed as a .NET tool, and run against three hosts.</summary>
-[Collection(ProcessGroup.WaitingCollection)]
+[Collection(ProcessGroup.OperationsCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
 {

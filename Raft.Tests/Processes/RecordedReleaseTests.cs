@@ -3,7 +3,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests that every build can read the data of every release (docs/internals/testing.md, Recorded releases).</summary>
-[Collection(ProcessGroup.OperationsCollection)]
+[Collection(ProcessGroup.WaitingCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class RecordedReleaseTests(ITestOutputHelper output)
 {
