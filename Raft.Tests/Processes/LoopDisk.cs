@@ -100,12 +100,6 @@ public sealed class LoopDiskFactAttribute : FactAttribute
     public LoopDiskFactAttribute() => Skip = LoopDiskPrerequisites.Missing;
 }
 
-/// <summary>Marks a theory that needs a <see cref="LoopDisk"/>. See <see cref="LoopDiskPrerequisites"/>.</summary>
-public sealed class LoopDiskTheoryAttribute : TheoryAttribute
-{
-    public LoopDiskTheoryAttribute() => Skip = LoopDiskPrerequisites.Missing;
-}
-
 /// <summary>
 /// Checks the prerequisites of a <see cref="LoopDisk"/>, which needs root on Linux. Without them its tests are skipped with
 /// the reason, or fail if CI=true.

@@ -14,7 +14,7 @@ namespace Raft.Tests.Processes;
 /// </summary>
 public sealed class RootFactAttribute : FactAttribute
 {
-    internal static readonly string? SkipReason = Examine();
+    private static readonly string? SkipReason = Examine();
 
     public RootFactAttribute() => Skip = SkipReason;
 
@@ -41,12 +41,6 @@ public sealed class RootFactAttribute : FactAttribute
             return "requires ip, nft, unshare and mount (apt-get install iproute2 nftables util-linux): " + failure.Message;
         }
     }
-}
-
-/// <summary>The theory counterpart of <see cref="RootFactAttribute"/>.</summary>
-public sealed class RootTheoryAttribute : TheoryAttribute
-{
-    public RootTheoryAttribute() => Skip = RootFactAttribute.SkipReason;
 }
 
 /// <summary>
