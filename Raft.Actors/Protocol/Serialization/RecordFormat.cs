@@ -178,8 +178,9 @@ internal sealed class RecordFormat
         }
     }
 
+    // MessagePack has no single exception for bad input. A length of 2 GiB or more in a skipped field raises the last of these.
     private static bool IsMalformedInput(Exception cause) =>
-        cause is MessagePackSerializationException or EndOfStreamException or OverflowException;
+        cause is MessagePackSerializationException or EndOfStreamException or OverflowException or ArgumentOutOfRangeException;
 
     /// <summary>Returns a property's field number; null if it is not sent as a field.</summary>
     private int? NumberOf(PropertyInfo property, ParameterInfo? parameter)

@@ -63,6 +63,9 @@ public sealed class RecordFormatTests
     [Theory]
     [InlineData("f.ir", "91A1FF", "UTF-8")]
     [InlineData("r.v", "9201CF8000000000000000", "invalid LeaderVerified")]
+    [InlineData("r.v", "930101DBFFFFFFFF", "invalid LeaderVerified")]
+    [InlineData("r.v", "930101C6FFFFFFFF", "invalid LeaderVerified")]
+    [InlineData("r.v", "930101C9FFFFFFFF01", "invalid LeaderVerified")]
     public void Bytes_that_no_value_encodes_are_refused(string manifest, string hex, string reason)
     {
         byte[] bytes = [ReplyFormat.Version, .. Convert.FromHexString(hex)];
