@@ -1,25 +1,6 @@
+using Raft.Settings;
+
 namespace Raft.Hosting;
-
-/// <summary>The forms that a setting's value may have in .NET configuration (docs/reference/settings.md).</summary>
-internal enum SettingType
-{
-    Text,
-    Duration,
-    Size,
-    Integer,
-    Boolean,
-
-    /// <summary>One of a few words, which are capitalized in .NET configuration, and lowercase in HOCON.</summary>
-    Choice,
-
-    /// <summary>A list of such words.</summary>
-    Choices,
-
-    List,
-
-    /// <summary>A list that HOCON holds in one string, separated by commas.</summary>
-    Names,
-}
 
 /// <summary>Declares the type of each setting below <c>raft</c>. A default does not show it: 0 may be a size.</summary>
 internal static class SettingTypes
