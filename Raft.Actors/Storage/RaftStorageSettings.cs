@@ -17,18 +17,24 @@ public enum StorageProvider : byte
 
 /// <summary>Settings for storing a process's journals and snapshots (<c>raft.storage</c>).</summary>
 /// <remarks>Instances are immutable.</remarks>
+[SettingsSection("raft.storage")]
 public sealed record RaftStorageSettings
 {
+    /// <summary>Creates the settings with the defaults of reference.conf.</summary>
+    public RaftStorageSettings() => SettingsBinder.SetDefaults(this);
+
     /// <summary>
     /// The storage provider (<c>raft.storage.provider</c>). The default is <see cref="StorageProvider.Files"/>.
     /// </summary>
+    [Setting]
     public StorageProvider Provider { get; init; }
 
     /// <summary>
     /// The size at which the journal starts a new segment file, in bytes (<c>raft.storage.segment-size</c>). Must be between
     /// 64 KiB and 1 GiB. The default is 16 MiB.
     /// </summary>
-    public long SegmentSize { get; init; } = RaftSettingsReader.Defaults.GetByteSize("storage.segment-size")!.Value;
+    [Setting(size: true, min: "64KiB", max: "1GiB")]
+    public long SegmentSize { get; init; }
 
     /// <summary>
     /// The root data directory (<c>raft.storage.directory</c>). A server's journal and snapshots are stored in
@@ -38,13 +44,15 @@ public sealed record RaftStorageSettings
     /// The directory must be on a local disk. Neither SQLite's write-ahead log nor the lock against a second process works on
     /// a network file system. With PostgreSQL, it records which database holds them.
     /// </remarks>
-    public string Directory { get; init; } = RaftSettingsReader.Defaults.GetString("storage.directory");
+    [Setting]
+    public string Directory { get; init; } = null!;
 
     /// <summary>
     /// The Npgsql connection string (<c>raft.storage.connection-string</c>), such as
     /// <c>Host=db;Database=raft;Username=raft;Password=…</c>. Required for <see cref="StorageProvider.Postgres"/>.
     /// </summary>
-    public string ConnectionString { get; init; } = string.Empty;
+    [Setting]
+    public string ConnectionString { get; init; } = null!;
 
     /// <summary>
     /// Reads and validates the <c>raft.storage</c> section of a configuration. If <c>raft.groups</c> defines several groups,
@@ -61,32 +69,12 @@ public sealed record RaftStorageSettings
         return GroupSections.Read(config, GroupSections.Main(config), Read);
     }
 
-    internal static RaftStorageSettings Read(Config config)
-    {
-        var storage = config.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft.storage");
-        return new RaftStorageSettings
-        {
-            Provider = storage.GetString("provider") switch
-            {
-                "files" => StorageProvider.Files,
-                "sqlite" => StorageProvider.Sqlite,
-                "postgres" => StorageProvider.Postgres,
-                var other => throw new RaftConfigurationException(
-                    $"raft.storage.provider = '{other}': use files, sqlite or postgres"),
-            },
-            SegmentSize = storage.GetByteSize("segment-size") ?? 0,
-            Directory = storage.GetString("directory") ?? string.Empty,
-            ConnectionString = storage.GetString("connection-string") ?? string.Empty,
-        }.Validate();
-    }
+    internal static RaftStorageSettings Read(Config config) =>
+        SettingsBinder.Bind(new RaftStorageSettings(), config.WithFallback(RaftSettings.DefaultConfig())).Validate();
 
     internal RaftStorageSettings Validate()
     {
-        RaftSettings.Check(
-            Provider is StorageProvider.Files or StorageProvider.Sqlite or StorageProvider.Postgres,
-            "raft.storage.provider", Provider, "use files, sqlite or postgres");
-        RaftSettings.Check(
-            SegmentSize is >= 64 * 1024 and <= 1024 * 1024 * 1024, "raft.storage.segment-size", SegmentSize, "use 64KiB to 1GiB");
+        SettingsBinder.Validate(this);
         RaftSettings.Check(
             !string.IsNullOrWhiteSpace(Directory), "raft.storage.directory", Directory,
             "specify a directory on a local disk that this process can write to");

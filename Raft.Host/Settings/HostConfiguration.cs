@@ -12,6 +12,9 @@ internal static class HostConfiguration
 {
     private const string LevelKey = "Logging:LogLevel:Default";
 
+    private static readonly Dictionary<string, DeclaredSetting> Declared =
+        SettingsBinder.SettingsOf(typeof(HostSettings)).ToDictionary(static setting => setting.Path);
+
     /// <summary>Applies the sections <c>Raft</c> and <c>Host</c>, and the log level.</summary>
     /// <exception cref="RaftConfigurationException">A value is malformed; the message names its key.</exception>
     public static Config Apply(Config hocon, IConfiguration configuration)
@@ -34,12 +37,8 @@ internal static class HostConfiguration
                 return [$"{path} = {List(Elements(section))}"];
             case "host.http.users":
                 return Elements(section).Select(User);
-            case "host.request-timeout":
-                return [$"{path} = {SettingValues.ToHocon(section, SettingType.Duration)}"];
-            case "host.http.max-memory":
-                return [$"{path} = {SettingValues.ToHocon(section, SettingType.Size)}"];
-            case "host.insecure" or "host.writes-on-follower":
-                return [$"{path} = {SettingValues.ToHocon(section, SettingType.Choice)}"];
+            case var _ when Declared.TryGetValue(path, out var setting):
+                return [$"{path} = {SettingValues.ToHocon(section, setting.Type)}"];
             case not "host" when section.Value is { } value:
                 return [$"{path} = {Quote(value)}"];
         }

@@ -3,10 +3,12 @@ using Akka.Configuration;
 using Raft.Actors.Transport.Identity;
 using Raft.AspNetCore.Requests;
 using Raft.Host.Security;
+using Raft.Settings;
 
 namespace Raft.Host.Settings;
 
 /// <summary>The settings of the <c>host</c> section, each of which is documented in hocon/defaults.conf.</summary>
+[SettingsSection("host")]
 internal sealed record HostSettings
 {
     private const string Tcp = "akka.remote.dot-netty.tcp";
@@ -15,12 +17,14 @@ internal sealed record HostSettings
     public required HttpEndpoint Http { get; init; }
 
     /// <summary>The timeout of an HTTP request (<c>host.request-timeout</c>).</summary>
-    public required TimeSpan RequestTimeout { get; init; }
+    [Setting(positive: true, max: "1h")]
+    public TimeSpan RequestTimeout { get; init; }
 
     /// <summary>
     /// Whether a follower forwards writes to the leader or redirects the client (<c>host.writes-on-follower</c>).
     /// </summary>
-    public required WritesOnFollower WritesOnFollower { get; init; }
+    [Setting]
+    public WritesOnFollower WritesOnFollower { get; init; }
 
     /// <summary>The HTTP URL of each server, by server id (<c>host.http-addresses</c>).</summary>
     public required ImmutableDictionary<string, Uri> HttpAddresses { get; init; }
@@ -32,13 +36,14 @@ internal sealed record HostSettings
     public required UserList Users { get; init; }
 
     /// <summary>The resource limits for HTTP clients (section <c>host.http</c>).</summary>
-    public required HttpLimits HttpLimits { get; init; }
+    public HttpLimits HttpLimits { get; } = new();
 
     /// <summary>The groups that serve locks instead of a key-value store (<c>host.lock-groups</c>).</summary>
     public required ImmutableArray<string> LockGroups { get; init; }
 
     /// <summary>The unprotected traffic that is allowed on non-loopback addresses (<c>host.insecure</c>).</summary>
-    public required InsecureMode Insecure { get; init; }
+    [Setting]
+    public InsecureMode Insecure { get; init; }
 
     /// <summary>
     /// Reads the <c>host</c> section from a configuration to which <see cref="NodeConfiguration"/> has added the defaults.
@@ -51,33 +56,19 @@ internal sealed record HostSettings
         {
             Http = HttpEndpoint.TryParse(httpUrl, out var http)
                 ? http
-                : throw Invalid(
+                : throw RaftSettings.Invalid(
                     "host.http-url", httpUrl,
                     "use http:// or https://, an IP address, localhost or *, and a port, such as http://127.0.0.1:8080"),
-            RequestTimeout = Duration(config, "host.request-timeout"),
-            WritesOnFollower = config.GetString("host.writes-on-follower") switch
-            {
-                "forward" => WritesOnFollower.Forward,
-                "redirect" => WritesOnFollower.Redirect,
-                var other => throw Invalid("host.writes-on-follower", other, "use forward or redirect"),
-            },
-            Insecure = config.GetString("host.insecure") switch
-            {
-                "off" or "false" or "no" => InsecureMode.Off,
-                "http" => InsecureMode.Http,
-                "on" or "true" or "yes" => InsecureMode.On,
-                var other => throw Invalid("host.insecure", other, "use off, http or on"),
-            },
             HttpAddresses = Addresses(config),
             AllowedHosts = ReadAllowedHosts(config),
             LockGroups = List(config, "host.lock-groups", "use a list of groups, such as [locks]"),
-            HttpLimits = HttpLimits.Create(config),
             Users = UserList.Create(config),
         };
+        SettingsBinder.Bind(settings, config);
 
         if (settings.Http.IsSecure && !config.GetBoolean($"{Tcp}.enable-ssl", false))
         {
-            throw Invalid(
+            throw RaftSettings.Invalid(
                 "host.http-url", httpUrl,
                 $"https uses the same certificate as peer traffic; set {Tcp}.enable-ssl and ssl.certificate "
                 + "(Raft__Tls__Certificate)");
@@ -98,30 +89,12 @@ internal sealed record HostSettings
             : settings;
     }
 
-    private static RaftConfigurationException Invalid(string setting, string? value, string rule) =>
-        new($"{setting} = '{value}': {rule}");
-
-    private static TimeSpan Duration(Config config, string setting)
-    {
-        try
-        {
-            var value = config.GetTimeSpan(setting, allowInfinite: false);
-            return value > TimeSpan.Zero && value <= TimeSpan.FromHours(1)
-                ? value
-                : throw Invalid(setting, config.GetString(setting), "must be above zero and at most an hour");
-        }
-        catch (Exception malformed) when (malformed is not RaftConfigurationException)
-        {
-            throw Invalid(setting, config.GetString(setting), "must be a duration such as 500ms or 10s");
-        }
-    }
-
     private static ImmutableArray<string> ReadAllowedHosts(Config config)
     {
         const string setting = "host.http.allowed-hosts";
         var names = List(config, setting, "use a list, such as [\"raft.example.com\", \"*.raft.svc.cluster.local\"]");
         return names.FirstOrDefault(static name => !HostNamePattern.IsValid(name)) is { } invalidName
-            ? throw Invalid(
+            ? throw RaftSettings.Invalid(
                 setting, invalidName,
                 "is not a valid host name; use a name without scheme and port, optionally prefixed with *. (IP addresses are "
                     + "always allowed)")
@@ -132,7 +105,7 @@ internal sealed record HostSettings
         config.GetValue(setting).IsArray() ? [.. config.GetStringList(setting)]
         // Akka's parser reads an empty list as an empty value, not as an array.
         : string.IsNullOrEmpty(config.GetString(setting)) ? []
-        : throw Invalid(setting, config.GetString(setting), rule);
+        : throw RaftSettings.Invalid(setting, config.GetString(setting), rule);
 
     private static ImmutableDictionary<string, Uri> Addresses(Config config)
     {
@@ -146,7 +119,7 @@ internal sealed record HostSettings
                 && address.Scheme is "http" or "https"
                 && address.PathAndQuery == "/"
                     ? address
-                    : throw Invalid(setting, text, "use a URL without a path, such as http://10.0.0.1:8080");
+                    : throw RaftSettings.Invalid(setting, text, "use a URL without a path, such as http://10.0.0.1:8080");
         }
 
         return addresses.ToImmutable();

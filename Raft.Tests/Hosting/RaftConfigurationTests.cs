@@ -136,6 +136,7 @@ public sealed class RaftConfigurationTests
 
     private static Config Read(params string[] settings) => Read(Of(settings));
 
-    private static Config Read(IConfigurationRoot root) =>
-        new SectionReader(root.GetSection("Raft"), "raft", ["stock", "locks"], HostingDefaults.Config, Config.Empty).Read();
+    private static Config Read(IConfigurationRoot root) => new SectionReader(
+        root.GetSection("Raft"), "raft", ["stock", "locks"], HostingDefaults.Config, RuntimeSettings.Records, Config.Empty)
+        .Read();
 }

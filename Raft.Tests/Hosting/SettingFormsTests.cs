@@ -1,38 +1,52 @@
-using System.Text.RegularExpressions;
 using Akka.Configuration;
+using Microsoft.Extensions.Configuration;
 using Raft.Hosting;
+using Raft.Persistence.Client;
 using Raft.Settings;
 using Raft.Tests.Documentation;
 
 namespace Raft.Tests.Hosting;
 
 /// <summary>Tests each setting in each form that docs/reference/settings.md lists for its type.</summary>
-public sealed partial class SettingFormsTests
+public sealed class SettingFormsTests
 {
     private static readonly Config Reference = HostingDefaults.Config
         .WithFallback(string.Join('\n', RepositoryFiles.Lines("src/Raft.Persistence/reference.conf")))
         .WithFallback(RaftSettings.DefaultConfig());
 
+    private static readonly Type[] Records = [.. RuntimeSettings.Records, typeof(EntitySettings)];
+
+    private static readonly Dictionary<string, SettingType> Types = Reference.GetConfig("raft").Leaves()
+        .Where(static leaf => leaf.Path != "servers")
+        .ToDictionary(
+            static leaf => leaf.Path, static leaf => ReaderOf(RaftConfigurationTests.Of()).TypeOf(leaf.Path, leaf.Value));
+
+    /// <summary>Fails if a key is added to reference.conf without a property, which would declare its type.</summary>
     [Fact]
-    public void Every_setting_has_a_declared_type() => Assert.Equal(
-        Reference.GetConfig("raft").Leaves().Select(static leaf => leaf.Path).Except(["servers"]).Order(),
-        SettingTypes.ByPath.Keys.Order());
-
-    [Theory]
-    [InlineData("Duration", nameof(SettingType.Duration))]
-    [InlineData("ByteSize", nameof(SettingType.Size))]
-    [InlineData("Boolean", nameof(SettingType.Boolean))]
-    public void Settings_are_declared_as_they_are_read(string reader, string type)
+    public void Every_setting_has_a_declared_type()
     {
-        var paths = RepositoryFiles.Code.Where(static file => file.EndsWith("Settings.cs", StringComparison.Ordinal))
-            .SelectMany(RepositoryFiles.Lines)
-            .Select(static line => ReaderCall().Match(line).Groups)
-            .Where(call => call["reader"].Value == reader)
-            .Select(static call => call["path"].Value)
-            .ToList();
+        string[] withoutProperty =
+        [
+            "Text: disk-dispatcher.executor disk-dispatcher.type group node-dispatcher.executor node-dispatcher.type "
+                + "node-mailbox.mailbox-type server-id state-machine-dispatcher.executor state-machine-dispatcher.type "
+                + "tls.authority",
+            "Size: node-mailbox.max-bytes",
+            "Integer: disk-dispatcher.dedicated-threads.count disk-dispatcher.throughput node-dispatcher.throughput "
+                + "node-mailbox.max-requests state-machine-dispatcher.dedicated-threads.count "
+                + "state-machine-dispatcher.throughput",
+            "Boolean: client-only inbound-filter.application-messages inbound-filter.enabled tls.clients-in-cluster tls.insecure",
+            "Choice: remoting.transport tls.clients tls.default-role tls.identities",
+            "Choices: object-formats",
+            "List: inbound-filter.serializers types",
+            "Names: backup.except-groups",
+        ];
 
-        Assert.NotEmpty(paths);
-        Assert.All(paths, path => Assert.Equal(type, SettingTypes.ByPath[path].ToString()));
+        var found = Types.Keys.Except(SettingsBinder.SettingsOf(Records).Select(static setting => setting.Path["raft.".Length..]))
+            .GroupBy(static path => Types[path])
+            .OrderBy(static paths => paths.Key)
+            .Select(static paths => $"{paths.Key}: {string.Join(' ', paths.Order(StringComparer.Ordinal))}");
+
+        Assert.Equal(withoutProperty, found);
     }
 
     [Theory]
@@ -88,6 +102,9 @@ public sealed partial class SettingFormsTests
         }
     }
 
+    internal static SectionReader ReaderOf(IConfiguration root) =>
+        new(root.GetSection("Raft"), "raft", ["stock"], Reference, Records, Config.Empty);
+
     private static void AssertAll<T>(SettingType type, string[] assignments, T expected, Func<Config, string, T> read)
     {
         var ofGroup = PathsOf(type).Where(static path => !ConfigurationKeys.IsShared(path));
@@ -100,14 +117,10 @@ public sealed partial class SettingFormsTests
     }
 
     private static IEnumerable<string> PathsOf(SettingType type) =>
-        SettingTypes.ByPath.Where(setting => setting.Value == type).Select(static setting => setting.Key);
+        Types.Where(setting => setting.Value == type).Select(static setting => setting.Key);
 
     private static string KeyOf(string path) => path.Replace("-", "", StringComparison.Ordinal).Replace('.', ':');
 
     private static Config Read(IEnumerable<string> settings) =>
-        new SectionReader(RaftConfigurationTests.Of([.. settings]).GetSection("Raft"), "raft", ["stock"], Reference, Config.Empty)
-            .Read().GetConfig("raft");
-
-    [GeneratedRegex("""Read(?<reader>\w+)\(raft, "(?<path>[^"]+)""")]
-    private static partial Regex ReaderCall();
+        ReaderOf(RaftConfigurationTests.Of([.. settings])).Read().GetConfig("raft");
 }

@@ -17,6 +17,9 @@ internal abstract class RaftFeature(string name)
     /// </summary>
     public virtual Config Defaults => Config.Empty;
 
+    /// <summary>The records that declare those settings.</summary>
+    public virtual IEnumerable<Type> SettingsRecords => [];
+
     /// <summary>Whether the feature requires a host with Akka.Hosting.</summary>
     public virtual bool RequiresAkkaHosting => false;
 

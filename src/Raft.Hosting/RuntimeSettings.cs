@@ -64,8 +64,10 @@ internal sealed class RuntimeSettings
         }
 
         // An application that configures everything in HOCON gets its errors with HOCON's paths.
+        var groups = builder.Groups.Select(static one => one.Name).ToList();
+        var records = Records.Concat(builder.Features.SelectMany(static feature => feature.SettingsRecords));
         _reader = section is not null && (section.Exists() || !hocon.HasPath("raft"))
-            ? new SectionReader(section, builder.SystemName, [.. builder.Groups.Select(static one => one.Name)], reference, hocon)
+            ? new SectionReader(section, builder.SystemName, groups, reference, records, hocon)
             : null;
         Config = Config.Empty;
         var userConfig = WithSettingPaths(() => _reader?.Read() ?? hocon);
@@ -105,6 +107,13 @@ internal sealed class RuntimeSettings
     /// Disables Akka.NET's shutdown on SIGTERM, because the host's services still use the actor system at that point.
     /// </summary>
     public static Config NoShutdownHook { get; } = "akka.coordinated-shutdown.run-by-clr-shutdown-hook = off";
+
+    /// <summary>The records that declare the settings of Raft.Actors and of this package.</summary>
+    public static IReadOnlyList<Type> Records { get; } =
+    [
+        typeof(RaftSettings), typeof(RaftStorageSettings), typeof(Backups.BackupSettings),
+        typeof(Partitions.Model.PartitionSettings),
+    ];
 
     public RaftBuilder Builder { get; }
 
@@ -253,7 +262,8 @@ internal sealed class RuntimeSettings
             _ = GroupSections.Main(Config);
         }
 
-        IsClientOnly = RaftSettingsReader.ReadBoolean(Config.GetConfig("raft"), "client-only");
+        IsClientOnly = RaftSettingsReader.ReadValue(
+            Config, "raft.client-only", SettingType.Boolean, static one => one.GetBoolean());
         if (!IsClientOnly && Builder.Groups.FirstOrDefault(static group => group.IsRemote) is { } remote)
         {
             throw new RaftConfigurationException(

@@ -37,6 +37,8 @@ internal sealed class PersistenceFeature(
     public override Config Defaults { get; } = EntitySettings.Reference.GetConfig("raft-persistence.system-defaults")
         .WithFallback(ExtractSection(EntitySettings.Reference, EntitySettings.Path));
 
+    public override IEnumerable<Type> SettingsRecords => [typeof(EntitySettings)];
+
     public override bool RequiresAkkaHosting => journal is not null;
 
     public override IEnumerable<RaftHealthCheck> HealthChecks =>

@@ -1,6 +1,3 @@
-using Akka.Configuration;
-using static Raft.Settings.RaftSettingsReader;
-
 namespace Raft.Settings;
 
 /// <summary>Admission control settings (<c>raft.admission</c>): limits on the requests that a leader accepts.</summary>
@@ -8,22 +5,11 @@ namespace Raft.Settings;
 /// A command that exceeds the limits waits up to its enqueue timeout, or is rejected with <see cref="Overloaded"/>.
 /// For fairness, one sender may use at most eight times the capacity that remains free. Instances are immutable.
 /// </remarks>
+[SettingsSection("raft.admission")]
 public sealed record AdmissionSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
-    public AdmissionSettings()
-        : this(Defaults)
-    {
-    }
-
-    internal AdmissionSettings(Config raft)
-    {
-        MaxBytesInFlight = ReadByteSize(raft, "admission.max-bytes-in-flight", long.MaxValue);
-        EnqueueTimeout = ReadDuration(raft, "admission.enqueue-timeout");
-        MaxCommandBytes = (int)ReadByteSize(raft, "admission.max-command-bytes", int.MaxValue);
-        MaxResponseBytes = (int)ReadByteSize(raft, "admission.max-response-bytes", int.MaxValue);
-        DiskReserve = ReadByteSize(raft, "admission.disk-reserve", long.MaxValue);
-    }
+    public AdmissionSettings() => SettingsBinder.SetDefaults(this);
 
     /// <summary>The maximum number of commands that are accepted and not yet applied.</summary>
     internal int MaxCommandsInFlight { get; init; } = 16384;
@@ -32,6 +18,7 @@ public sealed record AdmissionSettings
     /// The maximum total size of the commands in flight, in bytes (<c>max-bytes-in-flight</c>). Must be at least
     /// <see cref="MaxCommandBytes"/>. The default is 64 MiB.
     /// </summary>
+    [Setting(size: true)]
     public long MaxBytesInFlight { get; init; }
 
     /// <summary>
@@ -47,6 +34,7 @@ public sealed record AdmissionSettings
     /// be negative. With the default, zero, the leader responds with <see cref="Overloaded"/> immediately and the
     /// sender decides when to retry.
     /// </summary>
+    [Setting(min: "0")]
     public TimeSpan EnqueueTimeout { get; init; }
 
     /// <summary>
@@ -56,6 +44,7 @@ public sealed record AdmissionSettings
     /// <remarks>
     /// Akka.Remote's <c>maximum-frame-size</c> must be at least 4 KiB larger, or the command could not be replicated.
     /// </remarks>
+    [Setting(size: true, positive: true)]
     public int MaxCommandBytes { get; init; }
 
     /// <summary>
@@ -63,6 +52,7 @@ public sealed record AdmissionSettings
     /// <see cref="TooLarge"/>. From 64 KiB to 16 MiB. The default is 8 MiB.
     /// </summary>
     /// <remarks>It is lowered to what fits into Akka.Remote's <c>maximum-frame-size</c>.</remarks>
+    [Setting(size: true, min: "64KiB", max: "16MiB")]
     public int MaxResponseBytes { get; init; }
 
     /// <summary>
@@ -76,6 +66,7 @@ public sealed record AdmissionSettings
     /// is used. Must not be negative; zero disables the reserve. The default is 256 MiB.
     /// </summary>
     /// <remarks>When too few voters have more free space, commands are rejected with <see cref="DiskFull"/>.</remarks>
+    [Setting(size: true, min: "0")]
     public long DiskReserve { get; init; }
 
     /// <summary>
@@ -85,17 +76,7 @@ public sealed record AdmissionSettings
     internal bool HasRoomForRead(int waiting, int bytes) =>
         waiting < MaxReadsWaiting && (long)waiting * bytes <= MaxBytesWaiting / 8;
 
-    internal void Validate()
-    {
-        RaftSettings.CheckPositive(MaxCommandBytes, "raft.admission.max-command-bytes");
-        RaftSettings.Check(
-            MaxBytesInFlight >= MaxCommandBytes, "raft.admission.max-bytes-in-flight", MaxBytesInFlight,
-            $"must be at least raft.admission.max-command-bytes ({MaxCommandBytes})");
-        RaftSettings.Check(
-            EnqueueTimeout >= TimeSpan.Zero, "raft.admission.enqueue-timeout", EnqueueTimeout, "must not be negative");
-        RaftSettings.Check(
-            MaxResponseBytes is >= 64 * 1024 and <= 16 * 1024 * 1024, "raft.admission.max-response-bytes", MaxResponseBytes,
-            "must be from 64 KiB to 16 MiB");
-        RaftSettings.Check(DiskReserve >= 0, "raft.admission.disk-reserve", DiskReserve, "must not be negative");
-    }
+    internal void Validate() => RaftSettings.Check(
+        MaxBytesInFlight >= MaxCommandBytes, "raft.admission.max-bytes-in-flight", MaxBytesInFlight,
+        $"must be at least raft.admission.max-command-bytes ({MaxCommandBytes})");
 }

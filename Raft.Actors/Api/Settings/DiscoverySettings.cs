@@ -1,6 +1,3 @@
-using Akka.Configuration;
-using static Raft.Settings.RaftSettingsReader;
-
 namespace Raft.Settings;
 
 /// <summary>Specifies how the leader adds a newly discovered server that has no Raft state yet.</summary>
@@ -24,50 +21,32 @@ public enum JoinPolicy : byte
 /// Cluster membership is only a hint. The configuration in the Raft log alone determines the group's members. Instances are
 /// immutable.
 /// </remarks>
+[SettingsSection("raft.discovery")]
 public sealed record DiscoverySettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
-    public DiscoverySettings()
-        : this(Defaults)
-    {
-    }
-
-    internal DiscoverySettings(Config raft)
-    {
-        Hosts = ReadString(raft, "discovery.hosts");
-        Enabled = ReadBoolean(raft, "discovery.enabled");
-        Role = ReadString(raft, "discovery.role");
-        BootstrapExpect = ReadInt(raft, "discovery.bootstrap-expect");
-        JoinAs = ReadString(raft, "discovery.join-as") switch
-        {
-            "voter" => JoinPolicy.Voter,
-            "nonvoter" => JoinPolicy.Nonvoter,
-            "none" => JoinPolicy.None,
-            var other => throw new RaftConfigurationException(
-                $"raft.discovery.join-as = '{other}': use voter, nonvoter or none"),
-        };
-        StableFor = ReadDuration(raft, "discovery.stable-for");
-        RemoveAfter = ReadDuration(raft, "discovery.remove-after");
-        MinVoters = ReadInt(raft, "discovery.min-voters");
-    }
+    public DiscoverySettings() => SettingsBinder.SetDefaults(this);
 
     /// <summary>
     /// Whether discovery is enabled (<c>enabled</c>). Requires <c>akka.actor.provider = cluster</c>. The default is
     /// <see langword="false"/>.
     /// </summary>
+    [Setting]
     public bool Enabled { get; init; }
 
     /// <summary>
     /// The pattern of the servers' DNS names (<c>hosts</c>), in which <c>{n}</c> stands for 0, 1, 2 and so on. The default, an
     /// empty string, disables discovery through DNS.
     /// </summary>
-    public string Hosts { get; init; }
+    [Setting]
+    public string Hosts { get; init; } = null!;
 
     /// <summary>
     /// The Akka.Cluster role that a member needs to become a server of the group (<c>role</c>). The default, an empty string,
     /// admits all members.
     /// </summary>
-    public string Role { get; init; }
+    [Setting]
+    public string Role { get; init; } = null!;
 
     /// <summary>
     /// The number of servers that bootstrap the group (<c>bootstrap-expect</c>). Must not be negative, and must be the same
@@ -78,12 +57,14 @@ public sealed record DiscoverySettings
     /// votes. Until then, start fewer than twice this number: otherwise each side of a network partition could bootstrap its
     /// own group.
     /// </remarks>
+    [Setting(min: "0")]
     public int BootstrapExpect { get; init; }
 
     /// <summary>
     /// How the leader adds a discovered server that has no Raft state yet (<c>join-as</c>). The default is
     /// <see cref="JoinPolicy.Voter"/>.
     /// </summary>
+    [Setting]
     public JoinPolicy JoinAs { get; init; }
 
     /// <summary>The interval at which servers probe each other for their identity.</summary>
@@ -94,6 +75,7 @@ public sealed record DiscoverySettings
     /// servers must be unchanged before bootstrap (<c>stable-for</c>). Must not be negative. The default is 5 seconds.
     /// </summary>
     /// <remarks>If the value is too low, flapping servers cause repeated configuration changes.</remarks>
+    [Setting(min: "0")]
     public TimeSpan StableFor { get; init; }
 
     /// <summary>
@@ -104,19 +86,13 @@ public sealed record DiscoverySettings
     /// The leader removes one server at a time, and only while the healthy voters form a quorum. If the value is too low, a
     /// server is removed while it restarts.
     /// </remarks>
+    [Setting(min: "0")]
     public TimeSpan RemoveAfter { get; init; }
 
     /// <summary>
     /// The minimum number of voters that automatic removal leaves in the group (<c>min-voters</c>). Must be positive. The
     /// default is 3.
     /// </summary>
+    [Setting(positive: true)]
     public int MinVoters { get; init; }
-
-    internal void Validate()
-    {
-        RaftSettings.Check(BootstrapExpect >= 0, "raft.discovery.bootstrap-expect", BootstrapExpect, "must not be negative");
-        RaftSettings.Check(StableFor >= TimeSpan.Zero, "raft.discovery.stable-for", StableFor, "must not be negative");
-        RaftSettings.Check(RemoveAfter >= TimeSpan.Zero, "raft.discovery.remove-after", RemoveAfter, "must not be negative");
-        RaftSettings.CheckPositive(MinVoters, "raft.discovery.min-voters");
-    }
 }

@@ -1,36 +1,21 @@
-using Akka.Configuration;
-using static Raft.Settings.RaftSettingsReader;
-
 namespace Raft.Settings;
 
 /// <summary>
 /// Settings for consistency checks, scrubbing and repair (<c>raft.integrity</c>). See docs/operations/troubleshooting.md.
 /// </summary>
 /// <remarks>Instances are immutable.</remarks>
+[SettingsSection("raft.integrity")]
 public sealed record IntegritySettings
 {
-    private static readonly TimeSpan MaxInterval = TimeSpan.FromDays(7);
-
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
-    public IntegritySettings()
-        : this(Defaults)
-    {
-    }
-
-    internal IntegritySettings(Config raft)
-    {
-        CheckInterval = ReadDuration(raft, "integrity.check-interval");
-        CheckReplay = ReadBoolean(raft, "integrity.check-replay");
-        ScrubInterval = ReadDuration(raft, "integrity.scrub-interval");
-        ScrubBytesPerSecond = ReadByteSize(raft, "integrity.scrub-bytes-per-second", long.MaxValue);
-        MaxRepairs = ReadInt(raft, "integrity.max-repairs");
-    }
+    public IntegritySettings() => SettingsBinder.SetDefaults(this);
 
     /// <summary>
     /// The interval between consistency checks, which compare the replicas, while commands are being applied
     /// (<c>check-interval</c>). Must be at most 7 days; zero disables checks on this server. The default is 1 minute.
     /// </summary>
     /// <remarks>A shorter interval detects divergence sooner, but uses more CPU time.</remarks>
+    [Setting(min: "0", max: "7d")]
     public TimeSpan CheckInterval { get; init; }
 
     /// <summary>
@@ -38,6 +23,7 @@ public sealed record IntegritySettings
     /// (<c>check-replay</c>). The default is true.
     /// </summary>
     /// <remarks>Turn it off only to accept such a state (docs/operations/troubleshooting.md, Replay differs).</remarks>
+    [Setting]
     public bool CheckReplay { get; init; }
 
     /// <summary>
@@ -53,18 +39,21 @@ public sealed record IntegritySettings
     /// The interval between scrub passes, which verify all stored data (<c>scrub-interval</c>). Must be at most 7 days; zero
     /// disables scrubbing. The default is 6 hours.
     /// </summary>
+    [Setting(min: "0", max: "7d")]
     public TimeSpan ScrubInterval { get; init; }
 
     /// <summary>
     /// The rate at which a scrub pass reads stored data to verify it, in bytes per second (<c>scrub-bytes-per-second</c>).
     /// Must be positive. The default is 8 MiB.
     /// </summary>
+    [Setting(size: true, positive: true)]
     public long ScrubBytesPerSecond { get; init; }
 
     /// <summary>
     /// The maximum number of times per hour that a server repairs its state (<c>max-repairs</c>). After a further fault, the
     /// server stays out of service until its process restarts. Must be positive. The default is 3.
     /// </summary>
+    [Setting(positive: true)]
     public int MaxRepairs { get; init; }
 
     internal bool IsScrubbingEnabled => ScrubInterval > TimeSpan.Zero;
@@ -75,15 +64,4 @@ public sealed record IntegritySettings
     /// </summary>
     internal TimeSpan FirstScrubDelay(Random random) =>
         TimeSpan.FromTicks(Math.Min(ScrubInterval.Ticks, 10 * TimeSpan.TicksPerMinute)) * (0.1 + (0.9 * random.NextDouble()));
-
-    internal void Validate()
-    {
-        const string Range = "must be between zero and 7 days";
-        RaftSettings.Check(IsInRange(CheckInterval), "raft.integrity.check-interval", CheckInterval, Range);
-        RaftSettings.Check(IsInRange(ScrubInterval), "raft.integrity.scrub-interval", ScrubInterval, Range);
-        RaftSettings.CheckPositive(ScrubBytesPerSecond, "raft.integrity.scrub-bytes-per-second");
-        RaftSettings.CheckPositive(MaxRepairs, "raft.integrity.max-repairs");
-    }
-
-    private static bool IsInRange(TimeSpan interval) => interval >= TimeSpan.Zero && interval <= MaxInterval;
 }

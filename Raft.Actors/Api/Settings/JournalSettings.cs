@@ -1,24 +1,12 @@
-using Akka.Configuration;
-using static Raft.Settings.RaftSettingsReader;
-
 namespace Raft.Settings;
 
 /// <summary>Settings for persisting the Raft log (<c>raft.journal</c>; dissertation 3.8).</summary>
 /// <remarks>Instances are immutable.</remarks>
+[SettingsSection("raft.journal")]
 public sealed record JournalSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
-    public JournalSettings()
-        : this(Defaults)
-    {
-    }
-
-    internal JournalSettings(Config raft)
-    {
-        Plugin = ReadString(raft, "journal.plugin");
-        CacheBytes = ReadByteSize(raft, "journal.cache-bytes", long.MaxValue);
-        StallTimeout = ReadDuration(raft, "journal.stall-timeout");
-    }
+    public JournalSettings() => SettingsBinder.SetDefaults(this);
 
     /// <summary>
     /// The configuration path of the Akka.Persistence journal plugin (<c>plugin</c>). The default, an empty string, selects
@@ -29,12 +17,14 @@ public sealed record JournalSettings
     /// Akka's in-memory journal is rejected unless it is named here explicitly, because it loses votes and entries when the
     /// process exits.
     /// </remarks>
-    public string Plugin { get; init; }
+    [Setting]
+    public string Plugin { get; init; } = null!;
 
     /// <summary>
     /// How many bytes of log entries all groups of the process together keep in memory (<c>cache-bytes</c>). Older entries are
     /// read from the journal when they are needed. Must be positive. The default is 64 MiB.
     /// </summary>
+    [Setting(size: true, positive: true)]
     public long CacheBytes { get; init; }
 
     /// <summary>The maximum number of log entries in one journal event. Lower values cause more writes under load.</summary>
@@ -50,14 +40,9 @@ public sealed record JournalSettings
     /// <remarks>
     /// If the value is too low, a slow disk causes elections. If it is too high, a hung disk blocks the group for that long.
     /// </remarks>
+    [Setting(positive: true)]
     public TimeSpan StallTimeout { get; init; }
 
     /// <summary>The duration of a write above which the disk is reported as slow.</summary>
     internal TimeSpan SlowWriteTime => StallTimeout / 4;
-
-    internal void Validate()
-    {
-        RaftSettings.CheckPositive(CacheBytes, "raft.journal.cache-bytes");
-        RaftSettings.CheckPositive(StallTimeout, "raft.journal.stall-timeout");
-    }
 }

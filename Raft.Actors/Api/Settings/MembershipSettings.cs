@@ -1,24 +1,14 @@
-using Akka.Configuration;
-using static Raft.Settings.RaftSettingsReader;
-
 namespace Raft.Settings;
 
 /// <summary>
 /// Settings for adding servers and for replacing a voter that lost its disk (<c>raft.membership</c>; dissertation 4).
 /// </summary>
 /// <remarks>Instances are immutable.</remarks>
+[SettingsSection("raft.membership")]
 public sealed record MembershipSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
-    public MembershipSettings()
-        : this(Defaults)
-    {
-    }
-
-    internal MembershipSettings(Config raft)
-    {
-        ReplaceLostJournals = ReadBoolean(raft, "membership.replace-lost-journals");
-    }
+    public MembershipSettings() => SettingsBinder.SetDefaults(this);
 
     /// <summary>The default of <see cref="AddVoter.CatchUpTimeout"/>.</summary>
     internal TimeSpan CatchUpTimeout { get; init; } = TimeSpan.FromMinutes(1);
@@ -38,6 +28,7 @@ public sealed record MembershipSettings
     /// logs an error, and an operator must take these steps. In both cases the server counts toward no quorum until it is
     /// promoted again.
     /// </remarks>
+    [Setting]
     public bool ReplaceLostJournals { get; init; }
 
     /// <summary>

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Akka.Configuration;
-using static Raft.Settings.RaftSettingsReader;
 
 namespace Raft.Settings;
 
@@ -28,57 +27,14 @@ public enum ApplyOnFollower : byte
 /// IActorRef raft = RaftExtension.Get(system).Start(settings, () => new Counter());
 /// </code>
 /// </example>
+[SettingsSection("raft")]
 public sealed record RaftSettings
 {
     private static readonly Lazy<Config> Reference =
         new(static () => ConfigurationFactory.FromResource("Raft.Actors.reference.conf", typeof(RaftSettings).Assembly));
 
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
-    public RaftSettings()
-        : this(Defaults)
-    {
-    }
-
-    internal RaftSettings(Config raft)
-    {
-        InitialConfiguration = Servers(raft);
-        HeartbeatTimeout = ReadDuration(raft, "heartbeat-timeout");
-        ElectionTimeout = ReadDuration(raft, "election-timeout");
-        LeaderLeaseTimeout = ReadDuration(raft, "leader-lease-timeout");
-        LeaderPriority = ReadInt(raft, "leader-priority");
-        MaxLag = ReadDuration(raft, "health.max-lag");
-        MaxClockSkew = ReadDuration(raft, "health.max-clock-skew");
-        MaxBlocked = ReadDuration(raft, "health.max-blocked");
-        QuiesceAfter = ReadDuration(raft, "quiesce-after");
-        PreVote = ReadBoolean(raft, "pre-vote");
-        ApplyOnFollower = ReadString(raft, "apply-on-follower") switch
-        {
-            "redirect" => ApplyOnFollower.Redirect,
-            "forward" => ApplyOnFollower.Forward,
-            var other => throw new RaftConfigurationException($"raft.apply-on-follower = '{other}': use redirect or forward"),
-        };
-        ShutdownOnRemove = ReadBoolean(raft, "shutdown-on-remove");
-        AcceptRemoteShutdown = ReadBoolean(raft, "accept-remote-shutdown");
-        Membership = new MembershipSettings(raft);
-        Discovery = new DiscoverySettings(raft);
-        Replication = new ReplicationSettings(raft);
-        Admission = new AdmissionSettings(raft);
-        Journal = new JournalSettings(raft);
-        Reads = new ReadSettings(raft);
-        Sessions = new SessionSettings(raft);
-        Snapshots = new SnapshotSettings(raft);
-        Watch = new WatchSettings(raft);
-        Transactions = new TransactionSettings(raft);
-        Outbox = new OutboxSettings(raft);
-        Timers = new TimerSettings(raft);
-        Integrity = new IntegritySettings(raft);
-        Dispatcher = ReadString(raft, "dispatcher");
-        StateMachineDispatcher = ReadString(raft, "state-machine.dispatcher");
-        StateMachineName = ReadString(raft, "state-machine.name");
-        StateMachineMaxVersion =
-            ReadString(raft, "state-machine.max-version").Length == 0 ? null : ReadInt(raft, "state-machine.max-version");
-        LogTimeInterval = ReadDuration(raft, "log-time-interval");
-    }
+    public RaftSettings() => SettingsBinder.SetDefaults(this);
 
     /// <summary>
     /// The group's name (<c>raft.group</c>): 1 to 64 characters from <c>A-Z a-z 0-9 . _ -</c>. The HOCON default is
@@ -105,7 +61,7 @@ public sealed record RaftSettings
     /// are running and empty. If the list contains only this server, the group is bootstrapped immediately, and the server
     /// then refuses to work with other servers.
     /// </remarks>
-    public Configuration InitialConfiguration { get; init; }
+    public Configuration InitialConfiguration { get; init; } = Configuration.Empty;
 
     /// <summary>
     /// How long a follower waits without contact from a leader before it starts an election (<c>raft.heartbeat-timeout</c>;
@@ -116,6 +72,7 @@ public sealed record RaftSettings
     /// A leader sends ten heartbeats per timeout. If the value is too low, process or network pauses cause elections. A
     /// higher value slows down failover.
     /// </remarks>
+    [Setting(min: "10ms")]
     public TimeSpan HeartbeatTimeout { get; init; }
 
     /// <summary>
@@ -124,6 +81,7 @@ public sealed record RaftSettings
     /// <see cref="HeartbeatTimeout"/> and one day. The default is 1 second.
     /// </summary>
     /// <remarks>If the value is shorter than a round trip plus a disk write, no election can succeed.</remarks>
+    [Setting(positive: true, max: "1d")]
     public TimeSpan ElectionTimeout { get; init; }
 
     /// <summary>
@@ -135,6 +93,7 @@ public sealed record RaftSettings
     /// If the value is too low, late responses cause the leader to step down. With a higher value, a leader takes longer to
     /// detect a network partition.
     /// </remarks>
+    [Setting(positive: true)]
     public TimeSpan LeaderLeaseTimeout { get; init; }
 
     /// <summary>
@@ -143,24 +102,28 @@ public sealed record RaftSettings
     /// negative. The default is 1.
     /// </summary>
     /// <remarks>The wait doubles when such transfers recur. The leaders of partitions are balanced instead.</remarks>
+    [Setting(min: "0")]
     public int LeaderPriority { get; init; }
 
     /// <summary>
     /// How long a replica may take to apply what another has applied, or be blocked by one query, and still be healthy
     /// (<c>raft.health.max-lag</c>); see <see cref="RaftStatus.Lagging"/>. Must be positive. The default is 3 seconds.
     /// </summary>
+    [Setting("health.max-lag", positive: true)]
     public TimeSpan MaxLag { get; init; }
 
     /// <summary>
     /// How far a server's wall clock may be from the majority's before the verdict reports it, and handlers see the majority's
     /// time instead (<c>raft.health.max-clock-skew</c>). Must be positive. The default is 5 seconds.
     /// </summary>
+    [Setting("health.max-clock-skew", positive: true)]
     public TimeSpan MaxClockSkew { get; init; }
 
     /// <summary>
     /// How long the state machine may be blocked on this server alone before the liveness check fails
     /// (<c>raft.health.max-blocked</c>). Must be at least <see cref="MaxLag"/>. The default is 5 minutes.
     /// </summary>
+    [Setting("health.max-blocked")]
     public TimeSpan MaxBlocked { get; init; }
 
     /// <summary>
@@ -176,6 +139,7 @@ public sealed record RaftSettings
     /// A quiescent group stops its own heartbeats. Instead, each pair of processes exchanges one coalesced heartbeat for all
     /// their quiescent groups. The first lease read after quiescence needs a heartbeat round.
     /// </remarks>
+    [Setting(min: "0")]
     public TimeSpan QuiesceAfter { get; init; }
 
     /// <summary>
@@ -185,6 +149,7 @@ public sealed record RaftSettings
     /// <remarks>
     /// Without pre-vote, a server that rejoins after a network partition forces a healthy leader to step down.
     /// </remarks>
+    [Setting]
     public bool PreVote { get; init; }
 
     /// <summary>
@@ -195,12 +160,14 @@ public sealed record RaftSettings
     /// Forwarding spares the client from finding the leader. It costs two extra messages. If the leader fails, an idempotent
     /// request goes to the next leader, and any other fails with an unknown outcome.
     /// </remarks>
+    [Setting]
     public ApplyOnFollower ApplyOnFollower { get; init; }
 
     /// <summary>
     /// Whether a server shuts down its node when it is removed from the group (<c>raft.shutdown-on-remove</c>). The default
     /// is <see langword="false"/>: the server remains a passive follower and can be added again.
     /// </summary>
+    [Setting]
     public bool ShutdownOnRemove { get; init; }
 
     /// <summary>
@@ -210,49 +177,50 @@ public sealed record RaftSettings
     /// <remarks>
     /// If enabled, any process that can reach the port can stop the node, which stays down until its process restarts.
     /// </remarks>
+    [Setting]
     public bool AcceptRemoteShutdown { get; init; }
 
     /// <summary>The maximum number of local actors that may observe this server. Further observers are refused.</summary>
     internal int MaxObservers { get; init; } = 64;
 
     /// <summary>The settings for membership changes (<c>raft.membership</c>).</summary>
-    public MembershipSettings Membership { get; init; }
+    public MembershipSettings Membership { get; init; } = new();
 
     /// <summary>The settings for discovery through Akka.Cluster (<c>raft.discovery</c>).</summary>
-    public DiscoverySettings Discovery { get; init; }
+    public DiscoverySettings Discovery { get; init; } = new();
 
     /// <summary>The settings for log replication (<c>raft.replication</c>).</summary>
-    public ReplicationSettings Replication { get; init; }
+    public ReplicationSettings Replication { get; init; } = new();
 
     /// <summary>The settings for admission control (<c>raft.admission</c>).</summary>
-    public AdmissionSettings Admission { get; init; }
+    public AdmissionSettings Admission { get; init; } = new();
 
     /// <summary>The settings for persisting the log (<c>raft.journal</c>).</summary>
-    public JournalSettings Journal { get; init; }
+    public JournalSettings Journal { get; init; } = new();
 
     /// <summary>The settings for reads (<c>raft.reads</c>).</summary>
-    public ReadSettings Reads { get; init; }
+    public ReadSettings Reads { get; init; } = new();
 
     /// <summary>The settings for client sessions (<c>raft.sessions</c>).</summary>
-    public SessionSettings Sessions { get; init; }
+    public SessionSettings Sessions { get; init; } = new();
 
     /// <summary>The settings for snapshots and log compaction (<c>raft.snapshots</c>).</summary>
-    public SnapshotSettings Snapshots { get; init; }
+    public SnapshotSettings Snapshots { get; init; } = new();
 
     /// <summary>The settings for watching key changes (<c>raft.watch</c>).</summary>
-    public WatchSettings Watch { get; init; }
+    public WatchSettings Watch { get; init; } = new();
 
     /// <summary>The limits for the commands of a typed state machine (<c>raft.transactions</c>).</summary>
-    public TransactionSettings Transactions { get; init; }
+    public TransactionSettings Transactions { get; init; } = new();
 
     /// <summary>The settings for the delivery of outbox messages (<c>raft.outbox</c>).</summary>
-    public OutboxSettings Outbox { get; init; }
+    public OutboxSettings Outbox { get; init; } = new();
 
     /// <summary>The settings for the timers of a typed state machine (<c>raft.timers</c>).</summary>
-    public TimerSettings Timers { get; init; }
+    public TimerSettings Timers { get; init; } = new();
 
     /// <summary>The settings for consistency checks, scrubbing and repair (<c>raft.integrity</c>).</summary>
-    public IntegritySettings Integrity { get; init; }
+    public IntegritySettings Integrity { get; init; } = new();
 
     /// <summary>
     /// Whether consistency checks are enabled. They require snapshots, which are needed to repair a diverged replica.
@@ -276,7 +244,8 @@ public sealed record RaftSettings
     /// The default, <c>raft.node-dispatcher</c>, runs the work that a message triggers on the same thread, and does not use
     /// the .NET thread pool.
     /// </remarks>
-    public string Dispatcher { get; init; }
+    [Setting]
+    public string Dispatcher { get; init; } = null!;
 
     /// <summary>
     /// The id of the state machine's dispatcher (<c>raft.state-machine.dispatcher</c>). The default,
@@ -286,7 +255,8 @@ public sealed record RaftSettings
     /// An empty string selects the actor system's default dispatcher. A blocking command then occupies a thread that the node
     /// may need.
     /// </remarks>
-    public string StateMachineDispatcher { get; init; }
+    [Setting("state-machine.dispatcher")]
+    public string StateMachineDispatcher { get; init; } = null!;
 
     /// <summary>The maximum number of entries that the state machine applies before it handles its next message.</summary>
     internal int StateMachineMaxBatchSize { get; init; } = 1024;
@@ -296,12 +266,14 @@ public sealed record RaftSettings
     /// other's messages. The default, an empty string, uses the class name without its namespace.
     /// </summary>
     /// <remarks>If you rename the class, set this property to the old name.</remarks>
-    public string StateMachineName { get; init; }
+    [Setting("state-machine.name")]
+    public string StateMachineName { get; init; } = null!;
 
     /// <summary>
     /// The highest command version to which this server, as the leader, raises the group
     /// (<c>raft.state-machine.max-version</c>). It holds back migrations, which end the rollback. The default, null, is no limit.
     /// </summary>
+    [Setting("state-machine.max-version", min: "0")]
     public int? StateMachineMaxVersion { get; init; }
 
     /// <summary>The maximum time between applying a command and committing a durable state machine's transaction.</summary>
@@ -315,6 +287,7 @@ public sealed record RaftSettings
     /// An idle leader appends entries at this interval to advance log time, the replicated clock that is derived from entry
     /// timestamps. A leader change delays the timed command by at most this interval plus the time without a leader.
     /// </remarks>
+    [Setting(min: "10ms", max: "1d")]
     public TimeSpan LogTimeInterval { get; init; }
 
     /// <summary>The kind of group. It is set by the code that starts the server, and is not configurable.</summary>
@@ -397,13 +370,7 @@ public sealed record RaftSettings
     {
         Check(ServerId.IsValid(Group), "raft.group", Group, $"use 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -");
         Check(!ServerId.IsNone, "raft.server-id", string.Empty, "give each server a unique id");
-        CheckPositive(HeartbeatTimeout, "raft.heartbeat-timeout");
-        CheckPositive(ElectionTimeout, "raft.election-timeout");
-        CheckPositive(LeaderLeaseTimeout, "raft.leader-lease-timeout");
-        Check(ElectionTimeout <= TimeSpan.FromDays(1), "raft.election-timeout", ElectionTimeout, "must be at most one day");
-        Check(
-            HeartbeatTimeout >= TimeSpan.FromMilliseconds(10), "raft.heartbeat-timeout", HeartbeatTimeout,
-            "must be at least 10 ms");
+        SettingsBinder.Validate(this);
         Check(
             ElectionTimeout >= HeartbeatTimeout, "raft.election-timeout", ElectionTimeout,
             $"must not be below raft.heartbeat-timeout ({FormatDuration(HeartbeatTimeout)})");
@@ -413,30 +380,12 @@ public sealed record RaftSettings
         Check(
             LeaderLeaseTimeout >= HeartbeatInterval * 2, "raft.leader-lease-timeout", LeaderLeaseTimeout,
             $"must be at least two heartbeats ({FormatDuration(HeartbeatInterval * 2)}), or a healthy leader would step down");
-        Check(LeaderPriority >= 0, "raft.leader-priority", LeaderPriority, "must not be negative");
-        CheckPositive(MaxLag, "raft.health.max-lag");
-        CheckPositive(MaxClockSkew, "raft.health.max-clock-skew");
         Check(
             MaxBlocked >= MaxLag, "raft.health.max-blocked", MaxBlocked,
             $"must not be below raft.health.max-lag ({FormatDuration(MaxLag)})");
-        Check(QuiesceAfter >= TimeSpan.Zero, "raft.quiesce-after", QuiesceAfter, "must not be negative");
-        Discovery.Validate();
-        Replication.Validate();
         Admission.Validate();
-        Journal.Validate();
         Reads.Validate(HeartbeatTimeout);
         Sessions.Validate();
-        Snapshots.Validate();
-        Watch.Validate();
-        Transactions.Validate();
-        Check(
-            StateMachineMaxVersion is not < 0, "raft.state-machine.max-version", StateMachineMaxVersion!, "must not be negative");
-        Outbox.Validate();
-        Timers.Validate();
-        Integrity.Validate();
-        Check(
-            LogTimeInterval >= TimeSpan.FromMilliseconds(10) && LogTimeInterval <= TimeSpan.FromDays(1),
-            "raft.log-time-interval", LogTimeInterval, "must be between 10 ms and a day");
         return this;
     }
 
@@ -449,9 +398,14 @@ public sealed record RaftSettings
     {
         if (!isValid)
         {
-            var text = value is TimeSpan span ? FormatDuration(span) : Convert.ToString(value, CultureInfo.InvariantCulture);
-            throw new RaftConfigurationException($"{setting} = '{text}': {rule}");
+            throw Invalid(setting, value, rule);
         }
+    }
+
+    internal static RaftConfigurationException Invalid(string setting, object? value, string rule)
+    {
+        var text = value is TimeSpan span ? FormatDuration(span) : Convert.ToString(value, CultureInfo.InvariantCulture);
+        return new RaftConfigurationException($"{setting} = '{text}': {rule}");
     }
 
     private static string FormatDuration(TimeSpan span) => $"{span.TotalMilliseconds:0.###} ms";

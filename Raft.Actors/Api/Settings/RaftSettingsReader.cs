@@ -7,13 +7,11 @@ namespace Raft.Settings;
 /// <summary>Reads <see cref="RaftSettings"/> from HOCON; each error names the setting.</summary>
 internal static class RaftSettingsReader
 {
-    /// <summary>The <c>raft</c> section of reference.conf, which alone defines the defaults.</summary>
-    public static Config Defaults { get; } = RaftSettings.DefaultConfig().GetConfig("raft");
-
     public static RaftSettings Read(Config config)
     {
-        var raft = config.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft");
-        var serverId = ReadString(raft, "server-id");
+        var complete = config.WithFallback(RaftSettings.DefaultConfig());
+        var raft = complete.GetConfig("raft");
+        var serverId = raft.GetString("server-id") ?? string.Empty;
         foreach (var (list, elements) in new[] { ("types", "type names"), ("object-formats", "json and hyperion") })
         {
             if (!IsList(raft.GetValue(list)))
@@ -22,13 +20,15 @@ internal static class RaftSettingsReader
             }
         }
 
-        return new RaftSettings(raft)
+        var settings = new RaftSettings
         {
-            Group = ReadString(raft, "group"),
+            InitialConfiguration = Servers(raft),
+            Group = raft.GetString("group") ?? string.Empty,
             ServerId = serverId.Length == 0
                 ? throw new RaftConfigurationException("raft.server-id = '': give each server of the group a unique id")
                 : ParseServerId(serverId, "raft.server-id"),
-        }.Validate();
+        };
+        return SettingsBinder.Bind(settings, complete).Validate();
     }
 
     /// <summary>Reads <c>raft.servers</c> from a root configuration.<inheritdoc cref="Servers" path="/exception"/></summary>
@@ -107,32 +107,25 @@ internal static class RaftSettingsReader
         }
     }
 
-    public static string ReadString(Config raft, string key) =>
-        Get(raft, key, static (config, path) => config.GetString(path) ?? string.Empty);
-
-    public static TimeSpan ReadDuration(Config raft, string key) =>
-        Get(raft, key, static (config, path) => config.GetTimeSpan(path, allowInfinite: false));
-
-    public static int ReadInt(Config raft, string key) => Get(raft, key, static (config, path) => config.GetInt(path));
-
-    public static bool ReadBoolean(Config raft, string key) => Get(raft, key, static (config, path) => config.GetBoolean(path));
-
-    public static long ReadByteSize(Config raft, string key, long limit)
+    /// <summary>Parses one value of a root configuration that includes the defaults.</summary>
+    /// <exception cref="RaftConfigurationException">The value is malformed.</exception>
+    public static T ReadValue<T>(Config config, string path, SettingType type, Func<Hocon.HoconValue, T> parse)
     {
-        var bytes = Get(raft, key, static (config, path) => config.GetByteSize(path, 0)) ?? 0;
-        RaftSettings.Check(bytes <= limit, "raft." + key, bytes, $"must not be above {limit}");
-        return bytes;
-    }
-
-    private static T Get<T>(Config raft, string key, Func<Config, string, T> read)
-    {
+        var value = config.GetValue(path) ?? throw new InvalidOperationException($"{path} has no default in reference.conf.");
         try
         {
-            return read(raft, key);
+            return parse(value);
         }
-        catch (Exception error) when (error is not RaftConfigurationException)
+        catch (Exception malformed) when (malformed is not RaftConfigurationException)
         {
-            throw new RaftConfigurationException($"raft.{key} = '{raft.GetString(key)}': {error.Message}", error);
+            var remedy = type switch
+            {
+                SettingType.Duration => "use a duration such as 500ms, 5s or 2m, without a sign",
+                SettingType.Size => "use a size such as 64KiB or 16MiB, or a number of bytes",
+                SettingType.Boolean => "use on or off",
+                _ => $"use a whole number, up to {int.MaxValue}",
+            };
+            throw new RaftConfigurationException($"{path} = '{value.GetString()}': {remedy}", malformed);
         }
     }
 }

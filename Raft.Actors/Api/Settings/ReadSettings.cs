@@ -1,30 +1,19 @@
-using Akka.Configuration;
-using static Raft.Settings.RaftSettingsReader;
-
 namespace Raft.Settings;
 
 /// <summary>Settings for read timeouts, bounded staleness and leader leases (<c>raft.reads</c>; dissertation 6.4).</summary>
 /// <remarks>Instances are immutable.</remarks>
+[SettingsSection("raft.reads")]
 public sealed record ReadSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
-    public ReadSettings()
-        : this(Defaults)
-    {
-    }
-
-    internal ReadSettings(Config raft)
-    {
-        Timeout = ReadDuration(raft, "reads.timeout");
-        Lease = ReadBoolean(raft, "reads.lease");
-        MaxClockDrift = ReadDuration(raft, "reads.max-clock-drift");
-    }
+    public ReadSettings() => SettingsBinder.SetDefaults(this);
 
     /// <summary>
     /// How long a read may wait for a quorum and for the state machine to reach the read index before it fails with
     /// <see cref="ReadTimedOut"/> (<c>timeout</c>). A read can override this value. Must be positive. The default is
     /// 5 seconds.
     /// </summary>
+    [Setting(positive: true)]
     public TimeSpan Timeout { get; init; }
 
     /// <summary>The limit of a bounded-staleness read that does not specify its own.</summary>
@@ -39,6 +28,7 @@ public sealed record ReadSettings
     /// machine together with its clock violates this assumption. With leases enabled, a server grants no votes for one
     /// heartbeat timeout after it starts.
     /// </remarks>
+    [Setting]
     public bool Lease { get; init; }
 
     /// <summary>
@@ -49,15 +39,11 @@ public sealed record ReadSettings
     /// <remarks>
     /// If the actual drift is larger, lease reads may be stale. A higher value shortens the leader lease accordingly.
     /// </remarks>
+    [Setting(min: "0")]
     public TimeSpan MaxClockDrift { get; init; }
 
-    internal void Validate(TimeSpan heartbeatTimeout)
-    {
-        RaftSettings.CheckPositive(Timeout, "raft.reads.timeout");
-        RaftSettings.Check(MaxClockDrift >= TimeSpan.Zero, "raft.reads.max-clock-drift", MaxClockDrift, "must not be negative");
-        RaftSettings.Check(
-            !Lease || MaxClockDrift < heartbeatTimeout, "raft.reads.max-clock-drift", MaxClockDrift,
-            $"must be below raft.heartbeat-timeout ({heartbeatTimeout.TotalMilliseconds:0.###} ms), or no time is left for "
-                + "the leader lease");
-    }
+    internal void Validate(TimeSpan heartbeatTimeout) => RaftSettings.Check(
+        !Lease || MaxClockDrift < heartbeatTimeout, "raft.reads.max-clock-drift", MaxClockDrift,
+        $"must be below raft.heartbeat-timeout ({heartbeatTimeout.TotalMilliseconds:0.###} ms), or no time is left for "
+            + "the leader lease");
 }

@@ -1,31 +1,21 @@
-using Akka.Configuration;
-using static Raft.Settings.RaftSettingsReader;
-
 namespace Raft.Settings;
 
 /// <summary>
 /// Settings for replicating log entries from the leader to its followers (<c>raft.replication</c>; dissertation 3.5).
 /// </summary>
 /// <remarks>Instances are immutable.</remarks>
+[SettingsSection("raft.replication")]
 public sealed record ReplicationSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
-    public ReplicationSettings()
-        : this(Defaults)
-    {
-    }
-
-    internal ReplicationSettings(Config raft)
-    {
-        MaxEntriesPerMessage = ReadInt(raft, "replication.max-entries-per-message");
-        MaxBytesPerMessage = (int)ReadByteSize(raft, "replication.max-bytes-per-message", int.MaxValue);
-    }
+    public ReplicationSettings() => SettingsBinder.SetDefaults(this);
 
     /// <summary>
     /// The maximum number of entries in one AppendEntries request (<c>max-entries-per-message</c>). Must be positive. The
     /// default is 512.
     /// </summary>
     /// <remarks>Lower values reduce throughput. With higher values, a large message delays the messages behind it.</remarks>
+    [Setting(positive: true)]
     public int MaxEntriesPerMessage { get; init; }
 
     /// <summary>
@@ -34,6 +24,7 @@ public sealed record ReplicationSettings
     /// KiB.
     /// </summary>
     /// <remarks>Akka.Remote's <c>maximum-frame-size</c> must be at least 4 KiB larger.</remarks>
+    [Setting(size: true, positive: true)]
     public int MaxBytesPerMessage { get; init; }
 
     /// <summary>The maximum number of unacknowledged AppendEntries requests per follower (the pipeline depth).</summary>
@@ -59,10 +50,4 @@ public sealed record ReplicationSettings
 
     /// <summary>How long a follower waits for the next chunk of a snapshot before it discards the partial snapshot.</summary>
     internal TimeSpan SnapshotIdleTimeout => 10 * ResponseTimeout;
-
-    internal void Validate()
-    {
-        RaftSettings.CheckPositive(MaxEntriesPerMessage, "raft.replication.max-entries-per-message");
-        RaftSettings.CheckPositive(MaxBytesPerMessage, "raft.replication.max-bytes-per-message");
-    }
 }

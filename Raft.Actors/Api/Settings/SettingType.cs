@@ -1,6 +1,6 @@
 namespace Raft.Settings;
 
-/// <summary>The forms that a setting's value may have in .NET configuration (docs/reference/settings.md).</summary>
+/// <summary>The forms that a setting's value may have (docs/reference/settings.md).</summary>
 internal enum SettingType
 {
     Text,

@@ -1,36 +1,15 @@
-using Akka.Configuration;
-using static Raft.Settings.RaftSettingsReader;
-
 namespace Raft.Settings;
 
 /// <summary>Settings for snapshots and log compaction (<c>raft.snapshots</c>; dissertation 5).</summary>
 /// <remarks>Instances are immutable.</remarks>
+[SettingsSection("raft.snapshots")]
 public sealed record SnapshotSettings
 {
     /// <summary>The value of <see cref="Plugin"/> that disables snapshots.</summary>
     public const string NoPlugin = "none";
 
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
-    public SnapshotSettings()
-        : this(Defaults)
-    {
-    }
-
-    internal SnapshotSettings(Config raft)
-    {
-        Plugin = ReadString(raft, "snapshots.plugin");
-        Interval = ReadDuration(raft, "snapshots.interval");
-        ThresholdEntries = ReadInt(raft, "snapshots.threshold-entries");
-        ThresholdBytes = ReadByteSize(raft, "snapshots.threshold-bytes", long.MaxValue);
-        ThresholdApplyTime = ReadDuration(raft, "snapshots.threshold-apply-time");
-        MaxAge = ReadDuration(raft, "snapshots.max-age");
-        Retain = ReadInt(raft, "snapshots.retain");
-        TrailingEntries = ReadInt(raft, "snapshots.trailing-entries");
-        TrailingBytes = ReadByteSize(raft, "snapshots.trailing-bytes", long.MaxValue);
-        MaxLogBytes = ReadByteSize(raft, "snapshots.max-log-bytes", long.MaxValue);
-        MaxRestoreBytes = ReadByteSize(raft, "snapshots.max-restore-bytes", long.MaxValue);
-        RestoreOnStart = ReadBoolean(raft, "snapshots.restore-on-start");
-    }
+    public SnapshotSettings() => SettingsBinder.SetDefaults(this);
 
     /// <summary>
     /// The configuration path of the Akka.Persistence snapshot store plugin (<c>plugin</c>). <see cref="NoPlugin"/> disables
@@ -41,25 +20,29 @@ public sealed record SnapshotSettings
     /// <c>akka.persistence.snapshot-store.plugin</c>. It never selects Akka's default store, which writes to the working
     /// directory. If the value is still empty when it reaches the node, the node takes no snapshots.
     /// </remarks>
-    public string Plugin { get; init; }
+    [Setting]
+    public string Plugin { get; init; } = null!;
 
     /// <summary>
     /// The number of entries applied since the last snapshot that triggers a new one (<c>threshold-entries</c>). Checked
     /// every <see cref="Interval"/>. Must be positive. The default is 8192.
     /// </summary>
     /// <remarks>Lower values cause more snapshots. Higher values leave a longer log to replay at startup.</remarks>
+    [Setting(positive: true)]
     public long ThresholdEntries { get; init; }
 
     /// <summary>
     /// The interval at which <see cref="ThresholdEntries"/> is checked (<c>interval</c>). Must be positive and at most 30
     /// days. The default is 120 seconds.
     /// </summary>
+    [Setting(positive: true, max: "30d")]
     public TimeSpan Interval { get; init; }
 
     /// <summary>
     /// The total size of the entries since the last snapshot that triggers a new one immediately, in bytes
     /// (<c>threshold-bytes</c>). These entries occupy both memory and the journal. Must be positive. The default is 64 MiB.
     /// </summary>
+    [Setting(size: true, positive: true)]
     public long ThresholdBytes { get; init; }
 
     /// <summary>
@@ -67,18 +50,21 @@ public sealed record SnapshotSettings
     /// because a restart would spend it again. A large state waits for as long as its snapshot takes to load. Must not be
     /// negative; zero disables this trigger. The default is 2 seconds.
     /// </summary>
+    [Setting(min: "0")]
     public TimeSpan ThresholdApplyTime { get; init; }
 
     /// <summary>
     /// The age of the last snapshot that triggers a new one, provided that entries were applied since (<c>max-age</c>). Must
     /// not be negative. The default, zero, disables this trigger.
     /// </summary>
+    [Setting(min: "0")]
     public TimeSpan MaxAge { get; init; }
 
     /// <summary>
     /// The number of snapshots to retain (<c>retain</c>). If the newest snapshot is unreadable, an older one is used,
     /// provided that the log still has the entries after it. Must be positive. The default is 2.
     /// </summary>
+    [Setting(positive: true)]
     public int Retain { get; init; }
 
     /// <summary>
@@ -86,12 +72,14 @@ public sealed record SnapshotSettings
     /// can catch up from the log (<c>trailing-entries</c>). Must not be negative. The default is 10240.
     /// </summary>
     /// <remarks>With lower values, followers need a full snapshot more often.</remarks>
+    [Setting(min: "0")]
     public long TrailingEntries { get; init; }
 
     /// <summary>
     /// The maximum total size, in bytes, of the entries that stay in the in-memory log although a snapshot covers them
     /// (<c>trailing-bytes</c>). Must not be negative. The default is 64 MiB.
     /// </summary>
+    [Setting(size: true, min: "0")]
     public long TrailingBytes { get; init; }
 
     /// <summary>
@@ -121,12 +109,14 @@ public sealed record SnapshotSettings
     /// snapshot is stored. The effective limit is at least twice the sum of <see cref="ThresholdBytes"/> and
     /// <see cref="TrailingBytes"/>. The upload of a manual restore does not count, up to <see cref="MaxRestoreBytes"/>.
     /// </remarks>
+    [Setting(size: true, positive: true)]
     public long MaxLogBytes { get; init; }
 
     /// <summary>
     /// The maximum size of a snapshot for a manual restore, in bytes (<c>max-restore-bytes</c>). During the upload, every
     /// server needs three times its size on disk. Must be positive. The default is 4 GiB.
     /// </summary>
+    [Setting(size: true, positive: true)]
     public long MaxRestoreBytes { get; init; }
 
     /// <summary>
@@ -138,6 +128,7 @@ public sealed record SnapshotSettings
     /// otherwise the state misses the compacted entries. An <c>IDurableStateMachine</c> persists its state safely and ignores
     /// this setting.
     /// </remarks>
+    [Setting]
     public bool RestoreOnStart { get; init; }
 
     /// <summary>Whether taking and installing snapshots is enabled.</summary>
@@ -151,21 +142,4 @@ public sealed record SnapshotSettings
     internal long EffectiveMaxLogBytes => Math.Max(MaxLogBytes, ThresholdBytes > long.MaxValue / 4
         ? long.MaxValue
         : 2 * (ThresholdBytes + Math.Min(TrailingBytes, long.MaxValue / 4)));
-
-    internal void Validate()
-    {
-        RaftSettings.CheckPositive(ThresholdEntries, "raft.snapshots.threshold-entries");
-        RaftSettings.CheckPositive(Interval, "raft.snapshots.interval");
-        RaftSettings.Check(Interval <= TimeSpan.FromDays(30), "raft.snapshots.interval", Interval, "must be at most 30 days");
-        RaftSettings.CheckPositive(ThresholdBytes, "raft.snapshots.threshold-bytes");
-        RaftSettings.Check(
-            ThresholdApplyTime >= TimeSpan.Zero, "raft.snapshots.threshold-apply-time", ThresholdApplyTime,
-            "must not be negative");
-        RaftSettings.Check(MaxAge >= TimeSpan.Zero, "raft.snapshots.max-age", MaxAge, "must not be negative");
-        RaftSettings.CheckPositive(Retain, "raft.snapshots.retain");
-        RaftSettings.Check(TrailingEntries >= 0, "raft.snapshots.trailing-entries", TrailingEntries, "must not be negative");
-        RaftSettings.Check(TrailingBytes >= 0, "raft.snapshots.trailing-bytes", TrailingBytes, "must not be negative");
-        RaftSettings.CheckPositive(MaxLogBytes, "raft.snapshots.max-log-bytes");
-        RaftSettings.CheckPositive(MaxRestoreBytes, "raft.snapshots.max-restore-bytes");
-    }
 }

@@ -1,30 +1,21 @@
-using Akka.Configuration;
-using static Raft.Settings.RaftSettingsReader;
-
 namespace Raft.Settings;
 
 /// <summary>
 /// Settings for watching key changes (<c>raft.watch</c>): the size of the change history and the number of waiting requests.
 /// </summary>
 /// <remarks>Instances are immutable.</remarks>
+[SettingsSection("raft.watch")]
 public sealed record WatchSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
-    public WatchSettings()
-        : this(Defaults)
-    {
-    }
-
-    internal WatchSettings(Config raft)
-    {
-        MaxBytes = ReadByteSize(raft, "watch.max-bytes", long.MaxValue);
-    }
+    public WatchSettings() => SettingsBinder.SetDefaults(this);
 
     /// <summary>
     /// The maximum size of a server's history of recent changes, which all watchers share, in bytes (<c>max-bytes</c>). A
     /// watcher that requests older changes is notified that they were compacted. Must be positive. The default is 4 MiB.
     /// </summary>
     /// <remarks>Pass this value to the constructor of <see cref="ChangeFeed"/>.</remarks>
+    [Setting(size: true, positive: true)]
     public long MaxBytes { get; init; }
 
     /// <summary>
@@ -32,9 +23,4 @@ public sealed record WatchSettings
     /// <see cref="Overloaded"/>.
     /// </summary>
     internal int MaxWaiting { get; init; } = 1024;
-
-    internal void Validate()
-    {
-        RaftSettings.CheckPositive(MaxBytes, "raft.watch.max-bytes");
-    }
 }

@@ -138,7 +138,10 @@ public sealed class OutboxHandlers
     {
         try
         {
-            options?.ApplyTo(new OutboxSettings()).Validate();
+            if (options is not null)
+            {
+                SettingsBinder.Validate(options.ApplyTo(new OutboxSettings()));
+            }
         }
         catch (RaftConfigurationException cause)
         {

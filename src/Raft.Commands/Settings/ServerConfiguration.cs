@@ -51,7 +51,9 @@ internal static class ServerConfiguration
         var section = configuration.GetSection(RuntimeSettings.SectionName);
         var declared = section.GetSection("Groups").GetChildren().Select(static group => group.Key);
         string[] groups = [.. GroupSections.Sections(hocon).Keys, .. declared];
-        return section.Exists() ? new SectionReader(section, SystemName, groups, HostingDefaults.Config, hocon).Read() : hocon;
+        return section.Exists()
+            ? new SectionReader(section, SystemName, groups, HostingDefaults.Config, RuntimeSettings.Records, hocon).Read()
+            : hocon;
     }
 
     /// <summary>Loads configuration files. Each overrides the files before it and <paramref name="fallback"/>.</summary>

@@ -4,7 +4,12 @@ using Raft.Settings;
 namespace Raft.Backups;
 
 /// <summary>The section <c>raft.backup</c>, validated. reference.conf describes each setting.</summary>
-internal sealed record BackupSettings(string Directory, TimeSpan Interval, int Keep, ImmutableArray<string> Groups)
+[SettingsSection(Path)]
+internal sealed record BackupSettings(
+    [property: Setting] string Directory,
+    [property: Setting(min: "1s")] TimeSpan Interval,
+    [property: Setting(positive: true)] int Keep,
+    ImmutableArray<string> Groups)
 {
     public const string Path = "raft.backup";
 
@@ -14,17 +19,10 @@ internal sealed record BackupSettings(string Directory, TimeSpan Interval, int K
     /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     public static BackupSettings? Read(Config config, IReadOnlyList<string> groups)
     {
-        var raft = config.GetConfig("raft");
-        var excluded = RaftSettingsReader.ReadString(raft, "backup.except-groups")
+        var excluded = (config.GetString($"{Path}.except-groups") ?? string.Empty)
             .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        var settings = new BackupSettings(
-            RaftSettingsReader.ReadString(raft, "backup.directory"),
-            RaftSettingsReader.ReadDuration(raft, "backup.interval"),
-            RaftSettingsReader.ReadInt(raft, "backup.keep"),
-            [.. groups.Except(excluded)]);
-        RaftSettings.Check(
-            settings.Interval >= TimeSpan.FromSeconds(1), $"{Path}.interval", settings.Interval, "use at least 1s");
-        RaftSettings.CheckPositive(settings.Keep, $"{Path}.keep");
+        var settings = new BackupSettings(string.Empty, default, default, [.. groups.Except(excluded)]);
+        SettingsBinder.Bind(settings, config);
         RaftSettings.Check(
             excluded.All(groups.Contains) && !settings.Groups.IsEmpty, $"{Path}.except-groups", string.Join(", ", excluded),
             $"name some, but not all, of the groups {string.Join(", ", groups)}");

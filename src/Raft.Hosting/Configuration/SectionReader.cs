@@ -9,16 +9,18 @@ using static Raft.Settings.HoconText;
 namespace Raft.Hosting;
 
 /// <summary>
-/// Converts a .NET configuration section to HOCON. The valid keys are those of reference.conf, and
-/// <see cref="SettingTypes"/> declares their types.
+/// Converts a .NET configuration section to HOCON. The valid keys are those of reference.conf, and their types are those of
+/// the properties that declare them.
 /// </summary>
 /// <param name="root">The configuration section.</param>
 /// <param name="systemName">The actor system name used to complete addresses that have only a host and a port.</param>
 /// <param name="groups">The names of this process's groups.</param>
 /// <param name="reference">The default settings of the packages other than Raft.Actors.</param>
+/// <param name="records">The records that declare the settings of all packages.</param>
 /// <param name="hocon">The application's HOCON, which the section overrides.</param>
 internal sealed partial class SectionReader(
-    IConfigurationSection root, string systemName, IReadOnlyList<string> groups, Config reference, Config hocon)
+    IConfigurationSection root, string systemName, IReadOnlyList<string> groups, Config reference, IEnumerable<Type> records,
+    Config hocon)
 {
     private const string Tcp = ListeningAddress.Tcp;
 
@@ -28,6 +30,9 @@ internal sealed partial class SectionReader(
     private readonly HoconObject _reference = ConfigurationFactory
         .ParseString(string.Join('\n', Shorthands.Select(static key => $"raft.{key} = \"\"")))
         .WithFallback(reference).WithFallback(RaftSettings.DefaultConfig()).GetValue("raft").GetObject();
+
+    private readonly Dictionary<string, DeclaredSetting> _declared =
+        SettingsBinder.SettingsOf(records).ToDictionary(static setting => setting.Path);
 
     private readonly Config _fallback =
         TlsOf(root.GetSection("Tls")).WithSafeFallback(HoconOf(root.GetSection("Hocon"))).WithSafeFallback(hocon);
@@ -40,6 +45,22 @@ internal sealed partial class SectionReader(
             .WithFallback(_fallback);
         return ListenSettings(config).WithFallback(config);
     }
+
+    /// <summary>Returns the type of a setting, given its path below <c>raft</c>.</summary>
+    public SettingType TypeOf(string path, HoconValue defaultValue) => path switch
+    {
+        _ when _declared.TryGetValue($"raft.{path}", out var setting) => setting.Type,
+
+        // No property declares the remaining keys. Akka.NET reads them, or code that needs more than their values.
+        "remoting.transport" or "tls.clients" or "tls.default-role" or "tls.identities" => SettingType.Choice,
+        "object-formats" => SettingType.Choices,
+        "inbound-filter.serializers" or "types" => SettingType.List,
+        "backup.except-groups" => SettingType.Names,
+        "node-mailbox.max-bytes" => SettingType.Size,
+        _ when defaultValue.GetString() is "on" or "off" => SettingType.Boolean,
+        _ when int.TryParse(defaultValue.GetString(), out _) => SettingType.Integer,
+        _ => SettingType.Text,
+    };
 
     /// <summary>Replaces the HOCON paths in an error message with the corresponding configuration keys.</summary>
     public string ToSectionPaths(string message) => HoconPath().Replace(
@@ -131,7 +152,7 @@ internal sealed partial class SectionReader(
             Children(section).Select(static server => $"{Quote(server.Key)} = {ToHocon(server, SettingType.List)}")),
         "tls.authority" when section.GetChildren().Any() => ToHocon(section, SettingType.List),
         _ when defaultValue.IsObject() => Section(section, defaultValue.GetObject(), path + ".", isGroupSection),
-        _ => ToHocon(section, SettingTypes.ByPath[path]),
+        _ => ToHocon(section, TypeOf(path, defaultValue)),
     };
 
     private string GroupName(IConfigurationSection section) =>

@@ -52,15 +52,15 @@ public sealed class ReferenceConfTests
     {
         ("server-id", _) => ("n7", "n7"),
         ("servers", _) => ("""[{ id = n7, address = "akka.tcp://raft@n7:1" }]""", "n7@akka.tcp://raft@n7:1"),
-        ("discovery.join-as", _) => ("nonvoter", "Nonvoter"),
         ("state-machine.max-version", _) => ("7", 7L),
-        ("apply-on-follower", _) => ("forward", "Forward"),
         ("leader-lease-timeout", TimeSpan span) => ("501ms", span + Milliseconds(1)),
         ("heartbeat-timeout", TimeSpan span) => ("999ms", span - Milliseconds(1)),
         (_, TimeSpan span) =>
             ($"{(span + Milliseconds(1)).TotalMilliseconds.ToString(CultureInfo.InvariantCulture)}ms", span + Milliseconds(1)),
         (_, long number) => ((number + 1).ToString(CultureInfo.InvariantCulture), number + 1),
         (_, bool flag) => (flag ? "off" : "on", !flag),
+        (_, Enum choice) when Enum.GetValues(choice.GetType()).Cast<Enum>().First(one => !one.Equals(choice)) is var other =>
+            (Key(other.ToString()), other),
         (_, string) => ("other", "other"),
         _ => throw new InvalidOperationException($"{name} has the unsupported type {value.GetType()}"),
     };
@@ -78,10 +78,8 @@ public sealed class ReferenceConfTests
                 static property => property.CanWrite))
             {
                 var value = property.GetValue(record) ?? string.Empty;
-                var key = prefix + Key(property.Name);
-                if (value is MembershipSettings or DiscoverySettings or ReplicationSettings or AdmissionSettings
-                    or JournalSettings or ReadSettings or SessionSettings or SnapshotSettings or WatchSettings
-                    or IntegritySettings or OutboxSettings or TimerSettings or TransactionSettings)
+                var key = prefix + (property.GetCustomAttribute<SettingAttribute>()?.Key ?? Key(property.Name));
+                if (property.PropertyType.IsDefined(typeof(SettingsSectionAttribute)))
                 {
                     Add(value, key + ".");
                 }
@@ -95,7 +93,7 @@ public sealed class ReferenceConfTests
 
     private static object Normalize(object value) => value switch
     {
-        TimeSpan or bool or long => value,
+        TimeSpan or bool or long or Enum => value,
         int number => (long)number,
         string text => text,
         IEnumerable list => string.Join(';', list.Cast<object>()),
@@ -106,12 +104,6 @@ public sealed class ReferenceConfTests
     private static string Key(string property) => property switch
     {
         nameof(RaftSettings.InitialConfiguration) => "servers",
-        nameof(RaftSettings.StateMachineDispatcher) => "state-machine.dispatcher",
-        nameof(RaftSettings.StateMachineName) => "state-machine.name",
-        nameof(RaftSettings.StateMachineMaxVersion) => "state-machine.max-version",
-        nameof(RaftSettings.MaxLag) => "health.max-lag",
-        nameof(RaftSettings.MaxClockSkew) => "health.max-clock-skew",
-        nameof(RaftSettings.MaxBlocked) => "health.max-blocked",
         _ => string.Concat(property.Select(static (letter, position) =>
             char.IsUpper(letter) ? $"{(position > 0 ? "-" : "")}{char.ToLowerInvariant(letter)}" : letter.ToString())),
     };

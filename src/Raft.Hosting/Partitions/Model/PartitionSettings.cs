@@ -1,45 +1,35 @@
 using Akka.Configuration;
 using Raft.Hosting;
 using Raft.Settings;
-using static Raft.Settings.RaftSettingsReader;
 
 namespace Raft.Partitions.Model;
 
 /// <summary>The section <c>raft.partitions</c>: how the replicas and slots of a partitioned group are placed and moved.</summary>
+[SettingsSection("raft.partitions")]
 internal sealed record PartitionSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
-    public PartitionSettings()
-        : this(HostingDefaults.Config.GetConfig("raft"))
-    {
-    }
-
-    internal PartitionSettings(Config raft)
-    {
-        Replicas = ReadInt(raft, "partitions.replicas");
-        Zone = ReadString(raft, "partitions.zone");
-        Interval = ReadDuration(raft, "partitions.interval");
-        ReplaceAfter = ReadDuration(raft, "partitions.replace-after");
-        RetireAfter = ReadDuration(raft, "partitions.retire-after");
-        SlotsPerMove = ReadInt(raft, "partitions.slots-per-move");
-        MaxBytesPerSecond = ReadByteSize(raft, "partitions.max-bytes-per-second", long.MaxValue);
-    }
+    public PartitionSettings() => SettingsBinder.Bind(this, HostingDefaults.Config);
 
     /// <summary>
     /// The number of replicas per partition: 3 or 5. With fewer servers than that, every server hosts a replica.
     /// </summary>
+    [Setting]
     public int Replicas { get; init; }
 
     /// <summary>This server's rack or zone, up to 64 characters. A partition's replicas are spread across zones.</summary>
-    public string Zone { get; init; }
+    [Setting]
+    public string Zone { get; init; } = null!;
 
     /// <summary>
     /// The interval at which servers read the partition map, and at which the <see cref="Serving.PlannerActor"/> polls the
     /// status of all replicas.
     /// </summary>
+    [Setting(positive: true)]
     public TimeSpan Interval { get; init; }
 
     /// <summary>How long a server may be unreachable before its replicas are re-created on other servers.</summary>
+    [Setting]
     public TimeSpan ReplaceAfter { get; init; }
 
     /// <summary>
@@ -48,34 +38,33 @@ internal sealed record PartitionSettings
     internal TimeSpan MinLeadership { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>How long a partition without slots is kept, so that it can redirect clients that have a stale map.</summary>
+    [Setting(positive: true)]
     public TimeSpan RetireAfter { get; init; }
 
     /// <summary>
     /// The number of hash slots that a split or merge moves per batch. While a batch moves, requests for its slots wait.
     /// </summary>
+    [Setting(positive: true)]
     public int SlotsPerMove { get; init; }
 
     /// <summary>
     /// The bandwidth limit for moving slots between partitions, in bytes per second. The same limit applies separately to
     /// catching up a new replica.
     /// </summary>
+    [Setting(size: true, positive: true)]
     public long MaxBytesPerSecond { get; init; }
 
     /// <summary>Reads and validates the settings.</summary>
     /// <param name="config">A group's configuration, with this package's reference.conf as a fallback.</param>
     /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
-    public static PartitionSettings Read(Config config) => new PartitionSettings(config.GetConfig("raft")).Validate();
+    public static PartitionSettings Read(Config config) => SettingsBinder.Bind(new PartitionSettings(), config).Validate();
 
     private PartitionSettings Validate()
     {
         RaftSettings.Check(Replicas is 3 or 5, "raft.partitions.replicas", Replicas, "use 3 or 5");
         RaftSettings.Check(Zone is { Length: <= 64 }, "raft.partitions.zone", Zone, "use at most 64 characters");
-        RaftSettings.CheckPositive(Interval, "raft.partitions.interval");
         RaftSettings.Check(
             ReplaceAfter >= 5 * Interval, "raft.partitions.replace-after", ReplaceAfter, "must be at least five intervals");
-        RaftSettings.CheckPositive(RetireAfter, "raft.partitions.retire-after");
-        RaftSettings.CheckPositive(SlotsPerMove, "raft.partitions.slots-per-move");
-        RaftSettings.CheckPositive(MaxBytesPerSecond, "raft.partitions.max-bytes-per-second");
         return this;
     }
 }
