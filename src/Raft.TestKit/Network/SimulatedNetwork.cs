@@ -60,6 +60,15 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     /// </summary>
     public required Action<SimulatedServer, IPeerMessage, string?> OnSend { get; set; }
 
+    /// <summary>Called for each peer message that reaches a server.</summary>
+    public Action<SimulatedServer, IPeerMessage>? OnDeliver { get; set; }
+
+    /// <summary>
+    /// Called for each request of a <see cref="ClientRef"/> that reaches a server. It may return an action, which is called with
+    /// the response when that is sent.
+    /// </summary>
+    public Func<Incarnation, IRaftRequest, Action<object>?>? OnRequest { get; set; }
+
     /// <summary>A one-shot action that runs when the first matching message is sent.</summary>
     public (Func<SimulatedServer, IPeerMessage, bool> Matches, Action Then)? OnceSent { get; set; }
 
@@ -172,6 +181,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     public void Tell(Incarnation incarnation, IRaftRequest request, IActorRef client)
     {
         incarnation.IsStopping |= request is Shutdown;
+        (client as ClientRef)?.Observer = OnRequest?.Invoke(incarnation, request);
         SupervisorOf(incarnation).Tell(request, client);
     }
 
@@ -251,6 +261,11 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         if (world.Trace.KeepsText)
         {
             world.Trace.Line(world.Now, to.Id.Value, $"<- {from.Id} {MessageText.Of(message)}");
+        }
+
+        if (message is IPeerMessage peerMessage)
+        {
+            OnDeliver?.Invoke(to, peerMessage);
         }
 
         // A ClientRef need not be wrapped in a Link, because it already sends every response over the simulated network.
@@ -385,8 +400,17 @@ internal sealed class ClientRef(
 
     public override IActorRefProvider Provider => ((ExtendedActorSystem)world.System).Provider;
 
+    /// <summary>The result of <see cref="SimulatedNetwork.OnRequest"/> for this client's request.</summary>
+    public Action<object>? Observer { get; set; }
+
     protected override void TellInternal(object message, IActorRef sender)
     {
+        // A process that has crashed within a handler sends nothing more.
+        if (world.Running is { IsAlive: true })
+        {
+            Observer?.Invoke(message);
+        }
+
         onSend?.Invoke();
         network.Respond(world.Running, message, receive);
     }

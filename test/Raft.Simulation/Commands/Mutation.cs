@@ -588,6 +588,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. TransactionProtocol,
         .. TransactionRows,
         .. WebService,
+        .. Subtle,
     ];
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>

@@ -20,6 +20,9 @@ internal sealed partial record FaultKind
         Recurring("leader freeze", static from => new LeaderFreeze(
             from.Seconds(0.1, 8), from.Random.Chance(0.5) ? TimeSpan.Zero : from.Seconds(0.1, 3),
             AtHeartbeatResponse: from.Random.Chance(0.7))),
+        // Generated only in a few seeds, because a group commits little while it replaces one leader after another.
+        new FaultKind("deposed leader", static (from, duration) =>
+            from.Random.Chance(0.4) ? Recurring("deposed leader", DeposedLeaderReads.Draw).Draw(from, duration) : []),
         Recurring("slow links", DrawSlowLinks),
         Recurring("disk stall", static from => new DiskStall(from.Victim(), from.Length(0.05, 4, 15))),
         Recurring("disk failure", static from => new DiskFailure(from.Victim(), from.Seconds(0.05, 3))),

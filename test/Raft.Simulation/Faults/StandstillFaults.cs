@@ -1,3 +1,4 @@
+using Raft.TestKit.Network;
 using Raft.TestKit.Servers;
 
 namespace Raft.Simulation.Faults;
@@ -69,6 +70,62 @@ internal sealed record LeaderFreeze(TimeSpan For, TimeSpan InboundDelay, bool At
             nemesis.Slow(
                 [.. nemesis.Group.Servers.Where(server => server != leader).Select(server => (server.Id, leader.Id))],
                 For + InboundDelay, For + InboundDelay);
+        }
+    }
+}
+
+/// <summary>
+/// Deposes a leader behind its back. It starts a heartbeat round for some reads, and freezes while the responses are delayed.
+/// When it resumes, the others have usually elected a new leader. It then receives more reads, and after them the old responses.
+/// </summary>
+/// <param name="For">The time until the leader resumes.</param>
+/// <param name="ResponseDelay">The further time until the responses arrive.</param>
+internal sealed record DeposedLeaderReads(TimeSpan For, TimeSpan ResponseDelay) : Fault
+{
+    protected override string Description =>
+        $"read from a leader that was frozen for {FormatDuration(For)}, responses arrive {FormatDuration(ResponseDelay)} later";
+
+    public static DeposedLeaderReads Draw(FaultDraw from)
+    {
+        var election = from.Swarm.Settings.HeartbeatTimeout + from.Swarm.Settings.ElectionTimeout;
+        return new DeposedLeaderReads(from.Random.Between(election, 3 * election), from.Seconds(0, 0.01));
+    }
+
+    public override void Inject(Nemesis nemesis)
+    {
+        if (nemesis.Group.Leader is not { } leader)
+        {
+            return;
+        }
+
+        var others = nemesis.Group.Servers.Where(server => server != leader).Select(static server => server.Id).ToList();
+        nemesis.Slow([.. others.Select(other => (other, leader.Id))], For + ResponseDelay, For);
+        SendReads(nemesis, leader);
+
+        // By then the round's heartbeats have arrived.
+        var sendTime = nemesis.Group.Network.Faults.MaxDelay + TimeSpan.FromMilliseconds(1);
+        nemesis.ScheduleAfter(sendTime, () =>
+        {
+            Freeze.Begin(nemesis, leader, For - sendTime);
+            nemesis.Cut([.. others.Select(other => (leader.Id, other))], For);
+        });
+        nemesis.ScheduleAfter(For, () => SendReads(nemesis, leader));
+    }
+
+    /// <summary>Sends each kind of read that the leader must confirm. <see cref="Invariants.ReadRules"/> judges them.</summary>
+    private static void SendReads(Nemesis nemesis, SimulatedServer leader)
+    {
+        if (leader.Incarnation is not { IsAlive: true } incarnation)
+        {
+            return;
+        }
+
+        var network = nemesis.Group.Network;
+        ReadOnlyMemory<byte> key = BitConverter.GetBytes(0);
+        IRaftRequest[] reads = [new Read(key), new VerifyLeader(), new Read(key, ReadConsistency.Lease)];
+        foreach (var read in reads)
+        {
+            network.Tell(incarnation, read, new ClientRef(nemesis.World, network, "reader", static _ => { }));
         }
     }
 }

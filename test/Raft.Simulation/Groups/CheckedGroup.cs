@@ -48,6 +48,7 @@ internal sealed class CheckedGroup
             {
                 QuiesceCount += message is Quiesce ? 1 : 0;
                 Rules!.CheckSent(server, message, requester);
+                Rules.Reads.OnSent(message);
             },
             Crash = Crash,
         };
@@ -58,6 +59,8 @@ internal sealed class CheckedGroup
 
         Rules = new RaftRules(world, Servers, swarm.Settings);
         _journalReads = new JournalReadRules(world, swarm.Settings, Rules.Report);
+        Network.OnDeliver = Rules.Reads.OnDelivered;
+        Network.OnRequest = Rules.Reads.OnRequest;
         world.Stepped = OnStepped;
     }
 

@@ -31,6 +31,9 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
     /// <summary>The invariants for clients' entities.</summary>
     public EntityRules Entities => field ??= new EntityRules(Report);
 
+    /// <summary>The invariants for linearizable reads.</summary>
+    public ReadRules Reads => field ??= new ReadRules(world, this, servers, settings);
+
     /// <summary>The number of elected leaders.</summary>
     public int Elections => _leaders.Count;
 
@@ -108,6 +111,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             CheckDurable(server, now);
         }
 
+        Reads.OnStepped(server.Id, now);
         CheckQueues(server.Id, now);
         CheckTimestamps(server.Id, incarnation, before, now);
         if (now.Role == RaftRole.Leader)

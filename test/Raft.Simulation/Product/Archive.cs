@@ -31,13 +31,19 @@ internal sealed class Archive(byte[] bytes, IReadOnlyList<Service> services)
         foreach (var group in manifest.Groups)
         {
             var known = archive.Divergences.Count;
-            await archive.ReadAsync(reader, services.Single(service => service.Name == group.Name), group, start);
+            var service = services.Single(service => service.Name == group.Name);
+            await archive.ReadAsync(reader, service, group, start);
             archive.IsConfirmed &= group.Unconfirmed is null;
             cluster.Coverage.Count(group.Unconfirmed is null ? "backup confirmed" : "backup unconfirmed", group.Name);
             cluster.Trace("backup", group.Unconfirmed ?? string.Empty);
             if (group.Unconfirmed is null && archive.Divergences.Count > known)
             {
                 cluster.Report($"a confirmed backup holds a diverged state; {group.Name}");
+            }
+
+            if (group.Unconfirmed is null)
+            {
+                service.Backups.CheckConfirmed(group, start);
             }
         }
 

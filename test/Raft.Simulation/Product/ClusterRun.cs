@@ -159,6 +159,11 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             await RequireAsync(bound, FindUnhealthy);
             await slowness.CheckDisksAsync(SlowDisks.DrawSyncTimes(_random, cluster.Servers, SlownessRules.MaxSyncTime));
         }
+        else if (Services.Find(static service => service is { IsPartitioned: false, Backup: not null }) is { } backedUp)
+        {
+            await RequireAsync(bound, FindUnhealthy);
+            await backedUp.Backups.ProvokeAsync();
+        }
     }
 
     private Replica? FindDamaged() =>

@@ -58,6 +58,8 @@ internal sealed class Drawer<TFolder>
 
     public Table<(string, int), Purse> Purses { get; } = new();
 
+    public Table<(string, long), Reading> Readings { get; } = new();
+
     public long LastTicket { get; set; }
 }
 
@@ -88,6 +90,7 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
         Command<SetPermit>(set => OnSetPermit(set, defect));
         DeclarePermits(defect);
         DeclarePayments();
+        DeclareReadings();
         if (release > 0)
         {
             Index(static drawer => drawer.Cards, "seat", static card => card.Seat, unique: HasUniqueSeats);
@@ -187,6 +190,13 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
         });
 
         IEnumerable<int> TagsOf(Purse purse) => purse.Tags.Concat(Enumerable.Range(10, _release));
+    }
+
+    private void DeclareReadings()
+    {
+        var byMeasure = Index(static all => all.Readings, "measure", static reading => Readings.MeasureOf(reading));
+        Query<GetSequence, long>(query => Readings.GetSequence(State.Readings, query.Key));
+        Command<TakeReadings>(take => _service.Readings.OnCommand(take.Key, State.Readings, byMeasure));
     }
 
     private void OnSetPermit(SetPermit set, Defect defect)

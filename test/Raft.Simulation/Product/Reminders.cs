@@ -24,9 +24,8 @@ internal sealed record Reminder(long Write, long Run)
 internal sealed class Reminders(
     TypedService service, List<Reminder> pending, CommandContext context, Func<Reminder, IRaftCommand> newRing)
 {
-    private const string Cron = "*/2 * * * * *";
-
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan UsualPeriod = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan OtherPeriod = TimeSpan.FromSeconds(3);
 
     // A delay does not wait for clocks that were set back by more than a minute. A negative delay counts as none.
     private static readonly TimeSpan MaxSetback = TimeSpan.FromSeconds(59);
@@ -48,6 +47,10 @@ internal sealed class Reminders(
                 pending.Remove(cancelled);
                 Cancel(cancelled.Write);
                 break;
+            case > 4 when service.HasWideWorkload && pending.Count > 0:
+                var recurring = pending.Find(static one => one.Missed is not null);
+                Reschedule(recurring ?? pending[Random.Next(pending.Count)], isFromOwnHandler: false);
+                break;
         }
     }
 
@@ -60,7 +63,11 @@ internal sealed class Reminders(
         if (reminder.Missed is not null && Random.Chance(0.6))
         {
             service.Cluster.Coverage.Add("timer recurred");
-            pending.Add(reminder with { Time = context.ScheduledTime + Period });
+            pending.Add(reminder with { Time = context.ScheduledTime + service.Schedules[reminder].Period });
+            if (service.HasWideWorkload && Random.Chance(0.2))
+            {
+                Reschedule(pending[^1], isFromOwnHandler: true);
+            }
         }
         else if (Random.Chance(0.15))
         {
@@ -86,12 +93,14 @@ internal sealed class Reminders(
         }
 
         var time = context.ScheduledTime!.Value;
-        var mayOmitRuns = reminder.Missed is MissedRuns.RunOnce or MissedRuns.Skip;
         HandlerCheck.Require(time >= expected, $"a timer repeated a run; {reminder}");
-        HandlerCheck.Require(time == expected || mayOmitRuns, $"a timer omitted a run; {reminder}");
+        HandlerCheck.Require(time == expected || MayOmitRuns(reminder), $"a timer omitted a run; {reminder}");
         HandlerCheck.Require(
             service.Effects.HasTimeCome(reminder.Write, time, context.Timestamp), $"a timer fired before its time; {reminder}");
     }
+
+    private bool MayOmitRuns(Reminder reminder) =>
+        reminder.Missed is MissedRuns.RunOnce or MissedRuns.Skip || service.Schedules[reminder].InheritsOmissions;
 
     private void Schedule(long write)
     {
@@ -104,14 +113,54 @@ internal sealed class Reminders(
 
         // An earlier timer with this name and schedule would keep its next run.
         context.Cancel($"{write}");
+        ScheduleRecurring(reminder, NewCall() with { Period = UsualPeriod });
+    }
+
+    /// <summary>Schedules a pending timer again without cancelling it: with the same schedule, with another, or once.</summary>
+    private void Reschedule(Reminder replaced, bool isFromOwnHandler)
+    {
+        pending.Remove(replaced);
+        var reminder = new Reminder(replaced.Write, service.NextRun());
+        var period = service.Schedules[replaced].Period;
+
+        // The operator may have dropped the timer, which then has no next run to keep.
+        if (Random.Chance(0.3) || service.Operator.DroppedTimers.Contains($"{replaced.Write}"))
+        {
+            ScheduleOnce(reminder);
+        }
+        else if (period is null || Random.Chance(0.3))
+        {
+            ScheduleRecurring(reminder, NewCall() with { Period = period == UsualPeriod ? OtherPeriod : UsualPeriod });
+        }
+        else
+        {
+            var repeat = NewCall() with
+            {
+                Period = period,
+                IsRepeat = true,
+                IsFromOwnHandler = isFromOwnHandler,
+                InheritsOmissions = MayOmitRuns(replaced),
+            };
+            ScheduleRecurring(reminder with { Time = replaced.Time }, repeat);
+        }
+    }
+
+    private ScheduleCall NewCall() => new(context.LogTime, context.Timestamp);
+
+    private void ScheduleRecurring(Reminder reminder, ScheduleCall call)
+    {
+        var period = call.Period!.Value.Ticks;
         var missed = Random.Pick(MissedRuns.RunOnce, MissedRuns.RunAll, MissedRuns.Skip);
-        var first = context.Timestamp.AddTicks(Period.Ticks - (context.Timestamp.UtcTicks % Period.Ticks));
-        context.ScheduleRecurring($"{write}", Cron, "UTC", newRing(reminder), missed);
-        pending.Add(reminder with { Time = first, Missed = missed });
+        var first = context.Timestamp.AddTicks(period - (context.Timestamp.UtcTicks % period));
+        service.Schedules[reminder] = call;
+        context.ScheduleRecurring($"{reminder.Write}", call.Cron!, "UTC", newRing(reminder), missed);
+        pending.Add(reminder with { Time = reminder.Time ?? first, Missed = missed });
     }
 
     private void ScheduleOnce(Reminder reminder)
     {
+        service.Schedules[reminder] = NewCall();
+
         // Some delays are negative, and some times have passed.
         var delay = TimeSpan.FromMilliseconds(Random.Next(6000) - 1000);
         if (Random.Chance(0.5))

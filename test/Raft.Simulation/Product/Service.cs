@@ -51,6 +51,8 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         ? new PartitionedBackup(System, name, () => client)
         : new UnpartitionedBackup(System, name, () => Admin);
 
+    public BackupRules Backups => field ??= new BackupRules(this);
+
     public List<KeyHistory> Keys { get; } = [];
 
     public List<Rewind> Rewinds { get; } = [];
@@ -284,6 +286,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         replica.IsolatedSince = null;
         replica.HasKnownLeader = false;
         replica.HasUnreadCopyMark = replica.Files.ReadMarks().IsCopy;
+        State.NetworkOf(partition).OnRequest = (receiver, request) => Backups.OnRequest(replica.Group, receiver, request);
         State.NetworkOf(partition).OnSend = (sender, message, _) =>
         {
             if (message is InstallSnapshot or StateChunk)

@@ -77,6 +77,22 @@ internal sealed class TransactionRules(TypedService service)
             ? string.Concat(service.Keys.Select(key => partition.Serves(Service.SlotOf(key))))
             : $"{machine.Rows.Header.LastNumber}";
 
+    private void CheckSchedules(Replica replica, TypedStateMachine machine, TransactionRecord transaction)
+    {
+        if (_inspected.Contains((replica.Group, transaction.Id)))
+        {
+            return;
+        }
+
+        foreach (var write in transaction.Writes)
+        {
+            if (write.Value is { } value && write.Key.Span.StartsWith(FolderPrefix))
+            {
+                service.Schedules.OnApplying(machine.Rows.Timers, transaction, ReadFolder(value));
+            }
+        }
+    }
+
     private void OnApplied(Replica replica, TypedStateMachine machine, TransactionRecord transaction)
     {
         _lastApplied[replica] = (transaction.Id, DescribeState(replica, machine));
@@ -92,6 +108,7 @@ internal sealed class TransactionRules(TypedService service)
         }
 
         Require(transaction is not { Name: "Ring", Writes: [] }, "a timer that failed was not postponed");
+        service.Schedules.OnApplied(machine.Rows.Timers, transaction);
         Array.ForEach(transaction.Writes, write => Inspect(write, machine));
         if (transaction.Failure is { } failure)
         {
@@ -182,6 +199,7 @@ internal sealed class TransactionRules(TypedService service)
             serial.OnApplying(machine, transaction);
             effects.OnApplying(machine.Rows, transaction);
             rules.CheckChain(replica, machine, transaction);
+            rules.CheckSchedules(replica, machine, transaction);
         }
 
         public void OnApplied(TypedStateMachine machine, TransactionRecord transaction)

@@ -21,7 +21,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     private static readonly Type[] FirstTypes =
     [
         typeof(AppendWrite), typeof(ReplyToMemo), typeof(SetPermit), typeof(GetWrites), typeof(Receipt), typeof(long[]),
-        typeof(Audit), typeof(MakePayment),
+        typeof(Audit), typeof(MakePayment), typeof(TakeReadings), typeof(GetSequence),
     ];
 
     private static readonly Type[] SecondTypes = [.. FirstTypes, typeof(AppendLabelled)];
@@ -39,6 +39,9 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     /// <summary>Makes the rows of some seeds so large that a backfill takes several steps.</summary>
     public string Padding { get; } = new('x', SeededRandom.Stream(cluster.World.Seed, "padding").Pick(0, 1000, 2500));
 
+    /// <summary>Whether the clients also take <see cref="Readings"/>, and handlers reschedule timers in more ways.</summary>
+    public bool HasWideWorkload { get; } = SeededRandom.Stream(cluster.World.Seed, "wide workload").Chance(0.5);
+
     /// <summary>The release that is deployed, or being deployed.</summary>
     public int Release { get; set; } = DrawFirstRelease(cluster);
 
@@ -55,6 +58,10 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     public Permits Permits => field ??= new Permits(this);
 
     public Payments Payments => field ??= new Payments(this);
+
+    public Readings Readings => field ??= new Readings(this);
+
+    public TimerSchedules Schedules { get; } = new(cluster);
 
     public UnfitReleases Unfit => field ??= new UnfitReleases(this);
 
@@ -170,8 +177,9 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
             }
         }
 
-        return Peek(GroupOf(Keys[0]).Leader!, Keys[0]).SequenceEqual(_watched)
-            ? Payments.FindUnfinished(FindMachine(GroupOf(Keys[0]).Leader!, Keys[0])!)
+        var watched = FindMachine(GroupOf(Keys[0]).Leader!, Keys[0])!;
+        return ReadFolder(watched, Keys[0]).Writes.SequenceEqual(_watched)
+            ? Payments.FindUnfinished(watched) ?? Readings.FindUnfinished(watched)
             : $"a watch is stalled or has missed a change; {Keys[0].Name} after {_watched.Length} writes";
     }
 
@@ -227,6 +235,11 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         Cluster.Spawn(() => RepeatAsync(() => WatchAsync(Keys[0])));
         Cluster.Spawn(() => RepeatAsync(() => Payments.FollowAsync(_clients[1](Keys[0].Name))));
         Cluster.Spawn(() => Payments.RunAsync(_clients[0](Keys[0].Name), _clients[1](Keys[0].Name)));
+        if (HasWideWorkload)
+        {
+            Cluster.Spawn(() => Readings.RunAsync(_clients[0](Keys[0].Name)));
+            Cluster.Spawn(() => RepeatAsync(() => Readings.WatchAsync(_clients[1](Keys[0].Name))));
+        }
 
         async Task RepeatAsync(Func<Task> watch)
         {

@@ -1,0 +1,72 @@
+namespace Raft.Simulation.Commands;
+
+/// <summary>
+/// The bugs whose code runs in most seeds, but which rarely change what a client sees. Each subject has a check of its rule.
+/// </summary>
+internal sealed partial record Mutation
+{
+    private const string ReadQueue = "Replication/ReadIndexQueue.cs";
+    private const string Scheduling = "Typed/Transactions/CommandContext.cs";
+    private const string NumberKeys = "Typed/Keys/SimpleKeys.cs";
+    private const string TableWatch = "Client/WatchedTable.cs";
+    private const string Confirming = "StateMachine/Exporting/Confirmation.cs";
+
+    private static IEnumerable<Mutation> Subtle =>
+    [
+        new("read confirmation: a read joins the round of those that wait", ReadQueue,
+            "_requested = Round + 1;", "_requested = _waiting.Count > 0 ? _requested : Round + 1;"),
+        new("read confirmation: a slow follower's response counts for the latest round", ReadQueue,
+            "_acknowledged[server] = round;", "_acknowledged[server] = Round;"),
+        new("read confirmation: a periodic heartbeat counts for the next round", "Replication/HeartbeatActor.cs",
+            "Tick.Interval:\n                Send();",
+            "Tick.Interval:\n                _round++; Send(); _round--;"),
+        new("read confirmation: a deposed leader serves its waiting reads", "Node/Leader/LeaderReads.cs",
+            "Refuse(read, reason);", "machine.Serve([read], Staleness);"),
+
+        ForTyped("rescheduling: a repeated schedule keeps the old command", Scheduling,
+            "Due = due, Command = timer.Command, SchemaId = timer.SchemaId", "Due = due"),
+        ForTyped("rescheduling: another cron expression keeps the next run", Scheduling,
+            "old with { Missed = missed } == recurrence", "old.TimeZone == timeZone"),
+        ForTyped("rescheduling: another rule for missed runs loses the next run", Scheduling,
+            "old with { Missed = missed } == recurrence", "old == recurrence"),
+        ForTyped("rescheduling: a failing timer keeps its backoff", Scheduling,
+            "Math.Min(pending.Due, _input.LogTime)", "pending.Due"),
+        ForTyped("rescheduling: a replaced timer stays in the queue", "Typed/Timers/TimerTable.cs",
+            "        Remove(timer.Name);",
+            "        if (Find(timer.Name)?.Id == timer.Id) { Remove(timer.Name); } else { _byName.Remove(timer.Name); }"),
+
+        ForTyped("negative keys: longer integers sort last", NumberKeys,
+            "number < 0 ? Middle - length : Middle + length", "Middle + length"),
+        ForTyped("negative keys: longer decimals and durations sort last", NumberKeys,
+            "number.Sign < 0 ? Middle - length : Middle + length", "Middle + length"),
+        ForTyped("negative keys: doubles sort by their bits", NumberKeys,
+            "Math.Sign(key) * BitConverter.DoubleToInt64Bits(Math.Abs(key))", "BitConverter.DoubleToInt64Bits(key)"),
+        ForTyped("negative keys: a prefix that ends in -1 has no rows", "Typed/Rows/KeyRange.cs",
+            "prefix.AsSpan().TrimEnd(byte.MaxValue).ToArray()", "prefix.AsSpan().ToArray()"),
+
+        ForTyped("resumed watch: the rest of a command is skipped", TableWatch,
+            "ResumeAfter = change.Revision - 1", "ResumeAfter = change.Revision"),
+        ForTyped("resumed watch: only a command's first change resumes before it", TableWatch,
+            "i == changes.Length - 1 || changes[i + 1].Index != change.Revision",
+            "i > 0 && changes[i - 1].Index == change.Revision"),
+        ForTyped("resumed watch: earlier commands of a response are repeated", TableWatch,
+            "ResumeAfter = change.Revision - 1", "ResumeAfter = changes[0].Index - 1"),
+        ForTyped("resumed watch: a partly evicted command is delivered", "StateMachine/Watching/ChangeFeed.cs",
+            "_compactedIndex = _changes[_first].Index;",
+            "if (_first + 1 == _changes.Count || _changes[_first + 1].Index != _changes[_first].Index) "
+                + "{ _compactedIndex = _changes[_first].Index; }"),
+
+        ForWitnesses("a nonvoter confirms", Confirming,
+            "Entry.Configuration.IsVoter(one.Server, report.Journal)",
+            "Entry.Configuration.MatchesJournal(one.Server, report.Journal)"),
+        ForWitnesses("a voter confirms with a new journal", Confirming,
+            "IsVoter(one.Server, report.Journal)", "IsVoter(one.Server)"),
+        ForWitnesses("a copied state confirms its original", "StateMachine/Exporting/StateWitnesses.cs",
+            "marks.Current.IsCopy", "false"),
+        ForWitnesses("the first voters that respond confirm", Confirming,
+            "Entry.Configuration.Voters.Length, isDisputed", "Responses.Count, isDisputed"),
+    ];
+
+    private static Mutation ForWitnesses(string name, string file, string original, string replacement) =>
+        ForProduct($"backup witness: {name}", file, original, replacement) with { Needs = "ledger" };
+}
