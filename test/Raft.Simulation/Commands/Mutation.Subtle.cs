@@ -23,35 +23,35 @@ internal sealed partial record Mutation
         new("read confirmation: a deposed leader serves its waiting reads", "Node/Leader/LeaderReads.cs",
             "Refuse(read, reason);", "machine.Serve([read], Staleness);"),
 
-        ForTyped("rescheduling: a repeated schedule keeps the old command", Scheduling,
+        ForWideWorkload("rescheduling: a repeated schedule keeps the old command", Scheduling,
             "Due = due, Command = timer.Command, SchemaId = timer.SchemaId", "Due = due"),
-        ForTyped("rescheduling: another cron expression keeps the next run", Scheduling,
+        ForWideWorkload("rescheduling: another cron expression keeps the next run", Scheduling,
             "old with { Missed = missed } == recurrence", "old.TimeZone == timeZone"),
-        ForTyped("rescheduling: another rule for missed runs loses the next run", Scheduling,
+        ForWideWorkload("rescheduling: another rule for missed runs loses the next run", Scheduling,
             "old with { Missed = missed } == recurrence", "old == recurrence"),
-        ForTyped("rescheduling: a failing timer keeps its backoff", Scheduling,
+        ForWideWorkload("rescheduling: a failing timer keeps its backoff", Scheduling,
             "Math.Min(pending.Due, _input.LogTime)", "pending.Due"),
-        ForTyped("rescheduling: a replaced timer stays in the queue", "Typed/Timers/TimerTable.cs",
+        ForWideWorkload("rescheduling: a replaced timer stays in the queue", "Typed/Timers/TimerTable.cs",
             "        Remove(timer.Name);",
             "        if (Find(timer.Name)?.Id == timer.Id) { Remove(timer.Name); } else { _byName.Remove(timer.Name); }"),
 
-        ForTyped("negative keys: longer integers sort last", NumberKeys,
+        ForWideWorkload("negative keys: longer integers sort last", NumberKeys,
             "number < 0 ? Middle - length : Middle + length", "Middle + length"),
-        ForTyped("negative keys: longer decimals and durations sort last", NumberKeys,
+        ForWideWorkload("negative keys: longer decimals and durations sort last", NumberKeys,
             "number.Sign < 0 ? Middle - length : Middle + length", "Middle + length"),
-        ForTyped("negative keys: doubles sort by their bits", NumberKeys,
+        ForWideWorkload("negative keys: doubles sort by their bits", NumberKeys,
             "Math.Sign(key) * BitConverter.DoubleToInt64Bits(Math.Abs(key))", "BitConverter.DoubleToInt64Bits(key)"),
-        ForTyped("negative keys: a prefix that ends in -1 has no rows", "Typed/Rows/KeyRange.cs",
+        ForWideWorkload("negative keys: a prefix that ends in -1 has no rows", "Typed/Rows/KeyRange.cs",
             "prefix.AsSpan().TrimEnd(byte.MaxValue).ToArray()", "prefix.AsSpan().ToArray()"),
 
-        ForTyped("resumed watch: the rest of a command is skipped", TableWatch,
+        ForWideWorkload("resumed watch: the rest of a command is skipped", TableWatch,
             "ResumeAfter = change.Revision - 1", "ResumeAfter = change.Revision"),
-        ForTyped("resumed watch: only a command's first change resumes before it", TableWatch,
+        ForWideWorkload("resumed watch: only a command's first change resumes before it", TableWatch,
             "i == changes.Length - 1 || changes[i + 1].Index != change.Revision",
             "i > 0 && changes[i - 1].Index == change.Revision"),
-        ForTyped("resumed watch: earlier commands of a response are repeated", TableWatch,
+        ForWideWorkload("resumed watch: earlier commands of a response are repeated", TableWatch,
             "ResumeAfter = change.Revision - 1", "ResumeAfter = changes[0].Index - 1"),
-        ForTyped("resumed watch: a partly evicted command is delivered", "StateMachine/Watching/ChangeFeed.cs",
+        ForWideWorkload("resumed watch: a partly evicted command is delivered", "StateMachine/Watching/ChangeFeed.cs",
             "_compactedIndex = _changes[_first].Index;",
             "if (_first + 1 == _changes.Count || _changes[_first + 1].Index != _changes[_first].Index) "
                 + "{ _compactedIndex = _changes[_first].Index; }"),
@@ -66,6 +66,9 @@ internal sealed partial record Mutation
         ForWitnesses("the first voters that respond confirm", Confirming,
             "Entry.Configuration.Voters.Length, isDisputed", "Responses.Count, isDisputed"),
     ];
+
+    private static Mutation ForWideWorkload(string name, string file, string original, string replacement) =>
+        ForTyped(name, file, original, replacement, needs: "wide,plain");
 
     private static Mutation ForWitnesses(string name, string file, string original, string replacement) =>
         ForProduct($"backup witness: {name}", file, original, replacement) with { Needs = "ledger" };

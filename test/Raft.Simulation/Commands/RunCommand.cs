@@ -32,7 +32,9 @@ internal static class RunCommand
         {
             total.Begin(seed);
             var ofSeed = options with { Kind = kinds[seed % (ulong)kinds.Length] };
-            total.Add(RunOne(seed, ofSeed), ofSeed);
+            var startedAt = clock.Elapsed;
+            var result = RunOne(seed, ofSeed);
+            total.Add(result, ofSeed, clock.Elapsed - startedAt);
         });
         total.Print();
         if (kinds.Contains(SimulationKind.Product))
@@ -104,6 +106,7 @@ internal static class RunCommand
         private readonly SortedDictionary<string, long> _faults = new(StringComparer.Ordinal);
         private readonly SortedSet<ulong> _running = [];
         private readonly Dictionary<(string Action, string Fault), long> _overlaps = [];
+        private (ulong Seed, SimulationKind Kind, TimeSpan Time) _slowest;
         private TimeSpan _shownAt;
 
         public bool HasViolations => _violations > 0;
@@ -116,7 +119,7 @@ internal static class RunCommand
             }
         }
 
-        public void Add(SimulationResult result, SimulationOptions options)
+        public void Add(SimulationResult result, SimulationOptions options, TimeSpan duration)
         {
             lock (_lock)
             {
@@ -131,6 +134,11 @@ internal static class RunCommand
                 _operations += result.Operations;
                 _operationsDone += result.OperationsDone;
                 _virtualTime += result.VirtualTime;
+                if (duration > _slowest.Time)
+                {
+                    _slowest = (result.Seed, options.Kind, duration);
+                }
+
                 foreach (var (kind, times) in result.Faults)
                 {
                     _faults[kind] = _faults.GetValueOrDefault(kind) + times;
@@ -211,6 +219,7 @@ internal static class RunCommand
                  partitions          {_partitions,12:N0}
                  committed entries   {_committed,12:N0}
                  client operations   {_operations,12:N0}   {_operationsDone:N0} done
+                 slowest seed        {_slowest.Seed,12}   {_slowest.Kind}, {_slowest.Time.TotalSeconds:N1} s
                  violations          {_violations,12:N0}
                  faults              {string.Join(", ", _faults.Select(static fault => $"{fault.Key} {fault.Value}"))}
                  """));

@@ -35,18 +35,22 @@ internal sealed record ClusterPlan(
 
     public bool HasLeaderLeases { get; init; }
 
+    /// <summary>Whether a typed service also takes <see cref="Readings"/>, and reschedules its timers in more ways.</summary>
+    public bool HasWideWorkload { get; init; }
+
     /// <summary>The entries of <see cref="OptionNames"/> that apply to this plan.</summary>
     public IEnumerable<string> Options => new[]
     {
         Discovery is null ? "list" : "discovery",
         Servers > 3 ? "large" : null,
         HasLeaderLeases ? "leases" : null,
+        HasWideWorkload ? "wide" : null,
         Features.Count == 1 ? "single" : null,
         Features.Any(static feature => feature.Partitions > 0) ? "partitioned" : "plain",
     }.OfType<string>();
 
     public static ImmutableArray<string> OptionNames { get; } =
-        ["list", "discovery", "large", "leases", "single", "plain", "partitioned"];
+        ["list", "discovery", "large", "leases", "wide", "single", "plain", "partitioned"];
 
     public static ImmutableArray<string> FeatureNames { get; } =
         ["ledger", "durable", "sharded", "dictionary", "locks", "entities", "typed"];
@@ -109,6 +113,7 @@ internal sealed record ClusterPlan(
             Discovery = usesDiscovery ? discovery : null,
             ApplyOnFollower = deployment.Pick(ApplyOnFollower.Redirect, ApplyOnFollower.Forward),
             HasLeaderLeases = deployment.Chance(0.3),
+            HasWideWorkload = SeededRandom.Stream(seed, "wide workload").Chance(0.5),
             FragileServers = random.Pick(1, 1, servers - 1),
             LogCacheBytes = random.Pick(500, 20_000, 64 << 20),
             WatchBytes = random.Pick(1000, 5000, 4 << 20),

@@ -47,7 +47,7 @@ internal sealed class Reminders(
                 pending.Remove(cancelled);
                 Cancel(cancelled.Write);
                 break;
-            case > 4 when service.HasWideWorkload && pending.Count > 0:
+            case > 4 when service.Cluster.Plan.HasWideWorkload && pending.Count > 0:
                 var recurring = pending.Find(static one => one.Missed is not null);
                 Reschedule(recurring ?? pending[Random.Next(pending.Count)], isFromOwnHandler: false);
                 break;
@@ -64,7 +64,7 @@ internal sealed class Reminders(
         {
             service.Cluster.Coverage.Add("timer recurred");
             pending.Add(reminder with { Time = context.ScheduledTime + service.Schedules[reminder].Period });
-            if (service.HasWideWorkload && Random.Chance(0.2))
+            if (service.Cluster.Plan.HasWideWorkload && Random.Chance(0.2))
             {
                 Reschedule(pending[^1], isFromOwnHandler: true);
             }

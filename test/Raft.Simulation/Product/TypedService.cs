@@ -39,9 +39,6 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     /// <summary>Makes the rows of some seeds so large that a backfill takes several steps.</summary>
     public string Padding { get; } = new('x', SeededRandom.Stream(cluster.World.Seed, "padding").Pick(0, 1000, 2500));
 
-    /// <summary>Whether the clients also take <see cref="Readings"/>, and handlers reschedule timers in more ways.</summary>
-    public bool HasWideWorkload { get; } = SeededRandom.Stream(cluster.World.Seed, "wide workload").Chance(0.5);
-
     /// <summary>The release that is deployed, or being deployed.</summary>
     public int Release { get; set; } = DrawFirstRelease(cluster);
 
@@ -235,7 +232,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         Cluster.Spawn(() => RepeatAsync(() => WatchAsync(Keys[0])));
         Cluster.Spawn(() => RepeatAsync(() => Payments.FollowAsync(_clients[1](Keys[0].Name))));
         Cluster.Spawn(() => Payments.RunAsync(_clients[0](Keys[0].Name), _clients[1](Keys[0].Name)));
-        if (HasWideWorkload)
+        if (Cluster.Plan.HasWideWorkload)
         {
             Cluster.Spawn(() => Readings.RunAsync(_clients[0](Keys[0].Name)));
             Cluster.Spawn(() => RepeatAsync(() => Readings.WatchAsync(_clients[1](Keys[0].Name))));
