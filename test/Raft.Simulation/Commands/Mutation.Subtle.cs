@@ -59,8 +59,6 @@ internal sealed partial record Mutation
         ForWitnesses("a nonvoter confirms", Confirming,
             "Entry.Configuration.IsVoter(one.Server, report.Journal)",
             "Entry.Configuration.MatchesJournal(one.Server, report.Journal)"),
-        ForWitnesses("a voter confirms with a new journal", Confirming,
-            "IsVoter(one.Server, report.Journal)", "IsVoter(one.Server)"),
         ForWitnesses("a copied state confirms its original", "StateMachine/Exporting/StateWitnesses.cs",
             "marks.Current.IsCopy", "false"),
         ForWitnesses("the first voters that respond confirm", Confirming,

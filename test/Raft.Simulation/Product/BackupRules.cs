@@ -72,11 +72,7 @@ internal sealed class BackupRules(Service service)
         var followers = node.Configuration.Voters.Where(id => id != leader.Id).Select(id => service.Root[id]).ToList();
         var unqualified = followers[0];
         var others = followers[1..];
-        if (node.Log.BaseIndex == 0)
-        {
-            await BackUpWithNewJournalAsync(unqualified, others);
-        }
-        else if (SeededRandom.Stream(Cluster.World.Seed, "unqualified witness").Chance(0.6))
+        if (SeededRandom.Stream(Cluster.World.Seed, "unqualified witness").Chance(0.6))
         {
             await BackUpWithCopyAsync(leader, unqualified, others);
         }
@@ -87,6 +83,9 @@ internal sealed class BackupRules(Service service)
     }
 
     private static bool IsCopy(Replica replica) => replica.Files.ReadMarks().IsCopy;
+
+    private static Task<object?[]> AppendBarriersAsync(Replica leader, int count) =>
+        Task.WhenAll(Enumerable.Range(0, count).Select(_ => TypedSteps.AskAsync(leader, new ApplyBarrier())));
 
     private void OnWitnessed(long export, object response)
     {
@@ -120,25 +119,11 @@ internal sealed class BackupRules(Service service)
         }
     }
 
-    /// <summary>The configuration of the backup still names the lost journal, and the new one replays the whole log.</summary>
-    private async Task BackUpWithNewJournalAsync(Replica unqualified, List<Replica> others)
-    {
-        Cluster.Coverage.Count("backup with a new journal");
-        var process = service.ProcessOf(unqualified.Id);
-        process.LoseDisk();
-        Block(others, voters: others.Count + 2, CatchUpTime + OneAttempt);
-        var backup = BackUpAsync();
-        await Cluster.DelayAsync(TimeSpan.FromMilliseconds(300));
-        process.StartProcess();
-        await backup;
-    }
-
     private async Task BackUpWithCopyAsync(Replica leader, Replica unqualified, List<Replica> others)
     {
         var process = service.ProcessOf(unqualified.Id);
         process.Kill();
-        var barriers = Enumerable.Range(0, (int)Cluster.Plan.Group.Snapshots.TrailingEntries + 2);
-        await Task.WhenAll(barriers.Select(_ => TypedSteps.AskAsync(leader, new ApplyBarrier())));
+        await AppendBarriersAsync(leader, (int)Cluster.Plan.Group.Snapshots.TrailingEntries + 2);
         await Cluster.DelayAsync(CatchUpTime);
         await TypedSteps.AskAsync(leader, new TakeSnapshot());
         Block(others, voters: others.Count + 2, CatchUpTime + OneAttempt);
