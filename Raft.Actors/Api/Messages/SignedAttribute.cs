@@ -1,5 +1,5 @@
 namespace Raft.Messages;
 
-/// <summary>Lets a message's field be negative on the network. Other fields of type long or int are refused if they are.</summary>
+/// <summary>Lets a message's long or int be negative on the network. Without it, a negative value is refused.</summary>
 [AttributeUsage(AttributeTargets.Parameter | AttributeTargets.Property)]
 internal sealed class SignedAttribute : Attribute;

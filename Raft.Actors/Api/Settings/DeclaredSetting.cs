@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Reflection;
 using System.Text;
 using Akka.Configuration;
@@ -125,14 +126,12 @@ internal sealed class DeclaredSetting
 
     private object ToFieldType(long number)
     {
-        if (Field.FieldType == typeof(long))
+        if (Field.FieldType == typeof(int) && number is < int.MinValue or > int.MaxValue)
         {
-            return number;
+            throw RaftSettings.Invalid(Path, number, IsInRange(number) ? $"must not be above {int.MaxValue}" : RangeRemedy);
         }
 
-        return number is >= int.MinValue and <= int.MaxValue
-            ? (int)number
-            : throw RaftSettings.Invalid(Path, number, IsInRange(number) ? $"must not be above {int.MaxValue}" : RangeRemedy);
+        return Convert.ChangeType(number, Field.FieldType, CultureInfo.InvariantCulture);
     }
 
     // As everywhere in HOCON, on and off have synonyms.

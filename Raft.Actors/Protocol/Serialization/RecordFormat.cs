@@ -11,7 +11,7 @@ namespace Raft.Actors.Protocol.Serialization;
 /// </summary>
 /// <remarks>
 /// MessagePack's own object formatters trust the sender: they put nil into a property that is not nullable, accept any number
-/// for an enum or an index, and overwrite the initial value of a missing field (findings/messagepack-trusts-the-sender.sh).
+/// for an enum or an index, and pass a default for a missing argument, which for an outcome would mean "done".
 /// </remarks>
 internal sealed class RecordFormat
 {

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using Raft.Messages;
 
 namespace Raft.Fuzz.Running;
 
