@@ -48,6 +48,7 @@ public sealed class AkkaBoundaryTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Group_on_plain_Akka_keeps_its_writes_when_the_leader_fails()
     {
         using var directory = new TemporaryDirectory();

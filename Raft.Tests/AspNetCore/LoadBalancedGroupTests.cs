@@ -24,6 +24,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     private readonly TemporaryDirectory _directory = new();
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Backup_through_the_proxy_contains_every_acknowledged_write()
     {
         var client = new RaftClient(deployment[0].GetRequiredKeyedService<RaftClient>("collections").Actor, Timeout);

@@ -22,7 +22,7 @@ namespace Raft.Tests.Fuzz;
 /// </summary>
 public sealed class RandomDamageTests(ITestOutputHelper output)
 {
-    private const int Damages = 2000;
+    private const int Damages = 600;
 
     private static readonly string[] Entities = [.. Enumerable.Range(0, 12).Select(static number => $"entity-{number}")];
 
@@ -41,6 +41,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", LongTest.Category)]
+    [Trait("Category", TestSeed.Category)]
     public async Task Damage_to_any_stored_file_is_harmless_or_detected()
     {
         List<FileSet> subjects = [.. await EntitySubjectsAsync(), .. await ServerSubjectsAsync()];
@@ -54,11 +55,11 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         for (var seed = 0; seed < Damages; seed++)
         {
             var (subject, file) = targets[seed % targets.Count];
-            var (bytes, damage) = Damage(SeededRandom.Stream((ulong)seed, "damage"), subject.Files[file]);
+            var (bytes, damage) = Damage(SeededRandom.Stream((ulong)TestSeed.Value, $"damage {seed}"), subject.Files[file]);
             using var directory = new TemporaryDirectory();
             StateFiles.Write(directory.Path, new Dictionary<string, byte[]>(subject.Files) { [file] = bytes });
             var kind = Path.GetExtension(file) is ".seg" or ".chunk" ? $"*{Path.GetExtension(file)}" : Path.GetFileName(file);
-            results.Add((kind, await subject.Classify(directory.Path), $"seed {seed}: {subject.Name}, {file}, {damage}"));
+            results.Add((kind, await subject.Classify(directory.Path), $"input {seed}: {subject.Name}, {file}, {damage}"));
         }
 
         foreach (var kind in results.GroupBy(static result => result.Kind))

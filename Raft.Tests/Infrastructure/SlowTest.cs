@@ -11,7 +11,7 @@ internal static class SlowTest
 }
 
 /// <summary>
-/// The category of tests that take a second or more. <c>dotnet test</c> excludes them; both CI scripts run them.
+/// The category of tests that take seconds. <c>dotnet test</c> excludes them; <c>.ci/run</c> and <c>.ci/full</c> run them.
 /// </summary>
 internal static class LongTest
 {

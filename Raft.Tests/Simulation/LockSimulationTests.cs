@@ -26,6 +26,7 @@ public sealed class LockSimulationTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Mutual_exclusion_is_violated_when_clock_drift_exceeds_the_bound()
     {
         // Run the same simulations as in the previous test, but let the lock holders assume that their clocks do not drift.

@@ -1,4 +1,5 @@
 using Raft.TestKit.World;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Simulation;
 
@@ -6,6 +7,7 @@ namespace Raft.Tests.Simulation;
 public sealed class WorldTests
 {
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Message_storm_aborts_the_run_with_an_error()
     {
         var world = new SimulatedWorld(1, new Trace(keepsText: false));

@@ -14,6 +14,7 @@ public sealed class EarlierFormatTests
     [InlineData("n1", "kv")]
     [InlineData("n2", "kv")]
     [InlineData("n2", "locks")]
+    [Trait("Category", LongTest.Category)]
     public async Task Directory_of_a_development_version_is_refused_and_left_unchanged(string server, string group)
     {
         using var directory = new TemporaryDirectory();

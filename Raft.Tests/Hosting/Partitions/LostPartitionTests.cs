@@ -130,6 +130,7 @@ public sealed class LostPartitionTests
         });
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Replica_that_lost_its_disk_and_caught_up_does_not_count_toward_a_majority() =>
         Run("sharded", 1, seconds: 20, script: async (_, service) =>
         {

@@ -25,6 +25,7 @@ public sealed class MapRecoveryTests
     });
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Late_response_of_a_partition_that_was_reset_is_not_a_success() => Run("sharded", 1, async (cluster, service) =>
     {
         var pause = TimeSpan.FromSeconds(8);

@@ -23,6 +23,7 @@ public sealed class PlacementTests
     private IEnumerable<string> Replicas => _state.Map.Partitions.SelectMany(static one => one.Replicas);
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Restarted_server_regains_leaderships_but_recently_elected_leaders_stay_a_minute()
     {
         Start(new PartitionPlan(3, 6));
@@ -52,6 +53,7 @@ public sealed class PlacementTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Leaders_of_two_busy_partitions_move_to_different_servers()
     {
         Start(new PartitionPlan(3, 6) { Settings = new() { MinLeadership = TimeSpan.FromSeconds(2) } });

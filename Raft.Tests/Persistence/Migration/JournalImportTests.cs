@@ -80,6 +80,7 @@ public sealed class JournalImportTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Import_through_a_read_journal_adds_the_given_entities_and_rejects_old_offsets()
     {
         await using var server = new SingleEntityServer();

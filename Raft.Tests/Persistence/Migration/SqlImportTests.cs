@@ -148,6 +148,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Serializer_that_only_the_source_uses_is_refused()
     {
         var refusal = await Assert.ThrowsAsync<ArgumentException>(
@@ -302,6 +303,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Import_that_moves_a_projection_writes_nothing_to_the_source()
     {
         var application = Start();

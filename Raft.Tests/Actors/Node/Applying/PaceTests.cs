@@ -51,6 +51,7 @@ public sealed class PaceTests
     [Theory]
     [InlineData(1200)]
     [InlineData(2800)]
+    [Trait("Category", LongTest.Category)]
     public void Equally_slow_disks_are_named_and_cost_no_tolerance(int milliseconds) =>
         Run("ledger", 0, seconds: 70, script: async (cluster, service) =>
         {

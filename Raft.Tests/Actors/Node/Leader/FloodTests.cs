@@ -36,6 +36,7 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
     };
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Every_command_of_a_flood_gets_a_response_and_another_sender_is_not_starved()
     {
         StartGroup(3);

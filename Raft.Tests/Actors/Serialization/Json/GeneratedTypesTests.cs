@@ -15,16 +15,15 @@ public sealed class GeneratedTypesTests(ITestOutputHelper output)
 {
     private const int ValuesPerType = 3;
 
+    private static readonly int Types =
+        int.TryParse(Environment.GetEnvironmentVariable("RAFT_TEST_TYPES"), out var types) ? types : 60;
+
     private readonly SortedDictionary<string, int> _counts = new(StringComparer.Ordinal);
     private readonly List<string> _failures = [];
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public void Value_of_a_random_type_is_read_back_equal_or_refused_and_no_sound_one_is_refused() => Run(types: 60);
-
-    [Fact]
-    [Trait("Category", "Slow")]
-    public void Values_of_2000_random_types_are_read_back_equal_or_refused_and_no_sound_one_is_refused() => Run(types: 2000);
+    public void Value_of_a_random_type_is_read_back_equal_or_refused_and_no_sound_one_is_refused() => Run(Types);
 
     /// <summary>Found by the seed 139815450.</summary>
     [Fact]

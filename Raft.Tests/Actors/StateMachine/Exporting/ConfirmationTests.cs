@@ -207,6 +207,7 @@ public sealed class ConfirmationTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Dry_run_does_not_cancel_a_concurrent_restore_of_the_same_archive() => Run("locks", 2, async (cluster, service) =>
     {
         var archive = await Archive.WriteAsync(cluster, [service]);

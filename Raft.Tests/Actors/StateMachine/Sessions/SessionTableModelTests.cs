@@ -23,6 +23,7 @@ public sealed class SessionTableModelTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
+    [Trait("Category", LongTest.Category)]
     public void Commands_apply_at_most_once_with_equal_results_despite_batching_and_snapshots() =>
         GenStep.List[1, 120].TryEach(
             steps =>

@@ -69,6 +69,7 @@ public sealed class ErasureTests : IDisposable
 
     /// <summary>The entities are interleaved and deleted in turn, so that SQLite moves rows before it deletes them.</summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Deleted_events_leave_the_entity_store_wherever_their_rows_have_been()
     {
         const int Entities = 20;

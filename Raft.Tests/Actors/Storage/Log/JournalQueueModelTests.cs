@@ -27,6 +27,7 @@ public sealed class JournalQueueModelTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
+    [Trait("Category", LongTest.Category)]
     public void Durable_entries_survive_a_crash_at_any_point() =>
         Steps.List[1, 60].TryEach(
             static steps =>

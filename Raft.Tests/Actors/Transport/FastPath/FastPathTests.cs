@@ -128,6 +128,7 @@ public sealed class FastPathTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Results_for_a_plain_remote_actor_are_dropped_only_while_its_connection_is_stalled()
     {
         var (here, there) = (Start(""), Start(""));

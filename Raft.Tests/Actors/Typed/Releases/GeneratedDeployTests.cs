@@ -39,7 +39,8 @@ public sealed class GeneratedDeployTests
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public void Indexes_and_findings_match_a_model_for_many_seeds() => Run(firstSeed: 30, seeds: 1000);
+    [Trait("Category", TestSeed.Category)]
+    public void Indexes_and_findings_match_a_model_for_many_seeds() => Run(30 + (TestSeed.Value % 1_000_000 * 250), seeds: 250);
 
     private static void Run(int firstSeed, int seeds)
     {

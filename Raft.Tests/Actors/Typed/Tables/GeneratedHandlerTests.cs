@@ -1,6 +1,7 @@
 using System.Globalization;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Tables;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Typed.Tables;
 
@@ -10,6 +11,7 @@ public sealed class GeneratedHandlerTests
     private const int HandlersPerTable = 5;
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Random_handlers_match_the_model()
     {
         var setting = Environment.GetEnvironmentVariable("RAFT_TEST_HANDLERS");
