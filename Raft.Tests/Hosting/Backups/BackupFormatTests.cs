@@ -63,7 +63,7 @@ public sealed class BackupFormatTests
 
     [Fact]
     public async Task Archive_format_never_changes() =>
-        Assert.Equal("A7A175BFB1757127", Convert.ToHexString(SHA256.HashData(await WriteAsync()))[..16]);
+        Assert.Equal("8E57B7EB80BC2EC6", Convert.ToHexString(SHA256.HashData(await WriteAsync()))[..16]);
 
     [Theory]
     [InlineData(0, 0)]

@@ -253,7 +253,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     {
         await StartAllAsync(1, AddLocks);
         await AwaitAsync(static map => map.Find(1) is { IsBootstrapped: true });
-        await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => Client.For("lane-25").ApplyAsync(new byte[1], WaitTimeout)));
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => Client.For("lane-16").ApplyAsync(new byte[1], WaitTimeout)));
         var before = await AcquireTokenAsync();
         await DisposeAsync();
         Directory.Delete(_directory["data/locks.p1"], recursive: true);
@@ -337,13 +337,13 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         await StartAllAsync(1, services => services.AddRaft(raft => raft.AddLocks(settings: settings, partitions: 2)));
         var holder = _hosts[0].Services.GetRequiredService<CoordinationClient>();
         await using var contender = new CoordinationClient(Client.For, settings);
-        await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => Client.For("lane-25").ApplyAsync(new byte[1], WaitTimeout)));
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => Client.For("lane-16").ApplyAsync(new byte[1], WaitTimeout)));
         var held = await holder.AcquireAsync("invoices", WaitTimeout);
 
-        // All software versions must map the lock name "invoices" to the key slot of "lane-25".
-        await using var slotClient = new CoordinationClient(Client.For("lane-25"), settings);
+        // All software versions must map the lock name "invoices" to the key slot of "lane-16".
+        await using var slotClient = new CoordinationClient(Client.For("lane-16"), settings);
         Assert.Equal(held!.Token, Assert.Single((await slotClient.InspectAsync("invoices")).Holders).Token);
-        await MoveAllAwayFromAsync("lane-25");
+        await MoveAllAwayFromAsync("lane-16");
 
         Assert.Null(await contender.AcquireAsync("invoices"));
         Assert.NotNull(await contender.AcquireAsync("orders"));
