@@ -73,7 +73,7 @@ public sealed class CanonicalSnapshotTests
             source.Query(PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(1, 0, 1000))));
 
         Compare(
-            "partition/1 test-json/bae403b034ce5d4c b40d325bf99a7fd6",
+            "partition/1 test-json/3415f9eac1c42418 13ddef52b0ec2e24",
             static () => NewPartition(1, 2, 3, 4, 5),
             (random, index) =>
             {

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Outbox;
@@ -52,15 +53,11 @@ public sealed class HeapUsageTests
     [MemberData(nameof(KindNames))]
     public void Counted_memory_covers_the_heap(string kind)
     {
-        var rows = new AppliedRows();
-        var before = GC.GetTotalMemory(forceFullCollection: true);
         var count = 0;
-        while (Count(rows) < FillBytes)
-        {
-            Array.ForEach(Kinds[kind](count++), row => rows.Apply(row.ToWrite()));
-        }
+        var heap = MeasureHeap(Fill);
+        var rows = Fill();
 
-        Assert.InRange((double)(GC.GetTotalMemory(forceFullCollection: true) - before) / Count(rows), 0.5, 1.15);
+        Assert.InRange((double)heap / Count(rows), 0.5, 1.15);
 
         for (var number = 0; number < count; number++)
         {
@@ -68,6 +65,17 @@ public sealed class HeapUsageTests
         }
 
         Assert.Equal(0, Count(rows));
+
+        AppliedRows Fill()
+        {
+            var filled = new AppliedRows();
+            for (count = 0; Count(filled) < FillBytes; count++)
+            {
+                Array.ForEach(Kinds[kind](count), row => filled.Apply(row.ToWrite()));
+            }
+
+            return filled;
+        }
     }
 
     [Theory]
@@ -76,24 +84,9 @@ public sealed class HeapUsageTests
     [InlineData("locks")]
     public void Quota_of_a_built_in_state_machine_covers_the_heap(string kind)
     {
-        IStateMachine machine = kind == "keys" ? new KeyValueStateMachine() : new Coordinator();
-        var before = GC.GetTotalMemory(forceFullCollection: true);
+        var heap = MeasureHeap(() => FillMachine(kind));
 
-        for (var index = 1; index <= 40_000; index++)
-        {
-            var owner = $"owner {(index - 1) / 100}";
-            ReadOnlyMemory<byte> command = kind switch
-            {
-                "keys" => KeyValueCommandCodec.Encode(KeyValueCommand.Put(BitConverter.GetBytes(index), new byte[1])),
-                "counters" => CoordinationJson.Write(new Add($"{index}", 1)),
-                _ when index % 100 == 1 => CoordinationJson.Write(new Enter(owner, 5000, null)),
-                _ => CoordinationJson.Write(new Acquire($"{index}", owner, 0, false, 1)),
-            };
-            machine.Apply(new Command(index, 1, command, null, default, 0));
-        }
-
-        var heap = GC.GetTotalMemory(forceFullCollection: true) - before;
-        Assert.InRange((double)heap / ((IQuotaReporter)machine).Quota!.UsedBytes, 0.3, 1.15);
+        Assert.InRange((double)heap / ((IQuotaReporter)FillMachine(kind)).Quota!.UsedBytes, 0.3, 1.15);
     }
 
     [Fact]
@@ -129,6 +122,53 @@ public sealed class HeapUsageTests
         Assert.Equal(Rows, views[^2].Read().Count(static row => row.Value.Length == 106));
 
         void Fill(int bytes) => Enumerable.Range(0, Rows).ToList().ForEach(number => store.Put(RowOf(number, bytes)));
+    }
+
+    /// <summary>
+    /// Returns the bytes that a new object retains. The rest of the heap can shrink meanwhile, as when the array pool drops the
+    /// buffers of earlier tests. So a measurement counts only if the heap returns to its earlier size without the object.
+    /// </summary>
+    private static long MeasureHeap(Func<object> create)
+    {
+        for (var attempt = 0; attempt < 10; attempt++)
+        {
+            var before = GC.GetTotalMemory(forceFullCollection: true);
+            var during = MeasureWhileAlive(create);
+            if (Math.Abs(GC.GetTotalMemory(forceFullCollection: true) - before) < (during - before) / 20)
+            {
+                return during - before;
+            }
+        }
+
+        throw new InvalidOperationException("the heap did not return to its earlier size in any attempt");
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static long MeasureWhileAlive(Func<object> create)
+    {
+        var subject = create();
+        var heap = GC.GetTotalMemory(forceFullCollection: true);
+        GC.KeepAlive(subject);
+        return heap;
+    }
+
+    private static IStateMachine FillMachine(string kind)
+    {
+        IStateMachine machine = kind == "keys" ? new KeyValueStateMachine() : new Coordinator();
+        for (var index = 1; index <= 40_000; index++)
+        {
+            var owner = $"owner {(index - 1) / 100}";
+            ReadOnlyMemory<byte> command = kind switch
+            {
+                "keys" => KeyValueCommandCodec.Encode(KeyValueCommand.Put(BitConverter.GetBytes(index), new byte[1])),
+                "counters" => CoordinationJson.Write(new Add($"{index}", 1)),
+                _ when index % 100 == 1 => CoordinationJson.Write(new Enter(owner, 5000, null)),
+                _ => CoordinationJson.Write(new Acquire($"{index}", owner, 0, false, 1)),
+            };
+            machine.Apply(new Command(index, 1, command, null, default, 0));
+        }
+
+        return machine;
     }
 
     private static long Count(AppliedRows rows) =>
