@@ -16,6 +16,7 @@ internal sealed class WatchedTable<TKey, TRow>
     private readonly WatcherTypes _types;
     private readonly SchemaHistory _declared;
     private (byte[]? History, HashSet<int?> Versions) _accepted = (null, []);
+    private ImmutableDictionary<int, StoredDefaults> _defaults = [];
 
     /// <summary>Checks the watcher's table, because a watch on a misspelled name would simply stay silent.</summary>
     /// <param name="name">The table's name.</param>
@@ -31,11 +32,12 @@ internal sealed class WatchedTable<TKey, TRow>
             throw new RaftRequestException(new InvalidRequest($"the state has no table '{name}' to watch; it has {known}"));
         }
 
-        _declared = new SchemaHistory([.. found.Schemas], Siblings: []);
+        _declared = new SchemaHistory([.. found.Schemas]);
         _types = new WatcherTypes(new(name, typeof(TKey), typeof(TRow)), local?.Tables.Find(table => table.Name == name));
         foreach (var schema in _types.Schemas)
         {
             _schemas[schema.Id] = schema;
+            _schemas[schema.Stored.Id] = schema;
         }
     }
 
@@ -88,7 +90,7 @@ internal sealed class WatchedTable<TKey, TRow>
         try
         {
             var key = (TKey)_types.ReadKey(change.Key.Span[Prefix.Length..]);
-            var row = stored is { } value ? (TRow)_types.ReadRow(value) : default;
+            var row = stored is { } value ? (TRow)_types.ReadRow(value, _defaults.GetValueOrDefault(value.Version)) : default;
             return new Change<TKey, TRow>(key, row, IsRemoved: change.Value is null, change.Index);
         }
         catch (Exception cause)
@@ -120,6 +122,7 @@ internal sealed class WatchedTable<TKey, TRow>
         Require<TKey>(_types.FindKeyConflict(stored));
         Require<TRow>(version is null ? null : _types.FindRowConflict(version.Value, stored, Resolve(_declared)));
         _accepted.Versions.Add(version);
+        _defaults = _types.FindDefaults(stored);
     }
 
     private List<(int Version, TypeSchema Type)> Resolve(SchemaHistory history) =>

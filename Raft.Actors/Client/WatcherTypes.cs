@@ -23,7 +23,7 @@ internal sealed class WatcherTypes(TableDefinition table, TableDefinition? local
         // Only the table's declaration has the names of a tuple's elements.
         var own = local?.Keys == table.Keys ? local.Schemas.Declared.Entries[0].Type : Own;
         var written = stored.Select(static one => one.Type);
-        return DeclaredSchemas.ComparePart(SchemaRows.KeyPart, own, written, SchemaUse.Read, Remedy);
+        return DeclaredSchemas.ComparePart(SchemaRows.KeyPart, own, written, SchemaUse.Read, Remedy).For(hasServed: false);
     }
 
     /// <summary>Returns why the watcher would misread a row; null if it would not.</summary>
@@ -49,6 +49,10 @@ internal sealed class WatcherTypes(TableDefinition table, TableDefinition? local
             ?? Compare(Own, [local.Schemas.Declared.Entries[^1].Type], SchemaUse.ReadAllProperties);
     }
 
+    /// <summary>Returns the defaults that the rows of each version need, so that the watcher sees what a handler would.</summary>
+    public ImmutableDictionary<int, StoredDefaults> FindDefaults(List<(int Version, TypeSchema Type)> stored) =>
+        DeclaredSchemas.FindDefaults(stored, version => local is null ? Own : local.Schemas.Declared.Find(version));
+
     /// <exception cref="NotSupportedException">The watcher's type changes the key, so that it would mean another row.</exception>
     public object ReadKey(ReadOnlySpan<byte> bytes)
     {
@@ -58,20 +62,20 @@ internal sealed class WatcherTypes(TableDefinition table, TableDefinition? local
             : throw new NotSupportedException($"its key becomes '{key}', which is another; {Remedy}");
     }
 
-    public object ReadRow(RowValue row)
+    public object ReadRow(RowValue row, StoredDefaults? defaults)
     {
         using var culture = InvariantCultureScope.Enter();
         if (local is null || row.Version == local.Rows.LatestVersion)
         {
-            return ReadUnaltered(row.Json.Span);
+            return ReadUnaltered((defaults?.Complete(row.Json) ?? row.Json).Span);
         }
 
         // The watcher's type may have only some of the row's properties.
-        return ReadUnaltered(local.Rows.Codec.Write(local.Rows.Read(row)));
+        return ReadUnaltered(local.Rows.Codec.Write(local.Rows.Read(row with { Defaults = defaults })));
     }
 
     private static string? Compare(TypeSchema reader, IEnumerable<TypeSchema> writers, SchemaUse use) =>
-        DeclaredSchemas.ComparePart(SchemaRows.ValuePart, reader, writers, use, Remedy);
+        DeclaredSchemas.ComparePart(SchemaRows.ValuePart, reader, writers, use, Remedy).For(hasServed: false);
 
     /// <summary>No data check has tried the watcher's constructors and setters on the stored rows.</summary>
     private object ReadUnaltered(ReadOnlySpan<byte> json)

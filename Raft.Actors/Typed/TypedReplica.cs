@@ -77,6 +77,7 @@ internal sealed class TypedReplica : IReplicaLayer
 
     public void OnApplied()
     {
+        _typed.UpdateHasServed();
         _typed.MeasureRows();
         _replica.Metrics.Quota = _typed.Quota.GetLevel();
         _replica.Metrics.Effects = _typed.Effects.Measure(_typed.Slots.Targets);
@@ -136,6 +137,9 @@ internal sealed class TypedReplica : IReplicaLayer
                 return true;
             case TypedTick.CheckData:
                 _checker.OnTick();
+                return true;
+            case TypedTick.RetryCheck:
+                _checker.RetryTimeouts();
                 return true;
             case TypedTick.RefreshFitness:
                 _checker.Refresh();

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
@@ -26,6 +27,22 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
     private Func<int, RaftClient> _slot = null!;
     private volatile bool _isFixed;
     private int _slowAttempts;
+
+    [Fact]
+    public async Task Deepest_row_that_can_be_stored_is_listed_traced_and_exported()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var app = await StartAsync(directory, isPartitioned: false, "shop");
+        await Assert.ThrowsAsync<RaftRequestException>(() => ApplyAsync(3, new Nest(64)));
+        await ApplyAsync(3, new Nest(62), new Nest(63));
+
+        foreach (var command in (string[])["table rows .state", "table history .state", "table export"])
+        {
+            Assert.Contains(new string('[', 63), await RunAsync(command), Ordinal);
+        }
+
+        await app.StopAsync();
+    }
 
     [Theory]
     [InlineData(false)]
@@ -431,6 +448,8 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
 
     internal sealed record Plan(string Name, int Days) : IRaftCommand;
 
+    internal sealed record Nest(int Levels) : IRaftCommand;
+
     internal sealed record Check : IRaftCommand;
 
     internal sealed record Repeat : IRaftCommand;
@@ -440,6 +459,8 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
     internal sealed class Stock
     {
         public int Writes { get; set; }
+
+        public JsonElement Document { get; set; }
 
         public Table<(string, int), string> Notes { get; } = new();
     }
@@ -466,6 +487,8 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
 
                 ArgumentOutOfRangeException.ThrowIfEqual(put.Text, "throw");
             });
+            Command<Nest>(nest =>
+                State.Document = JsonElement.Parse(new string('[', nest.Levels) + new string(']', nest.Levels)));
             Command<Mail>((mail, context) =>
             {
                 for (var i = 0; i < mail.Count; i++)

@@ -4,8 +4,8 @@ namespace Raft.Actors.Node.Applying;
 
 /// <summary>
 /// Decides whether the data check keeps this server from becoming ready (docs/guide/releases.md). It does while it runs, and
-/// while another member has fewer findings, so a rolling deploy stops at its first server. Some member has the fewest, and an
-/// admitted release stays admitted, so bad data never makes all servers unready.
+/// while another member has fewer findings, so a rolling deploy stops at its first server. Some member has the fewest, an
+/// admitted release stays admitted, and one that has served is always admitted, so bad data never makes all servers unready.
 /// </summary>
 internal sealed class ReleaseReadiness
 {
@@ -51,7 +51,8 @@ internal sealed class ReleaseReadiness
     public void OnChecked(DataChecked result)
     {
         Result = result;
-        AdmitUpTo(result.HasServed ? result.Fitness.Findings : 0);
+        IsAdmitted |= result is { HasServed: true, Fitness.IsChecking: false };
+        AdmitUpTo(fewestFindings: 0);
     }
 
     /// <summary>Admits the release unless another member's fits the data better.</summary>

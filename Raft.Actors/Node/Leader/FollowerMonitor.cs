@@ -90,12 +90,12 @@ internal sealed class FollowerMonitor(
     /// <inheritdoc cref="Heartbeat.FewestFindings"/>
     public long FindFewestFindings()
     {
-        // The findings of a check that still runs can only grow, so the others wait for it if it may end better.
-        var fewest = machine.Release.Fitness?.Findings ?? 0;
+        var own = machine.Release;
+        var countsOwn = own.IsAdmitted || MayEndBetter(own.Fitness, state.Identity.Build);
+        var fewest = countsOwn ? own.Fitness?.Findings ?? 0 : long.MaxValue;
         foreach (var follower in followers.Members)
         {
-            var silence = TimeSinceContactWith(follower) ?? state.Now - _since;
-            if (silence < state.Settings.MaxLag && follower.NotServing is null)
+            if (IsResponding(follower) && MayEndBetter(follower.State?.Release, follower.Report?.Build))
             {
                 fewest = Math.Min(fewest, follower.State?.Release?.Findings ?? 0);
             }
@@ -106,6 +106,27 @@ internal sealed class FollowerMonitor(
 
     /// <summary>Returns the replication status of each follower.</summary>
     public IEnumerable<FollowerStatus> Statuses() => followers.Members.Select(StatusOf);
+
+    private bool IsResponding(FollowerActors follower) =>
+        (TimeSinceContactWith(follower) ?? state.Now - _since) < state.Settings.MaxLag && follower.NotServing is null;
+
+    /// <summary>
+    /// The findings of a check that still runs can only grow, so the others wait for it. That is needless once a member of the
+    /// same build has ended its own.
+    /// </summary>
+    private bool MayEndBetter(ReleaseFitness? fitness, ServerBuild? build)
+    {
+        if (fitness is not { IsChecking: true } || build is null)
+        {
+            return true;
+        }
+
+        var hasEndedHere = build == state.Identity.Build && machine.Release.Fitness is { IsChecking: false };
+        return !hasEndedHere && !HasEndedOnFollower(build);
+    }
+
+    private bool HasEndedOnFollower(ServerBuild build) => followers.Members.Any(
+        one => one.Report?.Build == build && one.State?.Release is { IsChecking: false } && IsResponding(one));
 
     /// <summary>
     /// Returns the time of the last contact with a follower. Quiescence counts as contact here, but never for the leader

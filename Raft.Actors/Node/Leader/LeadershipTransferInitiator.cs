@@ -107,7 +107,9 @@ internal sealed class LeadershipTransferInitiator(
 
     private static long FindingsOf(FollowerActors follower) => follower.State?.Release?.Findings ?? 0;
 
-    private bool HasWorseRelease(FollowerActors follower) => FindingsOf(follower) > machine.Release.Fitness?.Findings;
+    // While this server still checks, a follower of the same build has only found sooner what it will find too.
+    private bool HasWorseRelease(FollowerActors follower) => FindingsOf(follower) > machine.Release.Fitness?.Findings
+        && (machine.Release.CheckingReason is null || follower.Report?.Build != state.Identity.Build);
 
     // A new build that wins an election before its check has ended cannot use its indexes yet.
     private bool HasBetterRelease(FollowerActors follower) =>

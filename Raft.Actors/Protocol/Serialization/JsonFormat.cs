@@ -129,7 +129,7 @@ internal sealed class JsonFormat : IObjectFormat
             var plainJson = plain?.TryWrite(value);
             var json = plainJson ?? Contract.Write(value, type.Type);
             type.RequireFits(json, maxBytes);
-            var plainCopy = plainJson is null ? null : plain!.TryRead(json);
+            var plainCopy = plainJson is null ? null : plain!.TryReadBack(json);
             var copy = plainCopy ?? Contract.Verify(value, type.Type, json, isResult);
             var isFullyKnown = !isResult && JsonUsage.FindUnreadable(json, type.Shape) is null;
             var suffix = isResult ? null : FindRequestSchema(type.Type)?.Suffix;
@@ -163,10 +163,9 @@ internal sealed class JsonFormat : IObjectFormat
         var bytes = RequestSchema.RemoveFrom(payload);
         var name = NameIn(bytes);
         var type = Find(name) ?? throw PayloadException.NotListed(Text(name));
-        if (bytes.Length < payload.Length)
-        {
-            FindRequestSchema(type.Type)?.RequireCompatible(payload[bytes.Length..]);
-        }
+        var suffix = payload[bytes.Length..];
+        var schema = suffix.IsEmpty ? null : FindRequestSchema(type.Type);
+        schema?.RequireCompatible(suffix);
 
         object value;
         try
@@ -179,7 +178,34 @@ internal sealed class JsonFormat : IObjectFormat
         }
 
         RequireKnownMembers(bytes);
+        if (schema is not null && !suffix.SequenceEqual(schema.Suffix))
+        {
+            RequireNullsKept(bytes);
+        }
+
         return value;
+    }
+
+    /// <summary>Verifies that another release's command has no null that this one would read as empty.</summary>
+    /// <exception cref="PayloadException">It has one; the message names it.</exception>
+    public void RequireNullsKept(ReadOnlySpan<byte> bytes)
+    {
+        var type = Find(NameIn(bytes))!;
+        string? replaced;
+        try
+        {
+            replaced = SchemaObject.FindReplacedNull(bytes[type.Prefix.Length..], type.Schema);
+        }
+        catch (Exception cause) when (cause is JsonException or ArgumentException or InvalidOperationException)
+        {
+            // The deserializer accepts a repeated property.
+            throw new PayloadException($"{type.Name} is not valid JSON ({cause.Message})", cause);
+        }
+
+        if (replaced is not null)
+        {
+            throw new PayloadException($"{type.Name} cannot be read: {replaced}; send null only once all servers allow it");
+        }
     }
 
     /// <summary>Returns whether a payload names a listed type that fits the copy which another codec has read.</summary>

@@ -145,6 +145,10 @@ internal sealed class PayloadCodec
     /// <summary>Returns the schema of the JSON type with a stored name; null if this codec lacks it.</summary>
     public TypeSchema? FindSchema(string name) => (Find(PayloadFormat.Json) as JsonFormat)?.FindSchema(name);
 
+    /// <inheritdoc cref="JsonFormat.RequireNullsKept"/>
+    public void RequireNullsKept(EncodedPayload command) =>
+        (Find(command.Format) as JsonFormat)?.RequireNullsKept(command.Bytes.Span);
+
     /// <summary>Encodes a command, a query or a result, without verifying that it is read back as it was written.</summary>
     /// <param name="value">
     /// Null, bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>, which are not copied and must not be modified

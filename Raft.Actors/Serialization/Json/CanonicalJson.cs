@@ -25,12 +25,16 @@ internal static class CanonicalJson
         }
 
         var parts = node.Children
-            .Where(child => !omitDefaults || node.Shape.Kind != JsonShapeKind.Record || HoldsData(node.Json, child))
+            .Where(child => !omitDefaults || !MayGainProperties(node.Shape) || HoldsData(node.Json, child))
             .Select(child => $"{Quote(child.Name)}:{Of(child, omitDefaults)}")
             .Concat(FindExtensionData(node).Select(OfMember));
         var ordered = IsUnordered(node.Shape) ? parts.Order(StringComparer.Ordinal) : parts;
         return $"{Quote(node.Discriminator)}({string.Join(',', ordered)})";
     }
+
+    // Only the application's own types state their defaults. In a tuple or a pair, null and 0 are two values.
+    private static bool MayGainProperties(JsonShape shape) =>
+        shape.Kind == JsonShapeKind.Record && !JsonContract.IsFrameworkType(shape.Type);
 
     // An interface such as IEnumerable has the shape of a set, but its handler receives the items in order.
     private static bool IsUnordered(JsonShape shape) => shape.Kind switch

@@ -70,7 +70,7 @@ internal static class CarryOver
             ? !JsonNode.DeepEquals(owner[name], stated)
             : owner[name] is { } value && !JsonDefaults.IsImplicitDefault(RowNode.ToBytes(value));
 
-    private static IEnumerable<string> NullsOf(JsonObject owner) =>
+    public static IEnumerable<string> NullsOf(JsonObject owner) =>
         (owner[MissingProperties.Nulls] as JsonArray)?.GetValues<string>() ?? [];
 
     private static void Copy(Property property, RowNode successor)

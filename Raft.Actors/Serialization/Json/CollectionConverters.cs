@@ -6,7 +6,7 @@ using System.Text.Json.Serialization.Metadata;
 namespace Raft.Actors.Serialization.Json;
 
 /// <summary>A converter whose JSON is an array of a collection's items, or an object for a dictionary with simple keys.</summary>
-internal interface ICollectionConverter : ITransparentConverter
+internal interface ICollectionConverter
 {
     CollectionModel Model { get; }
 
@@ -37,7 +37,7 @@ internal sealed class CollectionConverters(bool keepsOrder) : JsonConverterFacto
         }
 
         return model.MayHaveComparer || model.IsView || Unsupported.Contains(CollectionModel.Of(model.ImpliedType)!.Definition!)
-            || StaticInstances.MayResolve(model.ItemType) || IsStructOfFloats(typeToConvert, model.ItemType);
+            || IsStructOfFloats(typeToConvert, model.ItemType);
     }
 
     public override JsonConverter CreateConverter(Type typeToConvert, JsonSerializerOptions options)

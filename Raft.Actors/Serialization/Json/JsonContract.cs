@@ -24,9 +24,6 @@ internal sealed class JsonContract
     /// <summary>The name of the type discriminator property.</summary>
     public const string Discriminator = "$type";
 
-    /// <summary>The property in which System.Text.Json puts the items of a collection that has a type discriminator.</summary>
-    public const string Items = "$values";
-
     private const int MaxNameLength = 256;
 
     // The limit is not configurable, because all replicas must reject the same objects.
@@ -43,12 +40,11 @@ internal sealed class JsonContract
     private readonly ConcurrentDictionary<Type, JsonShape> _shapes = [];
     private readonly ConcurrentDictionary<Type, PlainCodec?> _plainCodecs = [];
     private readonly JsonSerializerOptions _options;
-    private readonly bool _isState;
     private readonly Type? _root;
 
     private JsonContract(bool isState, Type? root = null)
     {
-        _isState = isState;
+        IsForState = isState;
         _root = root;
         _options = CreateOptions();
         Contracts.Add(this);
@@ -70,6 +66,9 @@ internal sealed class JsonContract
         typeof(uint), typeof(long), typeof(ulong), typeof(float), typeof(double), typeof(decimal), typeof(Guid), typeof(DateTime),
         typeof(DateTimeOffset), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan),
     ];
+
+    /// <summary>Whether this is a contract of rows, rather than of messages.</summary>
+    public bool IsForState { get; }
 
     public static void ClearCache()
     {
@@ -158,10 +157,9 @@ internal sealed class JsonContract
     public bool IsKeptIn(object value, object copy, Type type) =>
         new ValueComparer { Root = _root }.Compare(value, copy, type) is null;
 
-    /// <summary>Verifies that some value of a type can be read back. Each value is judged when it is written.</summary>
-    /// <returns>The type's serialization metadata.</returns>
-    /// <exception cref="NotSupportedException">No value can be read back. The message gives the reason.</exception>
-    public JsonTypeInfo Require(Type type) => FindTypeProblem(Nullable.GetUnderlyingType(type) ?? type) is { } reason
+    /// <summary>Verifies that a type is <see cref="PlainData"/>, and returns its serialization metadata.</summary>
+    /// <exception cref="NotSupportedException">It is not. The message names the member, and its replacement.</exception>
+    public JsonTypeInfo Require(Type type) => new PlainData(this, _root).FindProblem(type) is { } reason
         ? throw new NotSupportedException($"'{type}' cannot be serialized: {reason}")
         : GetTypeInfo(type);
 
@@ -211,8 +209,8 @@ internal sealed class JsonContract
 
     /// <summary>Deserializes a value. The application's constructors and converters may throw any exception.</summary>
     /// <exception cref="JsonException">The JSON is null or malformed, or does not match the type.</exception>
-    public object Read(ReadOnlySpan<byte> json, Type type) => StaticInstances.Resolve(
-        JsonSerializer.Deserialize(json, GetTypeInfo(type)) ?? throw new JsonException("the value is null"));
+    public object Read(ReadOnlySpan<byte> json, Type type) =>
+        JsonSerializer.Deserialize(json, GetTypeInfo(type)) ?? throw new JsonException("the value is null");
 
     // Other Microsoft packages have the same keys, and anyone can choose the name.
     private static bool IsFrameworkAssembly(Assembly assembly)
@@ -229,10 +227,10 @@ internal sealed class JsonContract
             Modifiers =
             {
                 JsonRules.NameDerivedTypes, JsonRules.RejectUndeclaredDerivedTypes, StoredMembers.Bind,
-                _isState ? info => TableMembers.Omit(info, _root) : StoredMembers.AddFieldsOfStruct,
+                IsForState ? info => TableMembers.Omit(info, _root) : StoredMembers.AddFieldsOfStruct,
                 JsonRules.UseStoredNames, JsonRules.IgnoreNumberFormats,
-                info => MissingProperties.Allow(info, keepsNulls: _isState), JsonRules.RequireKeyAndValue,
-                DeclaredComparers.Apply, StaticInstances.ResolveInProperties,
+                info => MissingProperties.Allow(info, keepsNulls: IsForState), JsonRules.RequireKeyAndValue,
+                DeclaredComparers.Apply,
             },
         };
         var options = new JsonSerializerOptions
@@ -241,7 +239,7 @@ internal sealed class JsonContract
             Converters =
             {
                 new PayloadConverters(), new UniversalTimeConverter(), new OffsetTimeConverter(), new EnumerationConverters(),
-                new TableMembers(), new CollectionConverters(keepsOrder: !_isState),
+                new TableMembers(), new CollectionConverters(keepsOrder: !IsForState),
             },
             IncludeFields = true,
             NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
@@ -335,69 +333,5 @@ internal sealed class JsonContract
         }
 
         return ("$" + string.Concat(open.Select(static property => property.Name)), writer.CurrentDepth);
-    }
-
-    private static string? FindConstructorProblem(JsonTypeInfo info)
-    {
-        if (info.CreateObject is not null)
-        {
-            return null;
-        }
-
-        var serialized = info.Properties.Select(static property => property.AssociatedParameter?.Name).ToHashSet();
-        if (info.ConstructorAttributeProvider is not ConstructorInfo constructor)
-        {
-            return "it needs one public constructor, or one with [JsonConstructor], or a parameterless one, which may be private";
-        }
-
-        if (constructor.GetParameters().FirstOrDefault(parameter => !serialized.Contains(parameter.Name)) is { } unmatched)
-        {
-            return $"no property matches the name and type of its constructor parameter '{unmatched.Name}'";
-        }
-
-        return null;
-    }
-
-    private string? FindTypeProblem(Type type)
-    {
-        if (type.ContainsGenericParameters || type.IsPointer || type.IsByRef || type.IsByRefLike)
-        {
-            return "it is an open generic, pointer or by-ref type";
-        }
-
-        if (TableMembers.IsTable(type))
-        {
-            return TableMembers.Misplaced;
-        }
-
-        if (PayloadConverters.Exists(type))
-        {
-            return null;
-        }
-
-        if (type is { IsArray: true, IsSZArray: false })
-        {
-            return "JSON supports only one-dimensional arrays";
-        }
-
-        if (type == typeof(object) || typeof(MemberInfo).IsAssignableFrom(type) || typeof(Delegate).IsAssignableFrom(type))
-        {
-            return $"the receiver cannot tell which type to deserialize a '{type}' as; declare the concrete type";
-        }
-
-        var info = GetTypeInfo(type);
-        if (info.Kind != JsonTypeInfoKind.Object || IsFSharpType(type))
-        {
-            return null;
-        }
-
-        if (!type.IsAbstract)
-        {
-            return FindConstructorProblem(info) is { } problem ? problem + PayloadConverters.AdviceFor(type) : null;
-        }
-
-        return info.PolymorphismOptions is null
-            ? $"no type in {type.Assembly.GetName().Name} derives from it; list the concrete types individually"
-            : null;
     }
 }

@@ -77,14 +77,9 @@ internal sealed class EnumerationConverter<T>(JsonSerializerOptions options) : J
         writer.WritePropertyName(value.ToString("D"));
 }
 
-/// <summary>A converter of the library that writes what the contract of its type writes.</summary>
-internal interface ITransparentConverter;
-
-/// <summary>Converts a property or an item with its type's contract, and resolves <see cref="StaticInstances"/>.</summary>
-internal sealed class NestedConverter<T>(JsonSerializerOptions contract) : JsonConverter<T>, ITransparentConverter
+/// <summary>Converts an item of a collection with its type's contract.</summary>
+internal sealed class NestedConverter<T>(JsonSerializerOptions contract) : JsonConverter<T>
 {
-    private readonly bool _resolves = StaticInstances.MayResolve(typeof(T));
-
     // The contract is resolved on first use, because a type may contain itself.
     private JsonTypeInfo<T> Info => field ??= (JsonTypeInfo<T>)contract.GetTypeInfo(typeof(T));
 
@@ -92,8 +87,7 @@ internal sealed class NestedConverter<T>(JsonSerializerOptions contract) : JsonC
     {
         try
         {
-            var value = JsonSerializer.Deserialize(ref reader, Info)!;
-            return _resolves && value is not null ? (T)StaticInstances.Resolve(value) : value;
+            return JsonSerializer.Deserialize(ref reader, Info)!;
         }
         catch (JsonException cause)
         {

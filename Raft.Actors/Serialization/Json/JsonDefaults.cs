@@ -127,9 +127,10 @@ internal sealed class JsonDefaults
                 return unknown;
             }
 
-            // A nullable property has two values that look like a default, such as null and 0.
+            // A nullable property has two values that look like a default, such as null and 0. So may a struct such as an option.
             var isImplicit = IsImplicitDefault(json);
-            var isAmbiguous = !isImplicit || _replaceMissing(property, ZeroOf(property.PropertyType)) is null;
+            var isWrapper = ValueModel.Of(property.PropertyType) is { IsPrimitiveValue: false, Collection: null };
+            var isAmbiguous = !isImplicit || isWrapper || _replaceMissing(property, ZeroOf(property.PropertyType)) is null;
             return isAmbiguous ? new PropertyDefault(property, value, JsonElement.Parse(json), isImplicit) : null;
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)

@@ -26,7 +26,7 @@ internal static class JsonDifference
 
         var hasSameSize = stored.Shape.Kind == JsonShapeKind.Record || stored.Children.Length == read.Children.Length;
         var isKept = stored.Json is JsonValue ? stored.Normalize() == read.Normalize() : read.Json is not null && hasSameSize;
-        if (!isKept || KeysOf(stored).Except(KeysOf(read)).Any() || StaticInstances.BecomesCopy(stored, read))
+        if (!isKept || KeysOf(stored).Except(KeysOf(read)).Any())
         {
             return stored.Json.GetPath()[1..];
         }

@@ -98,7 +98,7 @@ internal static class JsonRules
 
     /// <summary>Returns the converter that the application gave a property, or null.</summary>
     public static JsonConverter? OwnConverterOf(JsonPropertyInfo property) =>
-        property.CustomConverter is ITransparentConverter ? null : property.CustomConverter;
+        property.CustomConverter is ICollectionConverter ? null : property.CustomConverter;
 
     /// <summary>
     /// Ignores a property's request for enum names, which would otherwise override <see cref="EnumerationConverters"/>, and for

@@ -152,7 +152,7 @@ internal ref struct JsonUsage
                 ScanItems(shape);
                 break;
             default:
-                ScanDerivedCollection(shape);
+                _reader.Skip();
                 break;
         }
     }
@@ -162,16 +162,6 @@ internal ref struct JsonUsage
         while (_reader.Read() && _reader.TokenType is not (JsonTokenType.EndObject or JsonTokenType.EndArray))
         {
             ScanValue(_reader.TokenType == JsonTokenType.PropertyName ? shape.Key : shape.Element);
-        }
-    }
-
-    private void ScanDerivedCollection(JsonShape shape)
-    {
-        while (_reader.Read() && _reader.TokenType == JsonTokenType.PropertyName)
-        {
-            var isValue = _reader.ValueTextEquals(JsonContract.Items);
-            _reader.Read();
-            ScanValue(isValue ? shape : JsonShape.Opaque);
         }
     }
 

@@ -18,6 +18,8 @@ internal static class MissingProperties
 
     private static readonly ConcurrentDictionary<Type, object?> ImmutableEmptyValues = new();
 
+    private static readonly ConditionalWeakTable<JsonPropertyInfo, object> NonNullable = [];
+
     // The value of the property Nulls in each object that is being read.
     private static readonly ConditionalWeakTable<object, string[]> StatedNulls = [];
 
@@ -70,7 +72,7 @@ internal static class MissingProperties
     }
 
     /// <summary>Adds a condition, on the object and the value, under which a property is not written.</summary>
-    public static void OmitIf(JsonPropertyInfo property, Func<object, object?, bool> condition)
+    private static void OmitIf(JsonPropertyInfo property, Func<object, object?, bool> condition)
     {
         var shouldSerialize = property.ShouldSerialize;
         property.ShouldSerialize = (owner, value) => !condition(owner, value) && shouldSerialize?.Invoke(owner, value) != false;
@@ -141,7 +143,11 @@ internal static class MissingProperties
 
     /// <summary>Returns the value that a property has after a given value was deserialized.</summary>
     public static object? Replace(JsonPropertyInfo property, object? value) =>
-        IsMissing(value) && !MayBeNull(property) ? GetEmptyValue(property.PropertyType, property.Options) : value;
+        IsMissing(value) && ReplacesNull(property) ? GetEmptyValue(property.PropertyType, property.Options) : value;
+
+    // Each null that is written asks this.
+    private static bool ReplacesNull(JsonPropertyInfo property) =>
+        (bool)NonNullable.GetValue(property, static property => !MayBeNull(property));
 
     /// <summary>Only the application's converter knows whether its type has an empty value.</summary>
     public static bool MayBeNull(JsonPropertyInfo property)
@@ -157,11 +163,21 @@ internal static class MissingProperties
         var isCreatable = JsonContract.IsFSharpType(type) || (!type.IsAbstract && type.GetConstructor([]) is not null);
         var hasEmptyValue = type == typeof(string) || model.Collection is { CanBuild: true }
             || (model.Collection is not null && isCreatable && !isConverted);
-        return !hasEmptyValue || (property.AssociatedParameter?.IsNullable ?? IsDeclaredNullable(property));
+        return !hasEmptyValue || IsDeclaredNullable(property);
     }
 
-    private static bool IsDeclaredNullable(JsonPropertyInfo property) =>
-        property.AttributeProvider is PropertyInfo { CanWrite: false } ? property.IsGetNullable : property.IsSetNullable;
+    private static bool IsDeclaredNullable(JsonPropertyInfo property)
+    {
+        // C# without annotations allows null, but a field of an F# record does not.
+        var member = property.AttributeProvider as PropertyInfo;
+        if (member is not null && ValueModel.BackingFieldOf(member)?.Name.EndsWith('@') == true)
+        {
+            return new NullabilityInfoContext().Create(member).ReadState == NullabilityState.Nullable;
+        }
+
+        return property.AssociatedParameter?.IsNullable
+            ?? (member?.CanWrite == false ? property.IsGetNullable : property.IsSetNullable);
+    }
 
     private static bool IsMissing(object? value) => value is null || JsonContract.IsDefaultImmutableArray(value);
 

@@ -31,7 +31,7 @@ internal sealed class PayloadConverters : JsonConverterFactory
         return converter is JsonConverterFactory factory ? factory.CreateConverter(typeToConvert, options) : converter;
     }
 
-    private static string SourceNameOf(Type type) => type.IsConstructedGenericType
+    public static string SourceNameOf(Type type) => type.IsConstructedGenericType
         ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GenericTypeArguments.Select(SourceNameOf))}>"
         : type.Name;
 

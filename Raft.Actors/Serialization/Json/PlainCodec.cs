@@ -1,9 +1,9 @@
 namespace Raft.Actors.Serialization.Json;
 
 /// <summary>
-/// The fast path of a <see cref="JsonContract"/>, for a type that <see cref="PlainTypes"/> has found to be mere data. It writes
-/// the contract's own bytes, and what it writes needs no reading back. It declines every value and every JSON to which one of the
-/// contract's rules applies, so those rules and their errors exist only once. Thread-safe.
+/// The fast path of a <see cref="JsonContract"/>, for the simplest types (<see cref="PlainTypes"/>). It writes the contract's own
+/// bytes. It declines every value and every JSON to which one of the contract's rules applies, so those rules and their errors
+/// exist only once. Thread-safe.
 /// </summary>
 internal abstract class PlainCodec
 {
@@ -12,6 +12,20 @@ internal abstract class PlainCodec
 
     /// <summary>Returns the value of JSON that has exactly the type's properties, in their order; otherwise null.</summary>
     public abstract object? TryRead(ReadOnlySpan<byte> json);
+
+    /// <summary>Reads what this codec has written; null if a constructor rejects or changes one of its values.</summary>
+    public object? TryReadBack(byte[] json)
+    {
+        try
+        {
+            return TryRead(json) is { } copy && json.AsSpan().SequenceEqual(TryWrite(copy)) ? copy : null;
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            // The contract meets the same error, and reports it with its member.
+            return null;
+        }
+    }
 }
 
 /// <inheritdoc/>

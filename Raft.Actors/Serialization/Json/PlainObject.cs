@@ -68,8 +68,6 @@ internal sealed class PlainObject<T>(JsonTypeInfo info, ConstructorInfo? constru
     {
         try
         {
-            // An initializer may depend on something that is gone by now. The object could then not be read back.
-            _ = info.CreateObject?.Invoke();
             return _findStatedDefaults(value) is not null;
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
@@ -94,7 +92,10 @@ internal sealed class PlainObject<T>(JsonTypeInfo info, ConstructorInfo? constru
         var arguments = passed.Select(one => values[one]);
         var creation = constructor is null ? Expression.New(typeof(T)) : Expression.New(constructor, arguments);
         var assignments = properties.Except(passed).Select(one => Expression.Bind(one.Info, values[one]));
-        steps.Add(Expression.MemberInit(creation, assignments));
+
+        // Once the JSON is declined, the values are zeros, which the application's constructor must not see.
+        var isDeclined = Expression.Property(reader, nameof(PlainReader.IsDeclined));
+        steps.Add(Expression.Condition(isDeclined, Expression.Default(typeof(T)), Expression.MemberInit(creation, assignments)));
         return Expression.Lambda<Reader>(Expression.Block(values.Values, steps), reader).Compile();
     }
 

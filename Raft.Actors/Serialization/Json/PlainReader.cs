@@ -5,15 +5,15 @@ namespace Raft.Actors.Serialization.Json;
 /// <summary>The input of a <see cref="PlainCodec"/>: JSON without white space. Once it is declined, it looks empty.</summary>
 internal ref struct PlainReader(ReadOnlySpan<byte> json)
 {
-    private bool _isDeclined;
+    public bool IsDeclined { get; private set; }
 
     public ReadOnlySpan<byte> Rest { get; private set; } = json;
 
-    public readonly bool IsComplete => !_isDeclined && Rest.IsEmpty;
+    public readonly bool IsComplete => !IsDeclined && Rest.IsEmpty;
 
     public void Decline()
     {
-        _isDeclined = true;
+        IsDeclined = true;
         Rest = [];
     }
 

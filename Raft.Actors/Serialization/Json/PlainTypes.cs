@@ -1,6 +1,4 @@
 using System.Reflection;
-using System.Reflection.Emit;
-using System.Reflection.Metadata;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -9,9 +7,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace Raft.Actors.Serialization.Json;
 
 /// <summary>
-/// Decides once per type what reading back would show for each value. A type is plain if it is a scalar, an array or a list of a
-/// plain type, or an object whose fields all belong to stored auto-properties of plain types, and whose constructor cannot alter
-/// them. Anything else, or any doubt, leaves the type to System.Text.Json and <see cref="ValueComparer"/>.
+/// Finds the types that have a <see cref="PlainCodec"/>: scalars, arrays and lists of such types, and objects whose fields all
+/// belong to stored properties of such types. Anything else is left to System.Text.Json and <see cref="ValueComparer"/>.
 /// </summary>
 internal static class PlainTypes
 {
@@ -39,9 +36,7 @@ internal static class PlainTypes
         {
             JsonTypeInfoKind.None => CreateScalar(info),
             JsonTypeInfoKind.Enumerable => CreateSequence(info, depth),
-
-            // Hot reload may replace the code that is judged here.
-            JsonTypeInfoKind.Object when IsPlainObject(type) && !MetadataUpdater.IsSupported => CreateObject(info, depth),
+            JsonTypeInfoKind.Object when IsPlainObject(type) => CreateObject(info, depth),
             _ => null,
         };
     }
@@ -92,7 +87,8 @@ internal static class PlainTypes
             ? info.ConstructorAttributeProvider as ConstructorInfo
             : info.Type.GetConstructor(Instance, []);
         var storesAllFields = properties.Count > 0 && properties.Count == info.Type.GetFields(Instance).Length;
-        return storesAllFields && (constructor is null ? info.Type.IsValueType : KeepsValues(constructor, properties))
+        var passed = properties.Count(static one => one.Parameter is not null);
+        return storesAllFields && (constructor is null ? info.Type.IsValueType : constructor.GetParameters().Length == passed)
             ? Create(typeof(PlainObject<>), [info.Type], info, constructor, properties.ToArray())
             : null;
     }
@@ -101,7 +97,7 @@ internal static class PlainTypes
     {
         var parameter = owner.CreateObject is null ? property.AssociatedParameter?.Position : null;
         if (property is not { Get: not null, CustomConverter: null, AttributeProvider: PropertyInfo member }
-            || !IsAutoProperty(member) || HasJsonOptions(member) || (parameter is null && !member.CanWrite)
+            || HasJsonOptions(member) || (parameter is null && !member.CanWrite)
             || property.Name.StartsWith('$')
             || CreatePart(owner, member.PropertyType, MissingProperties.MayBeNull(property), depth) is not { } codec)
         {
@@ -114,48 +110,10 @@ internal static class PlainTypes
 
     private static bool IsPlainObject(Type type) =>
         type is { IsAbstract: false, IsExplicitLayout: false } && (type.IsValueType || type.BaseType == typeof(object))
-        && ValueModel.Of(type) is { IsFramework: false, IsScalar: false, StaticInstances.AffectCopies: false }
+        && ValueModel.Of(type) is { IsFramework: false, IsScalar: false }
         && !HasJsonOptions(type) && !type.IsDefined(typeof(InlineArrayAttribute))
         && !Array.Exists(type.GetInterfaces(), static one => one.Assembly == typeof(IJsonOnDeserialized).Assembly);
 
     private static bool HasJsonOptions(MemberInfo member) =>
         member.GetCustomAttributes<JsonAttribute>().Any(static attribute => attribute is not JsonPropertyNameAttribute);
-
-    /// <summary>Judges by the IL, because a weaver may add logic to an accessor that the compiler has generated.</summary>
-    private static bool IsAutoProperty(PropertyInfo property) =>
-        ValueModel.BackingFieldOf(property) is { } field && field.FieldType == property.PropertyType
-        && Disassemble(property.GetMethod).SequenceEqual(["ldarg.0", $"ldfld {NameOf(field)}", "ret"])
-        && (!property.CanWrite || Disassemble(property.SetMethod).SequenceEqual([.. Store(parameter: 0, field), "ret"]));
-
-    private static bool KeepsValues(ConstructorInfo constructor, List<PlainProperty> properties)
-    {
-        // The setters overwrite whatever this one assigns. Each write checks that it does not throw.
-        var type = constructor.DeclaringType!;
-        var declared = type.GetConstructors(Instance).Count(static one => !one.IsDefined(typeof(CompilerGeneratedAttribute)));
-        if (constructor.GetParameters() is [] && declared == 1 && !type.IsValueType)
-        {
-            return true;
-        }
-
-        var passed = properties.Where(static one => one.Parameter is not null).OrderBy(static one => one.Parameter).ToList();
-        var stores = passed.SelectMany(static one => Store(one.Parameter!.Value, ValueModel.BackingFieldOf(one.Info)!));
-        string[] baseCall = type.IsValueType ? [] : ["ldarg.0", $"call {NameOf(typeof(object).GetConstructor([])!)}"];
-        return passed.Count == constructor.GetParameters().Length
-            && Disassemble(constructor).SequenceEqual([.. stores, .. baseCall, "ret"]);
-    }
-
-    private static string[] Store(int parameter, FieldInfo field) =>
-        ["ldarg.0", $"ldarg.{parameter + 1}", $"stfld {NameOf(field)}"];
-
-    private static string NameOf(MemberInfo member) => $"{member.DeclaringType}::{member.Name}";
-
-    private static IEnumerable<string> Disassemble(MethodBase? method) => FieldWrites
-        .InstructionsOf(method?.GetMethodBody()?.GetILAsByteArray() ?? [])
-        .Where(static one => one.Code != OpCodes.Nop)
-        .Select(one => one.Code.OperandType switch
-        {
-            OperandType.InlineField or OperandType.InlineMethod =>
-                $"{one.Code.Name} {NameOf(FieldWrites.Resolve(method!, one.Token))}",
-            _ => one.Code == OpCodes.Ldarg_S ? $"ldarg.{one.Token}" : one.Code.Name!,
-        });
 }

@@ -16,21 +16,8 @@ internal sealed class RowCodec
     private RowCodec(Type type, bool isRoot)
     {
         _type = type;
-        var hasTables = isRoot && ValueModel.Of(type).HasTables;
-        _contract = hasTables ? JsonContract.ForRoot(type) : JsonContract.States;
-        try
-        {
-            _contract.Require(type);
-            if (TableMembers.FindMisplaced(Shape, hasTables) is { } member)
-            {
-                throw new NotSupportedException($"'{type}' cannot be stored because of '{member}': {TableMembers.Misplaced}");
-            }
-        }
-        catch (InvalidOperationException cause)
-        {
-            // System.Text.Json reports contradictory attributes and duplicate names in this way.
-            throw new NotSupportedException($"'{type}' cannot be stored: {cause.Message}", cause);
-        }
+        _contract = isRoot && ValueModel.Of(type).HasTables ? JsonContract.ForRoot(type) : JsonContract.States;
+        _contract.Require(type);
     }
 
     /// <summary>Whether only reflection can change a value in place, at any depth.</summary>
@@ -51,21 +38,19 @@ internal sealed class RowCodec
     public PlainCodec? Plain => _contract.FindPlainCodec(_type);
 
     /// <summary>Returns the codec of a table's rows.</summary>
-    /// <exception cref="NotSupportedException">No value of the type can be stored, or it contains a table.</exception>
+    /// <exception cref="NotSupportedException">The type is not plain data, or contains a table.</exception>
     public static RowCodec Of(Type type) => Codecs.GetOrAdd((type, false), Create);
 
     /// <summary>Returns the codec of a state, whose own tables are neither written, read nor compared.</summary>
-    /// <exception cref="NotSupportedException">No value of the type can be stored, or it has a nested table.</exception>
+    /// <exception cref="NotSupportedException">The type is not plain data, or has a nested table.</exception>
     public static RowCodec OfRoot(Type type) => Codecs.GetOrAdd((type, true), Create);
 
     /// <summary>Returns the stored name of a field, or of the property that it backs.</summary>
-    public static string StoredNameOf(FieldInfo field)
-    {
-        var member = (MemberInfo?)ValueModel.PropertyOf(field) ?? field;
-        return field.GetCustomAttribute<PayloadNameAttribute>()?.Name
-            ?? JsonRules.FindPayloadName(member, field.ReflectedType!)
-            ?? ValueModel.NameOf(field);
-    }
+    public static string StoredNameOf(FieldInfo field) => FindDeclaredName(field) ?? ValueModel.NameOf(field);
+
+    /// <summary>Returns the name that <see cref="PayloadNameAttribute"/> gives a field or its property, or null.</summary>
+    public static string? FindDeclaredName(FieldInfo field) => field.GetCustomAttribute<PayloadNameAttribute>()?.Name
+        ?? JsonRules.FindPayloadName((MemberInfo?)ValueModel.PropertyOf(field) ?? field, field.ReflectedType!);
 
     /// <summary>Decodes a row, and ignores the properties that this release lacks.</summary>
     /// <exception cref="JsonException">
@@ -120,7 +105,7 @@ internal sealed class RowCodec
         return value;
     }
 
-    /// <summary>Verifies that this release's constructors and setters leave the values of a stored row as they are.</summary>
+    /// <summary>Verifies that this release's types leave the values of a stored row as they are.</summary>
     /// <exception cref="JsonException">They do not.</exception>
     public void RequireUnalteredIn(object read, ReadOnlySpan<byte> stored) => RequireUnaltered(stored, WriteUnverified(read));
 
@@ -131,7 +116,7 @@ internal sealed class RowCodec
     /// <summary>Encodes a new row, and verifies that reading it returns an equal value.</summary>
     /// <exception cref="RoundTripException">It does not. The message names the member, and the remedy.</exception>
     public byte[] Write(object value, RowMatcher? origins = null) =>
-        KeepUnknown(value, Plain?.TryWrite(value) ?? Verify(value, _contract.Write(value, _type)), stored: null, origins);
+        KeepUnknown(value, TryWritePlain(value) ?? Verify(value, _contract.Write(value, _type)), stored: null, origins);
 
     /// <summary>Encodes a value for a comparison or a copy. The result must not be stored.</summary>
     public byte[] WriteUnverified(object value) => Plain?.TryWrite(value) ?? _contract.Write(value, _type);
@@ -149,7 +134,8 @@ internal sealed class RowCodec
         }
 
         var previous = Read(stored, out var isPlain);
-        if (plainJson is not null && isPlain && stored.SequenceEqual(Plain!.TryWrite(previous)))
+        if (plainJson is not null && isPlain && stored.SequenceEqual(Plain!.TryWrite(previous))
+            && Plain.TryReadBack(plainJson) is not null)
         {
             return KeepUnknown(value, plainJson, stored: null, origins);
         }
@@ -187,7 +173,7 @@ internal sealed class RowCodec
             return null;
         }
 
-        if (isPlain && Plain?.TryWrite(value) is { } plainJson)
+        if (isPlain && TryWritePlain(value) is { } plainJson)
         {
             return plainJson;
         }
@@ -201,12 +187,14 @@ internal sealed class RowCodec
 
     private static RowCodec Create((Type Type, bool IsRoot) key) => new(key.Type, key.IsRoot);
 
+    private byte[]? TryWritePlain(object value) =>
+        Plain is { } plain && plain.TryWrite(value) is { } json && plain.TryReadBack(json) is not null ? json : null;
+
     private RowNode Parse(ReadOnlySpan<byte> json) => new(JsonNode.Parse(json), Shape, _contract);
 
     private string? FindAltered(ReadOnlySpan<byte> stored, byte[] read) =>
         !stored.SequenceEqual(read) && JsonDifference.FindAltered(Parse(stored), Parse(read)) is { } path
-            ? $"a static instance, a constructor, a setter or a collection changes the stored '{_type.Name}{path}' when it is "
-                + "read"
+            ? $"a constructor, a collection or a nullable annotation changes the stored '{_type.Name}{path}' when it is read"
             : null;
 
     private void RequireUnaltered(ReadOnlySpan<byte> stored, byte[] read)

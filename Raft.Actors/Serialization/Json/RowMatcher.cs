@@ -15,8 +15,7 @@ internal sealed class RowMatcher
     {
         foreach (var (origin, node) in new RowMatcher().Match(stored, loaded))
         {
-            // A static instance stands for any number of stored values.
-            if (node?.Instance is { } instance and not ValueType && !StaticInstances.MayResolve(instance.GetType()))
+            if (node?.Instance is { } instance and not ValueType)
             {
                 _origins[instance] = origin;
             }

@@ -10,14 +10,10 @@ internal sealed class RowNode
     private readonly JsonContract _contract;
     private readonly JsonShape _declared;
 
-    // The value with its discriminator, which is what a reader of the declared type needs.
-    private readonly JsonNode? _typed;
-
     public RowNode(JsonNode? json, JsonShape declared, JsonContract contract, string? name = null)
     {
         _contract = contract;
         _declared = declared;
-        _typed = json;
         Name = name;
         Shape = declared;
         Json = json;
@@ -25,7 +21,6 @@ internal sealed class RowNode
         {
             Discriminator = type.ToString();
             Shape = declared.Derived[Discriminator];
-            Json = IsSequence ? members[JsonContract.Items] : members;
         }
 
         Children = [.. ReadChildren()];
@@ -77,12 +72,12 @@ internal sealed class RowNode
     /// <summary>Returns the JSON that this release would write after reading the value on its own.</summary>
     public string Normalize()
     {
-        if (_typed is null)
+        if (Json is null)
         {
             return "null";
         }
 
-        var json = ToBytes(_typed);
+        var json = ToBytes(Json);
         if (_declared.Converted is { } converted)
         {
             return JsonSerializer.Serialize(JsonSerializer.Deserialize(json, converted), converted);
@@ -111,9 +106,8 @@ internal sealed class RowNode
         (JsonShapeKind.Record, JsonObject members) => members
             .Where(member => Shape.Properties.ContainsKey(member.Key))
             .Select(member => new RowNode(member.Value, Shape.Properties[member.Key], _contract, member.Key)),
-        (JsonShapeKind.Dictionary, JsonObject entries) => entries
-            .Where(entry => _declared.Derived.Count == 0 || entry.Key != JsonContract.Discriminator)
-            .Select(entry => new RowNode(entry.Value, Shape.Element, _contract, entry.Key)),
+        (JsonShapeKind.Dictionary, JsonObject entries) =>
+            entries.Select(entry => new RowNode(entry.Value, Shape.Element, _contract, entry.Key)),
         (not JsonShapeKind.Opaque, JsonArray items) =>
             items.Select(item => new RowNode(item, (Shape.Entries ?? Shape).Element, _contract)),
         _ => [],

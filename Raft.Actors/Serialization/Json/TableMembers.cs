@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -23,27 +22,13 @@ internal sealed class TableMembers : JsonConverterFactory
 
         foreach (var property in info.Properties)
         {
-            var field = property.AttributeProvider is PropertyInfo declared ? ValueModel.BackingFieldOf(declared) : null;
-            if (IsTable(field?.FieldType ?? property.PropertyType))
+            if (IsTable(property.PropertyType))
             {
                 // With a setter, a collection that an earlier release stored under this name is reported and not skipped.
                 property.Get = null;
                 property.Set = static (_, _) => throw NotStoredAsTable();
             }
         }
-    }
-
-    /// <summary>Returns the name of a member that holds a table where none may be, or null.</summary>
-    public static string? FindMisplaced(JsonShape shape, bool isRoot)
-    {
-        var nested = shape.FindNested();
-        var owners = isRoot ? nested : nested.Prepend(shape);
-        var members = owners.Where(static owner => !IsTable(owner.Type))
-            .SelectMany(static owner => ValueModel.Of(owner.Type).Fields)
-            .Where(static field => field.IsTable)
-            .Select(static field => $"{field.Info.DeclaringType!.Name}.{field.Name}");
-        var collections = owners.Where(static owner => IsTable(owner.Element.Type) || IsTable(owner.Key.Type));
-        return members.Concat(collections.Select(static owner => owner.Type.ToString())).FirstOrDefault();
     }
 
     public override bool CanConvert(Type typeToConvert) => IsTable(typeToConvert);

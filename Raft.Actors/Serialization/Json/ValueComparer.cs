@@ -259,12 +259,12 @@ internal sealed class ValueComparer
             return isConverted && model.HasOwnEquals && written.Equals(read) ? null : TypeChanged(written, read);
         }
 
-        if (!ComparesOnlyData && model.StaticInstances.IsLost(written, read))
+        if (!ComparesOnlyData && !model.IsFramework && EnumerationClasses.IsLost(written, read))
         {
             return new(
                 string.Empty,
                 "is one of its type's static instances, but is read back as a new one for which == is false",
-                "make the type deeply immutable, define ==, store a copy, or supply a converter that returns the instance");
+                "store an enum, define ==, or supply a converter that returns the instance");
         }
 
         if (written is Delegate function)

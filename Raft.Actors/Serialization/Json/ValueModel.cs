@@ -107,8 +107,6 @@ internal sealed class ValueModel
     /// <summary>Whether nothing but tables can change in any value that can be stored as this type, at any depth.</summary>
     public bool IsImmutable => _isImmutable.Value;
 
-    public StaticInstances StaticInstances => field ??= new(this);
-
     // A hidden field may be a cache, which changes when its object is only read.
     private Func<object, object, bool> HaveEqualVisiblePrimitives =>
         field ??= CompilePrimitiveComparison(Fields.Where(static one => !one.IsHidden));
@@ -130,10 +128,16 @@ internal sealed class ValueModel
             ?? Array.Find(properties, property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
     }
 
-    /// <summary>Returns the field that holds a property's value, judging by the names that compilers and people use.</summary>
-    public static FieldInfo? BackingFieldOf(PropertyInfo property) => Array.Find(
-        property.DeclaringType!.GetFields(Declared),
-        field => PropertyOf(field)?.Name == property.Name && property.PropertyType.IsAssignableFrom(field.FieldType));
+    /// <summary>Returns the field of an automatic property, also in F# or Visual Basic; otherwise null.</summary>
+    public static FieldInfo? BackingFieldOf(PropertyInfo property)
+    {
+        var isAutomatic = property.GetAccessors(nonPublic: true)
+            .All(static one => one.IsDefined(typeof(CompilerGeneratedAttribute)));
+        return Array.Find(
+            property.DeclaringType!.GetFields(Declared),
+            field => BareNameOf(field) == property.Name
+                && (field.Name.EndsWith('@') || (isAutomatic && field.IsDefined(typeof(CompilerGeneratedAttribute)))));
+    }
 
     /// <summary>Returns whether the application has declared that a member, or the property it backs, may be lost.</summary>
     public static bool IsNotStored(MemberInfo member) =>
@@ -201,7 +205,7 @@ internal sealed class ValueModel
     }
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = nameof(MemberwiseClone))]
-    public static extern object CloneMembers(object instance);
+    private static extern object CloneMembers(object instance);
 
     private static bool IsIgnoredElsewhere(MemberInfo? member) => member?.GetCustomAttributes().Any(static attribute =>
         attribute is JsonIgnoreAttribute { Condition: JsonIgnoreCondition.Always }

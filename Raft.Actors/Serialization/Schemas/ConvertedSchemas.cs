@@ -5,7 +5,7 @@ namespace Raft.Actors.Serialization.Schemas;
 
 /// <summary>
 /// Describes the values that an application's converter writes. Its output is unknown, so the schema has its name, and the data
-/// from which it writes: the same converter would misread a renumbered enum, or round to a narrower number.
+/// from which it writes: the same converter may misread a renumbered enum or a moved field, or round to a narrower number.
 /// </summary>
 internal sealed class ConvertedSchemas
 {
@@ -15,7 +15,7 @@ internal sealed class ConvertedSchemas
     {
         var type = Nullable.GetUnderlyingType(declared) ?? declared;
         var name = ScalarSchemas.NameOf(type, converter);
-        var schema = new TypeSchema(SchemaKind.Exact, type == declared ? name : $"a nullable {name}");
+        var schema = new TypeSchema(SchemaKind.Converted, type == declared ? name : $"a nullable {name}");
         return schema.AddPart(string.Empty, DescribeData(type));
     }
 
@@ -24,7 +24,13 @@ internal sealed class ConvertedSchemas
 
     /// <summary>Other fields are a library's internals, which may differ between its versions and builds.</summary>
     private static bool IsData(FieldInfo field) => !ValueModel.IsNotStored(field)
-        && (IsExposed(field) || field.FieldType.IsEnum || JsonContract.SimpleTypes.Contains(field.FieldType));
+        && (IsExposed(field) || HasEnum(field.FieldType) || JsonContract.SimpleTypes.Contains(field.FieldType));
+
+    private static bool HasEnum(Type type) =>
+        type.IsEnum || (type.IsArray ? HasEnum(type.GetElementType()!) : type.GenericTypeArguments.Any(HasEnum));
+
+    private static bool IsPositional(FieldInfo field) =>
+        field.IsPublic || (ValueModel.PropertyOf(field) is { } property && ValueModel.BackingFieldOf(property) == field);
 
     private TypeSchema DescribeData(Type type)
     {
@@ -59,12 +65,19 @@ internal sealed class ConvertedSchemas
         var schema = _described[type] = new TypeSchema(SchemaKind.Object, string.Empty);
         var model = ValueModel.Of(type);
         var fields = model.Fields.Select(static field => field.Info).Where(IsData).DistinctBy(RowCodec.StoredNameOf);
+        var positions = fields.Where(IsPositional)
+            .OrderBy(static field => ValueModel.LevelsOf(field.DeclaringType!).Count())
+            .ToList();
         foreach (var field in fields.OrderBy(RowCodec.StoredNameOf, StringComparer.Ordinal))
         {
             // A private field may be renamed freely, so it is compared only while both releases have it.
             var name = RowCodec.StoredNameOf(field);
-            var data = DescribeData(field.FieldType);
-            schema.Add(IsExposed(field) ? new(MemberRole.Property, name, data) : new(MemberRole.Part, $".{name}", data));
+            var role = IsExposed(field) ? MemberRole.Property : MemberRole.Part;
+            schema.Add(new SchemaMember(role, role == MemberRole.Part ? $".{name}" : name, DescribeData(field.FieldType))
+            {
+                Value = positions.Contains(field) ? $"{positions.IndexOf(field) + 1}" : string.Empty,
+                TupleNames = ScalarSchemas.TupleNamesOf(field),
+            });
         }
 
         foreach (var removed in type.GetCustomAttributes<RemovedPropertyAttribute>())
@@ -77,6 +90,6 @@ internal sealed class ConvertedSchemas
             schema.AddPart($"({ScalarSchemas.NameOf(derived)})", DescribeData(derived));
         }
 
-        return model.Collection is { } collection ? schema.AddPart("[]", DescribeData(collection.ItemType)) : schema;
+        return model.Collection is { } collection ? schema.AddPart(TypeSchema.Items, DescribeData(collection.ItemType)) : schema;
     }
 }

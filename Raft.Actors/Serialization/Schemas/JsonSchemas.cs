@@ -1,3 +1,6 @@
+using System.Collections.Concurrent;
+using System.Collections.Frozen;
+using System.Collections.ObjectModel;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
@@ -14,8 +17,18 @@ internal sealed class JsonSchemas
     // Hot reload replaces the shapes.
     private static readonly ConditionalWeakTable<JsonShape, TypeSchema> Schemas = [];
 
-    // These keep every item and their order, so each reads the others' values.
-    private static readonly HashSet<Type> Lists = [typeof(List<>), typeof(ImmutableList<>), typeof(ImmutableArray<>)];
+    // The collections of one family keep the same items, so each reads the others' values.
+    private static readonly Dictionary<Type, string> Families = new()
+    {
+        [typeof(ImmutableList<>)] = "List",
+        [typeof(ImmutableArray<>)] = "List",
+        [typeof(ReadOnlyCollection<>)] = "List",
+        [typeof(ImmutableHashSet<>)] = "HashSet",
+        [typeof(FrozenSet<>)] = "HashSet",
+        [typeof(ImmutableDictionary<,>)] = "Dictionary",
+        [typeof(FrozenDictionary<,>)] = "Dictionary",
+        [typeof(ConcurrentDictionary<,>)] = "Dictionary",
+    };
 
     private readonly JsonContract _contract;
     private readonly Type _root;
@@ -58,7 +71,7 @@ internal sealed class JsonSchemas
     private static string NameOf(CollectionModel collection)
     {
         var type = CollectionModel.Of(collection.ImpliedType)!.Definition ?? collection.Type;
-        return type.IsArray || Lists.Contains(type) ? "List" : ScalarSchemas.BareNameOf(type);
+        return type.IsArray ? "List" : Families.GetValueOrDefault(type) ?? ScalarSchemas.BareNameOf(type);
     }
 
     private static string NameOf(KeyComparer comparer) => comparer.Instance switch
@@ -71,21 +84,16 @@ internal sealed class JsonSchemas
         var custom => ScalarSchemas.BareNameOf(custom.GetType()),
     };
 
-    private static string DescribeFormat(JsonTypeInfo owner, JsonPropertyInfo property, object? initial)
+    private static string DescribeFormat(JsonTypeInfo owner, JsonPropertyInfo property)
     {
         var handling = property.NumberHandling ?? owner.NumberHandling ?? JsonNumberHandling.Strict;
         var format = handling.HasFlag(JsonNumberHandling.WriteAsString) ? " with numbers as strings" : string.Empty;
-        if (CollectionModel.Of(property.PropertyType) is not { CanBuild: true } declared)
+        if (CollectionModel.Of(property.PropertyType) is not { CanBuild: true } model)
         {
             return format;
         }
 
-        // A property may expose a set through an interface, which is then read into that set.
-        var field = property.AttributeProvider is PropertyInfo exposed ? ValueModel.BackingFieldOf(exposed) : null;
-        var model = CollectionModel.Of(field?.FieldType ?? property.PropertyType) ?? declared;
-        format += NameOf(model) == NameOf(declared) ? string.Empty : $" in a {NameOf(model)}";
-        var inField = model != declared && model.Type.IsInstanceOfType(initial) ? model.ComparerOf(initial) : null;
-        if ((inField ?? DeclaredComparers.Of(property)) is { } comparer && comparer != model.ImpliedComparer)
+        if (DeclaredComparers.Of(property) is { } comparer && comparer != model.ImpliedComparer)
         {
             var name = NameOf(comparer);
             format += comparer.IsSorted ? $" sorted by the comparer {name}" : $" with the comparer {name}";
@@ -94,8 +102,9 @@ internal sealed class JsonSchemas
         return format;
     }
 
-    private static IEnumerable<string> FindNotStored(Type type) => type.GetMembers(Instance)
-        .Where(static member => member is PropertyInfo or FieldInfo && ValueModel.IsNotStored(member))
+    private static IEnumerable<string> FindComputed(Type type) => type.GetMembers(Instance)
+        .Where(static member => ValueModel.IsNotStored(member)
+            || (member is PropertyInfo { GetMethod.IsPublic: true } property && !TableMembers.IsTable(property.PropertyType)))
         .Select(static member => member is FieldInfo field ? ValueModel.PropertyOf(field) ?? member : member)
         .Select(member => JsonRules.FindPayloadName(member, type)
             ?? member.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name
@@ -116,9 +125,9 @@ internal sealed class JsonSchemas
             schema.Add(new SchemaMember(MemberRole.RemovedProperty, name, TypeSchema.None));
         }
 
-        foreach (var name in FindNotStored(type).Order(StringComparer.Ordinal).Where(name => schema.Find(name) is null))
+        foreach (var name in FindComputed(type).Order(StringComparer.Ordinal).Where(name => schema.Find(name) is null))
         {
-            schema.Add(new SchemaMember(MemberRole.NotStoredProperty, name, TypeSchema.None));
+            schema.Add(new SchemaMember(MemberRole.ComputedProperty, name, TypeSchema.None));
         }
     }
 
@@ -145,23 +154,23 @@ internal sealed class JsonSchemas
         var isCollection = info.Kind != JsonTypeInfoKind.None || info.Converter is ICollectionConverter;
         if (isCollection && CollectionModel.Of(type) is { } collection)
         {
-            return DescribeCollection(info, collection);
+            return DescribeCollection(type, collection);
         }
 
-        var schema = _described[type] = ScalarSchemas.Of(type);
+        var schema = _described[type] = type == typeof(decimal) ? new(SchemaKind.Integer, "decimal") : ScalarSchemas.Of(type);
         return JsonContract.IsFSharpType(type) && type.GenericTypeArguments is [var optional]
             ? schema.AddPart(string.Empty, Describe(optional))
             : schema;
     }
 
-    private TypeSchema DescribeCollection(JsonTypeInfo info, CollectionModel collection)
+    private TypeSchema DescribeCollection(Type type, CollectionModel collection)
     {
-        var schema = _described[info.Type] = new TypeSchema(SchemaKind.Exact, NameOf(collection));
+        var schema = _described[type] = new TypeSchema(SchemaKind.Exact, NameOf(collection));
         if (collection is { IsDictionary: true, ItemType.GenericTypeArguments: [var key, var value] })
         {
             // Nullable keys cannot be the names of properties, so their dictionary is stored as pairs.
             var format = Nullable.GetUnderlyingType(key) is null ? string.Empty : "?";
-            schema.Add(new SchemaMember(MemberRole.Part, "[key]", Describe(key)) { Format = format });
+            schema.Add(new SchemaMember(MemberRole.Part, TypeSchema.Keys, Describe(key)) { Format = format });
             schema.Add(DescribeItems(value));
         }
         else
@@ -169,12 +178,12 @@ internal sealed class JsonSchemas
             schema.Add(DescribeItems(collection.ItemType));
         }
 
-        return AddDerivedTypes(schema, info);
+        return schema;
     }
 
     /// <summary>Forbidding null is allowed if no item is null. It must change the schema, so that the data is checked.</summary>
     private SchemaMember DescribeItems(Type type) =>
-        new(MemberRole.Part, "[]", Describe(type)) { Value = Nullable.GetUnderlyingType(type) is null ? string.Empty : "null" };
+        new(MemberRole.Part, TypeSchema.Items, Describe(type)) { AllowsNull = Nullable.GetUnderlyingType(type) is not null };
 
     private TypeSchema DescribeObject(JsonTypeInfo info)
     {
@@ -184,7 +193,10 @@ internal sealed class JsonSchemas
             return AddDerivedTypes(_described[info.Type], info);
         }
 
-        var properties = PropertyDefaults.StoredPropertiesOf(info).ToList();
+        var properties = JsonDefaults.DeclaredProperties(info)
+            .Where(static property => property.Get is not null)
+            .OrderBy(static property => property.Name, StringComparer.Ordinal)
+            .ToList();
         var schema = _described[info.Type] = info.Type switch
         {
             // A tuple's elements have only their positions, so none can be added or removed.
@@ -216,14 +228,16 @@ internal sealed class JsonSchemas
         var member = property.AttributeProvider as MemberInfo;
         var converter = JsonRules.OwnConverterOf(property) is null ? null : FindConverter(member);
         var type = converter is null ? Describe(property.PropertyType) : _converted.Describe(property.PropertyType, converter);
-        var condition = member?.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition;
-        var isOmittable = condition is JsonIgnoreCondition.WhenWritingDefault or JsonIgnoreCondition.WhenWritingNull;
         var name = property.IsExtensionData ? "[JsonExtensionData]" : property.Name;
-        var (initial, text) = PropertyDefaults.Find(owner, property);
-        return new SchemaMember(isOmittable ? MemberRole.OmittableProperty : MemberRole.Property, name, type)
+        var hasDefault = _contract.IsForState && !property.IsExtensionData && !JsonContract.IsFrameworkType(owner.Type);
+        var initializer = hasDefault ? new PropertyDefault(owner, property) : null;
+        return new SchemaMember(MemberRole.Property, name, type)
         {
-            Value = text,
-            Format = DescribeFormat(owner, property, initial),
+            Initializer = initializer,
+            Default = initializer?.Json ?? string.Empty,
+            IsNameDeclared = member is not null && JsonRules.FindPayloadName(member, owner.Type) is not null,
+            Format = DescribeFormat(owner, property),
+            AllowsNull = Nullable.GetUnderlyingType(property.PropertyType) is not null,
             ReplacesNull = property.Set is not null && !MissingProperties.MayBeNull(property),
             TupleNames = ScalarSchemas.TupleNamesOf(member),
         };

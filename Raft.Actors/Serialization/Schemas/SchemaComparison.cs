@@ -13,6 +13,21 @@ internal enum SchemaUse
     ReadAllProperties,
 }
 
+/// <summary>The objections to a release's schema, each with its remedy.</summary>
+/// <param name="Conflict">A change after which the release would misread values; null if there is none.</param>
+/// <param name="Doubt">
+/// A likely mistake, such as an undeclared rename; null if there is none. A rollback looks the same, so it stops
+/// only a build that has not served.
+/// </param>
+internal readonly record struct SchemaVerdict(string? Conflict, string? Doubt = null)
+{
+    public string? For(bool hasServed) => hasServed ? Conflict : Conflict ?? Doubt;
+
+    /// <summary>Returns the first conflict and the first doubt.</summary>
+    public static SchemaVerdict Combine(SchemaVerdict one, SchemaVerdict other) =>
+        new(one.Conflict ?? other.Conflict, one.Doubt ?? other.Doubt);
+}
+
 /// <summary>
 /// Decides whether a release reads the values of others as they meant them. It accepts only the changes that
 /// docs/guide/releases.md lists. Some of these suit only the values that fit, such as a narrower integer or fewer enum members;
@@ -28,6 +43,7 @@ internal sealed class SchemaComparison
     // A property that only this release has, and one that it lacks. Together they may be one that was renamed or moved.
     private string? _addedPath;
     private (string Path, string Name)? _lacked;
+    private string? _reusedName;
 
     private SchemaComparison(SchemaUse use, string remedy)
     {
@@ -35,12 +51,17 @@ internal sealed class SchemaComparison
         _remedy = remedy;
     }
 
-    /// <summary>Describes the first change that is not allowed, with its remedy; null if there is none.</summary>
+    /// <summary>Describes the first conflict or doubt; null if there is none.</summary>
+    /// <inheritdoc cref="Compare" path="/param"/>
+    public static string? FindConflict(TypeSchema declared, IEnumerable<TypeSchema> stored, SchemaUse use, string remedy) =>
+        Compare(declared, stored, use, remedy).For(hasServed: false);
+
+    /// <summary>Compares a release's schema with the stored ones.</summary>
     /// <param name="declared">The reader's schema.</param>
-    /// <param name="stored">The schemas of all releases that have used the values.</param>
+    /// <param name="stored">The schemas of the releases that have used the values, in the order in which they have led.</param>
     /// <param name="use">What the reader does with them.</param>
     /// <param name="remedy">How to change a type in this place.</param>
-    public static string? FindConflict(TypeSchema declared, IEnumerable<TypeSchema> stored, SchemaUse use, string remedy)
+    public static SchemaVerdict Compare(TypeSchema declared, IEnumerable<TypeSchema> stored, SchemaUse use, string remedy)
     {
         var comparison = new SchemaComparison(use, remedy);
         comparison.Enqueue(string.Empty, declared, stored);
@@ -48,12 +69,16 @@ internal sealed class SchemaComparison
         {
             if (comparison.CompareTypes(next.Path, next.Declared, next.Stored) is { } conflict)
             {
-                return conflict;
+                return new SchemaVerdict(conflict);
             }
         }
 
-        return comparison.FindRename();
+        return new SchemaVerdict(Conflict: null, comparison.FindRename() ?? comparison._reusedName);
     }
+
+    public static string DescribeVarying(string property) =>
+        $"the initializer of the new property {property} does not give all stored rows one value. Give it a constant default, "
+        + "and set it in the handler that creates a row; or compute it with '=>'; or give old rows their values with Migrate";
 
     private static string Quote(string path) => path.Length == 0 ? "the whole value" : $"'{path.TrimStart('.')}'";
 
@@ -124,24 +149,27 @@ internal sealed class SchemaComparison
 
     private static bool IsIn(SchemaMember member, string element) => element.Length > 0 && member.TupleNames.Contains(element);
 
-    private static string DescribeChangedDefault(string path, SchemaMember declared, SchemaMember stored) =>
-        $"values without {Quote(path)} have the default {PropertyDefaults.Describe(stored.Value)}, but would have "
-        + $"{PropertyDefaults.Describe(declared.Value)} in this release; keep the default, and set the new value in a handler";
+    /// <summary>Returns whether a release has dropped a property. One that returns after a rollback has not.</summary>
+    private static bool IsRetired(string property, TypeSchema[] owners)
+    {
+        var last = Array.FindLastIndex(owners, owner => owner.Find(property)?.IsStored == true);
+        return last >= 0 && owners[(last + 1)..].Except(owners[..last]).Any();
+    }
 
     private void Enqueue(string path, TypeSchema declared, IEnumerable<TypeSchema> stored)
     {
-        TypeSchema[] distinct = [.. stored.Distinct()];
-        if (distinct.Length == 0)
+        TypeSchema[] history = [.. stored];
+        if (history.Length == 0)
         {
             return;
         }
 
-        _visited.TryAdd((declared, distinct[0]), []);
-        var visited = _visited[(declared, distinct[0])];
-        if (!visited.Exists(earlier => earlier.SequenceEqual(distinct)))
+        _visited.TryAdd((declared, history[0]), []);
+        var visited = _visited[(declared, history[0])];
+        if (!visited.Exists(earlier => earlier.SequenceEqual(history)))
         {
-            visited.Add(distinct);
-            _pending.Enqueue((path, declared, distinct));
+            visited.Add(history);
+            _pending.Enqueue((path, declared, history));
         }
     }
 
@@ -154,8 +182,7 @@ internal sealed class SchemaComparison
 
         if (Array.Find(stored, old => !IsSameType(declared, old)) is { } other)
         {
-            var areTypedIds = declared.Kind == SchemaKind.Object && other.Kind == SchemaKind.Object;
-            return areTypedIds ? DescribeOtherId(path, declared, other) : DescribeChange(path, $"{declared}", $"{other}");
+            return DescribeOtherType(path, declared, other);
         }
 
         if (declared.Kind == SchemaKind.Enum)
@@ -163,8 +190,9 @@ internal sealed class SchemaComparison
             return FindFirst(stored, old => CompareEnums(path, declared, old));
         }
 
-        var members = stored.SelectMany(static old => old.Members);
-        if (members.FirstOrDefault(old => old.IsStoredProperty && declared.Find(old.Name) is null) is { } lacked)
+        // What the latest release has lacked too is not being renamed now.
+        var members = _use == SchemaUse.Store ? stored[^1].Members : stored.SelectMany(static old => old.Members);
+        if (members.FirstOrDefault(old => old.IsStored && declared.Find(old.Name) is null) is { } lacked)
         {
             _lacked ??= (PathOf(path, lacked), lacked.Name);
         }
@@ -181,24 +209,25 @@ internal sealed class SchemaComparison
         Enqueue(path, own.Part, [old.Part]);
         return own.Names.IsSubsetOf(old.Names) || own.Names.IsSupersetOf(old.Names)
             ? null
-            : DescribeOtherId(path, declared, stored);
+            : DescribeOtherType(path, declared, stored);
     }
 
     private string? CompareMember(string path, SchemaMember member, TypeSchema[] owners)
     {
         var mentions = owners.Select(owner => owner.Find(member.Name)).OfType<SchemaMember>().ToList();
-        var stored = mentions.FindAll(static old => old.Role is not (MemberRole.RemovedProperty or MemberRole.NotStoredProperty));
-        if (member.Role is MemberRole.RemovedProperty or MemberRole.NotStoredProperty)
+        var stored = mentions.FindAll(static old => old.Role is not (MemberRole.RemovedProperty or MemberRole.ComputedProperty));
+        if (member.Role is MemberRole.RemovedProperty or MemberRole.ComputedProperty)
         {
-            return member.Role == MemberRole.NotStoredProperty && stored.Count > 0
-                ? $"{Quote(path)} is stored, but is [NotStored] in this release; to discard its values, add "
-                    + $"[RemovedProperty(\"{member.Name}\")] to its type"
+            return member.Role == MemberRole.ComputedProperty && stored.Count > 0
+                ? $"{Quote(path)} is stored, but is computed or [NotStored] in this release; keep it stored, or discard its "
+                    + $"values with [RemovedProperty(\"{member.Name}\")] on its type"
                 : null;
         }
 
-        if (mentions.Exists(static old => old.Role == MemberRole.NotStoredProperty))
+        if (mentions.Exists(static old => old.Role == MemberRole.ComputedProperty))
         {
-            return $"{Quote(path)} was [NotStored], so a rollback would ignore its values; give it a new name with [PayloadName]";
+            return $"{Quote(path)} was computed or [NotStored], so old values lack it. If its default suits them, give it a new "
+                + $"stored name with [PayloadName]; otherwise {_remedy}";
         }
 
         Enqueue(path, member.Type, stored.Select(static old => old.Type));
@@ -208,15 +237,19 @@ internal sealed class SchemaComparison
         }
 
         // The removal of a property can be rolled back, also where no value ever had it.
-        if (member.IsStoredProperty && (_use == SchemaUse.Store ? mentions : stored).Count == 0)
+        if (member.IsStored && (_use == SchemaUse.Store ? mentions : stored).Count == 0)
         {
             return CheckAddedProperty(path, member);
         }
 
-        // Another type explains another format or default, and is reported in its turn.
-        var alike = stored.FindAll(old => IsSameType(member.Type, old.Type));
-        return FindFirst(alike, old => CompareFormats(path, member, old))
-            ?? (stored.Count < owners.Length ? CompareDefaults(path, member, alike) : null);
+        if (_use == SchemaUse.Store && !member.IsNameDeclared && IsRetired(member.Name, owners))
+        {
+            _reusedName ??= $"{Quote(path)} has the name of a removed property, so old rows would show the values that are left. "
+                + $"Give it another stored name with [PayloadName], or take them back with [PayloadName(\"{member.Name}\")]";
+        }
+
+        // Another type explains another format, and is reported in its turn.
+        return FindFirst(stored.Where(old => IsSameType(member.Type, old.Type)), old => CompareFormats(path, member, old));
     }
 
     private string? CheckAddedProperty(string path, SchemaMember property)
@@ -225,9 +258,7 @@ internal sealed class SchemaComparison
         return _use switch
         {
             SchemaUse.ReadAllProperties => $"{Quote(path)} is not stored, but is {property.Type} in this release; {_remedy}",
-            SchemaUse.Store when property.Value == PropertyDefaults.Varying =>
-                $"the initializer of the new property {Quote(path)} gives a stored row another value at each read; set it in the "
-                + "handler that creates the row",
+            SchemaUse.Store when property.Default == PropertyDefault.Varying => DescribeVarying(Quote(path)),
             _ => null,
         };
     }
@@ -240,28 +271,16 @@ internal sealed class SchemaComparison
                 path, $"({string.Join(", ", declared.TupleNames)})", $"({string.Join(", ", stored.TupleNames)})");
         }
 
-        var losesNull = declared.ReplacesNull != stored.ReplacesNull && (declared.ReplacesNull || _use == SchemaUse.Store);
-        if (losesNull)
+        if (declared.IsStored && declared.Value != stored.Value && declared.Value.Length > 0 && stored.Value.Length > 0)
         {
-            return DescribeChange(path, WithNullability(declared), WithNullability(stored));
+            return $"{Quote(path)} has the position {stored.Value} for its converter, but {declared.Value} in this release; keep "
+                + "the members in their order, and add new ones last";
         }
 
-        if (declared.Format != stored.Format)
-        {
-            return DescribeChange(path, $"{declared.Type}{declared.Format}", $"{stored.Type}{stored.Format}");
-        }
-
-        var mayBeOmitted = declared.Role == MemberRole.OmittableProperty || stored.Role == MemberRole.OmittableProperty;
-        return mayBeOmitted ? CompareDefaults(path, declared, [stored]) : null;
-
-        static string WithNullability(SchemaMember member) => member.ReplacesNull ? $"{member.Type}" : $"{member.Type}?";
-    }
-
-    /// <summary>The stored defaults differ among themselves only if they changed while every value had the property.</summary>
-    private static string? CompareDefaults(string path, SchemaMember declared, List<SchemaMember> stored) =>
-        stored.Count == 0 || stored.Exists(old => PropertyDefaults.AreEqual(declared.Value, old.Value))
+        return declared.Format == stored.Format
             ? null
-            : DescribeChangedDefault(path, declared, stored[^1]);
+            : DescribeChange(path, $"{declared.Type}{declared.Format}", $"{stored.Type}{stored.Format}");
+    }
 
     private string? FindRename() => _addedPath is not null && _lacked is var (path, name)
         ? $"{Quote(_addedPath)} is new, and this release lacks the stored property {Quote(path)}. If it was renamed, add "
@@ -272,6 +291,20 @@ internal sealed class SchemaComparison
     private string DescribeChange(string path, string declared, string stored) =>
         $"{Quote(path)} is stored as {stored}, but is {declared} in this release; {_remedy}";
 
-    private string DescribeOtherId(string path, TypeSchema declared, TypeSchema stored) =>
-        $"{DescribeChange(path, declared.Name, stored.Name)}. If it was only renamed, add [PayloadName] with its old full name";
+    /// <summary>One attribute is the cheapest remedy, so it comes first wherever only a name may have changed.</summary>
+    private string DescribeOtherType(string path, TypeSchema declared, TypeSchema stored)
+    {
+        var renamed = declared.Kind switch
+        {
+            _ when declared.Kind != stored.Kind => null,
+            SchemaKind.Object or SchemaKind.KeyWrapper => "it",
+            SchemaKind.Converted => "the type or the converter",
+            _ when declared.Name.StartsWith('(') && declared.Members.Count == stored.Members.Count => "a part",
+            _ => null,
+        };
+        return renamed is null
+            ? DescribeChange(path, $"{declared}", $"{stored}")
+            : $"{Quote(path)} is stored as {stored}, but is {declared} in this release. If {renamed} was only renamed, add "
+                + $"[PayloadName] with its old name; otherwise {_remedy}";
+    }
 }

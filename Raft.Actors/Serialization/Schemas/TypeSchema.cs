@@ -5,10 +5,10 @@ namespace Raft.Actors.Serialization.Schemas;
 /// <summary>The rule by which two <see cref="TypeSchema"/>s are compared. The values are stored.</summary>
 internal enum SchemaKind : byte
 {
-    /// <summary>A type whose name must not change: a scalar, a collection, a composite key or a converter's value.</summary>
+    /// <summary>A type whose name must not change: a scalar, a collection or a composite key.</summary>
     Exact = 0,
 
-    /// <summary>An integer of any width. Decoding fails for a value that does not fit.</summary>
+    /// <summary>An integer of any width, or a decimal in JSON. Decoding fails for a value that does not fit.</summary>
     Integer = 1,
 
     Enum = 2,
@@ -18,6 +18,9 @@ internal enum SchemaKind : byte
 
     /// <summary>A typed ID in a key, which has the bytes of its only part.</summary>
     KeyWrapper = 4,
+
+    /// <summary>A converter's value, whose name must not change. Its part describes the converter's input.</summary>
+    Converted = 5,
 }
 
 /// <summary>What a <see cref="SchemaMember"/> stands for. The values are stored.</summary>
@@ -28,11 +31,11 @@ internal enum MemberRole : byte
 
     Property = 1,
 
-    /// <summary>A property that a <c>JsonIgnoreCondition</c> omits at some values.</summary>
-    OmittableProperty = 2,
-
     RemovedProperty = 3,
-    NotStoredProperty = 4,
+
+    /// <summary>A property that is computed, or marked as not stored.</summary>
+    ComputedProperty = 4,
+
     DerivedType = 5,
     EnumMember = 6,
 }
@@ -43,11 +46,14 @@ internal enum MemberRole : byte
 /// <param name="Type">Its type; <see cref="TypeSchema.None"/> if it holds no data.</param>
 internal sealed record SchemaMember(MemberRole Role, string Name, TypeSchema Type)
 {
-    /// <summary>A property's <see cref="PropertyDefaults">default</see>, an enum member's number, or a class's name.</summary>
+    /// <summary>An enum member's number, a class's name, or the position of a converter's field.</summary>
     public string Value { get; init; } = string.Empty;
 
     /// <summary>What decides a property's value besides its type, such as its comparer.</summary>
     public string Format { get; init; } = string.Empty;
+
+    /// <summary>Whether it is a nullable struct.</summary>
+    public bool AllowsNull { get; init; }
 
     /// <summary>Whether a stored null is read as an empty string or collection.</summary>
     public bool ReplacesNull { get; init; }
@@ -55,7 +61,16 @@ internal sealed record SchemaMember(MemberRole Role, string Name, TypeSchema Typ
     /// <summary>The names of the elements of all tuples in its type, which are stored by position.</summary>
     public ImmutableArray<string> TupleNames { get; init; } = [];
 
-    public bool IsStoredProperty => Role is MemberRole.Property or MemberRole.OmittableProperty;
+    /// <summary>The <see cref="PropertyDefault.Json"/> of a row's property. It is no part of the schema's identity.</summary>
+    public string Default { get; init; } = string.Empty;
+
+    /// <summary>The source of <see cref="Default"/>; null in another release's schema.</summary>
+    public PropertyDefault? Initializer { get; init; }
+
+    /// <summary>Whether the name comes from <see cref="PayloadNameAttribute"/>, and so means the stored values.</summary>
+    public bool IsNameDeclared { get; init; }
+
+    public bool IsStored => Role == MemberRole.Property;
 }
 
 /// <summary>
@@ -64,6 +79,12 @@ internal sealed record SchemaMember(MemberRole Role, string Name, TypeSchema Typ
 /// </summary>
 internal sealed class TypeSchema(SchemaKind kind, string name)
 {
+    /// <summary>The name of the part that describes a collection's items, or a dictionary's values.</summary>
+    public const string Items = "[]";
+
+    /// <summary>The name of the part that describes a dictionary's keys.</summary>
+    public const string Keys = "[key]";
+
     private readonly List<SchemaMember> _members = [];
     private readonly Dictionary<string, SchemaMember> _byName = new(StringComparer.Ordinal);
 
@@ -75,13 +96,16 @@ internal sealed class TypeSchema(SchemaKind kind, string name)
 
     public IReadOnlyList<SchemaMember> Members => _members;
 
-    /// <summary>The serialized schema. It is the same in every process that has these declarations.</summary>
-    public ReadOnlyMemory<byte> Bytes => Encoded.Bytes;
+    /// <summary>The serialized schema without its defaults. It is the same in every process with these types.</summary>
+    public ReadOnlyMemory<byte> Bytes => Structure.Bytes;
 
     /// <summary>The hash of <see cref="Bytes"/>.</summary>
-    public ulong Id => Encoded.Id;
+    public ulong Id => Structure.Id;
 
-    private Encoding Encoded => field ??= Encode();
+    /// <summary>The serialized schema with its defaults, and the hash under which a state stores it.</summary>
+    public EncodedSchema Stored => field ??= Encode(withDefaults: true);
+
+    private EncodedSchema Structure => field ??= Encode(withDefaults: false);
 
     /// <exception cref="InvalidDataException">The bytes are not a schema.</exception>
     public static TypeSchema Decode(ReadOnlySpan<byte> bytes)
@@ -138,17 +162,21 @@ internal sealed class TypeSchema(SchemaKind kind, string name)
         {
             Value = reader.ReadString(),
             Format = reader.ReadString(),
+            Default = reader.ReadString(),
+            AllowsNull = reader.ReadBoolean(),
             ReplacesNull = reader.ReadBoolean(),
             TupleNames = [.. ReadList(reader, reader.ReadString)],
         };
 
-    private static void WriteMember(BinaryWriter writer, SchemaMember member, int typePosition)
+    private static void WriteMember(BinaryWriter writer, SchemaMember member, int typePosition, bool withDefault)
     {
         writer.Write((byte)member.Role);
         writer.Write(member.Name);
         writer.Write7BitEncodedInt(typePosition);
         writer.Write(member.Value);
         writer.Write(member.Format);
+        writer.Write(withDefault ? member.Default : string.Empty);
+        writer.Write(member.AllowsNull);
         writer.Write(member.ReplacesNull);
         writer.Write7BitEncodedInt(member.TupleNames.Length);
         foreach (var element in member.TupleNames)
@@ -157,7 +185,7 @@ internal sealed class TypeSchema(SchemaKind kind, string name)
         }
     }
 
-    private Encoding Encode()
+    private EncodedSchema Encode(bool withDefaults)
     {
         var types = new OrderedDictionary<TypeSchema, int> { [this] = 0 };
         for (var i = 0; i < types.Count; i++)
@@ -177,12 +205,13 @@ internal sealed class TypeSchema(SchemaKind kind, string name)
         foreach (var type in types.Keys)
         {
             writer.Write7BitEncodedInt(type._members.Count);
-            type._members.ForEach(member => WriteMember(writer, member, types[member.Type]));
+            type._members.ForEach(member => WriteMember(writer, member, types[member.Type], withDefaults));
         }
 
         var bytes = stream.ToArray();
-        return new Encoding(bytes, XxHash64.HashToUInt64(bytes));
+        return new EncodedSchema(bytes, XxHash64.HashToUInt64(bytes));
     }
-
-    private sealed record Encoding(byte[] Bytes, ulong Id);
 }
+
+/// <summary>A serialized <see cref="TypeSchema"/>, and its hash.</summary>
+internal sealed record EncodedSchema(byte[] Bytes, ulong Id);

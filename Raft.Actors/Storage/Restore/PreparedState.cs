@@ -24,6 +24,9 @@ internal sealed class PreparedState(IStateMachineRestore restore) : IDisposable
     /// <inheritdoc cref="IPartialRestore.IsOutdated" />
     public bool IsOutdated => restore is IPartialRestore { IsOutdated: true };
 
+    /// <summary>Why this release cannot use the state; null if it can, or until it <see cref="IsReady"/>.</summary>
+    public string? Conflict => IsReady ? (restore as IRestoreCheck)?.FindConflict() : null;
+
     /// <summary>Passes the next bytes to the state machine, and throws if it rejects them.</summary>
     public void Add(ReadOnlyMemory<byte> bytes)
     {

@@ -306,7 +306,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         {
             _prepared ??= new PreparedState(begin());
             step(_prepared);
-            return resources.FindHeapShortage(0);
+            return _prepared.Conflict ?? resources.FindHeapShortage(0);
         }
         catch (MalformedMessageException exception)
         {

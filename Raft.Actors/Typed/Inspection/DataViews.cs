@@ -127,7 +127,11 @@ internal sealed record RawJson(string Text)
         public override RawJson Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
             new(JsonElement.ParseValue(ref reader).GetRawText());
 
-        public override void Write(Utf8JsonWriter writer, RawJson value, JsonSerializerOptions options) =>
-            writer.WriteRawValue(value.Text);
+        public override void Write(Utf8JsonWriter writer, RawJson value, JsonSerializerOptions options)
+        {
+            // The writer's own validation allows only 64 levels, whatever its options say. A row alone may have as many.
+            using var valid = JsonDocument.Parse(value.Text, new JsonDocumentOptions { MaxDepth = DataFormat.Options.MaxDepth });
+            writer.WriteRawValue(value.Text, skipInputValidation: true);
+        }
     }
 }

@@ -14,7 +14,7 @@ internal sealed class QueryLauncher(
     private const int MaxIdleReaders = 8;
 
     private readonly QueryServices _services =
-        new(replica.Self, replica.Settings.ServerId, replica.Clock, replica.Decoder, typed.Slots, workers.LongReadCost);
+        new(replica.Self, replica.Settings.ServerId, replica.Clock, replica.Decoder, typed.Slots, workers);
 
     private readonly Stack<TypedStateMachine> _readers = new();
 
@@ -63,10 +63,17 @@ internal sealed class QueryLauncher(
         }
     }
 
+    /// <summary>Returns whether a snapshot or a restore has replaced the rows that a query reads, and keeps in memory.</summary>
+    public bool IsOutdated(QueryRun run) =>
+        FindMachine(run.Query) is { } machine && machine.Rows.StoreIdentity != run.Origin.StoreIdentity;
+
+    private TypedStateMachine? FindMachine(PendingQuery query) =>
+        typed.Slots.FindTarget(typed.Slots.GetExtensions(query.Slot).Span)?.Machine;
+
     private QueryOutcome? Prepare(PendingQuery query)
     {
         var response = query.Queued.CreateResponse(state);
-        if (typed.Slots.FindTarget(typed.Slots.GetExtensions(query.Slot).Span) is not { Machine: var machine })
+        if (FindMachine(query) is not { } machine)
         {
             // The partition refuses a slot that it does not serve, without any of the application's code.
             return new QueryOutcome.Responded(replica.Decoder.WithResult(response, state.Machine.Query(query.Request.Query!)));
@@ -93,7 +100,8 @@ internal sealed class QueryLauncher(
             _viewsBySlot.Add(query.Slot, view);
         }
 
-        _runs.Add(new QueryRun(query, view, machine.Rows.Header.IsInitialized, response));
+        var origin = new QueryOrigin(machine.Rows.StoreIdentity, machine.Rows.Header.IsInitialized, typed.HasServed);
+        _runs.Add(new QueryRun(query, view, origin, response));
         return null;
     }
 

@@ -12,7 +12,13 @@ namespace Raft.Actors.Typed.Queries;
 
 /// <summary>What a worker needs of its replica. Unlike the actor's context, any thread may use it.</summary>
 internal sealed record QueryServices(
-    IActorRef Self, ServerId Server, IScheduler Clock, PayloadDecoder Decoder, ITypedSlots Slots, long LongReadCost);
+    IActorRef Self, ServerId Server, IScheduler Clock, PayloadDecoder Decoder, ITypedSlots Slots, QueryWorkers Workers);
+
+/// <summary>The state of which a query has a view.</summary>
+/// <param name="StoreIdentity">See <see cref="AppliedRows.StoreIdentity"/>.</param>
+/// <param name="IsInitialized">Whether its rows include the initial state.</param>
+/// <param name="HasServed">See <see cref="SchemaLevel.HasServed"/>.</param>
+internal readonly record struct QueryOrigin(object StoreIdentity, bool IsInitialized, bool HasServed);
 
 /// <summary>How a <see cref="QueryRun"/> has ended.</summary>
 internal abstract record QueryOutcome
@@ -30,9 +36,9 @@ internal abstract record QueryOutcome
 /// <summary>One run of a query's handler, on one view of the state.</summary>
 /// <param name="query">The query.</param>
 /// <param name="view">The rows.</param>
-/// <param name="isInitialized">Whether they include the initial state.</param>
+/// <param name="origin">Their state.</param>
 /// <param name="response">The response, but for its result. Its revision is that of the view.</param>
-internal sealed class QueryRun(PendingQuery query, CheckedView view, bool isInitialized, ReadResult response)
+internal sealed class QueryRun(PendingQuery query, CheckedView view, QueryOrigin origin, ReadResult response)
 {
     private const int Short = 0;
     private const int Long = 1;
@@ -46,6 +52,8 @@ internal sealed class QueryRun(PendingQuery query, CheckedView view, bool isInit
     public PendingQuery Query => query;
 
     public CheckedView View => view;
+
+    public QueryOrigin Origin => origin;
 
     /// <summary>The last entry that the view includes.</summary>
     public long Index => response.Index;
@@ -126,14 +134,28 @@ internal sealed class QueryRun(PendingQuery query, CheckedView view, bool isInit
 
         // A lazy result still reads rows and uses indexes when it is copied.
         using var culture = InvariantCultureScope.Enter();
-        var transaction = reader.BeginRead(view.Rows, view, isInitialized);
-        transaction.LongReadCost = services.LongReadCost;
-        transaction.OnLongRead = query.IsLong ? null : EnterLong;
+        var transaction = reader.BeginRead(view.Rows, view, origin.IsInitialized, origin.HasServed);
+        transaction.LongReadCost = services.Workers.LongReadCost;
+        transaction.OnLongRead = reading => OnLongRead(reading, services.Workers.Heap);
         _transaction = transaction;
         var result = services.Slots.WrapResult(reader.RunQuery(decoded, transaction));
         var reply = services.Decoder.WithResult(response, result);
         transaction.ThrowIfAborted();
         return reply;
+    }
+
+    private void OnLongRead(Transaction transaction, HeapGuard? heap)
+    {
+        if (Volatile.Read(ref _admission) == Short)
+        {
+            EnterLong(transaction);
+        }
+
+        if (heap?.FindShortage() is { } shortage)
+        {
+            transaction.End();
+            throw transaction.Abort(new InvalidOperationException(shortage));
+        }
     }
 
     private void EnterLong(Transaction transaction)

@@ -280,7 +280,8 @@ internal sealed class QueryScheduler(
 
         foreach (var batch in _background.Where(static batch => !batch.Current.Query.HasResponse))
         {
-            if (findReason(batch.Current.Query, true) is { } reason)
+            var replaced = _launcher.IsOutdated(batch.Current) ? new Unavailable("its state was replaced meanwhile") : null;
+            if ((findReason(batch.Current.Query, true) ?? replaced) is { } reason)
             {
                 Cancel(batch, reason);
             }

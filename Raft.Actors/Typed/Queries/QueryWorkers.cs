@@ -12,6 +12,7 @@ internal sealed record QueryWorkers
     {
         Start = static batch => QueryThread.Start(batch.Execute),
         MaxLongPerType = Math.Clamp(Environment.ProcessorCount / 2, 2, HandlerFaults.MaxHangingPerType / 2),
+        Heap = HeapGuard.OfProcess,
     };
 
     /// <summary>Executes a batch, which may never end, without waiting for any earlier one.</summary>
@@ -22,6 +23,9 @@ internal sealed record QueryWorkers
 
     /// <summary>See <see cref="Transaction.LongReadCost"/>. About 3,000 small rows take a few milliseconds.</summary>
     public long LongReadCost { get; init; } = 2 * 1024 * 1024;
+
+    /// <summary>Ends long queries when memory is short; null in virtual time, where the heap must decide nothing.</summary>
+    public HeapGuard? Heap { get; init; }
 
     /// <summary>Creates a worker's instance of the state machine; null to use the replica's factory.</summary>
     public Func<IStateMachine>? Factory { get; init; }

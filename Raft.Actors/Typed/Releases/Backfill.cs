@@ -29,11 +29,20 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, SchemaLev
         }
     }
 
-    private bool CanVerify => check.IsComplete && !check.HasCorrections && !check.Findings.ConcernRows;
+    private bool CanVerify =>
+        check is { IsComplete: true, HasCorrections: false, IsDeferred: false, Findings.ConcernRows: false };
 
     /// <summary>Lists the tables that have rows left to visit, in the order in which they are visited.</summary>
     public IEnumerable<(TableDefinition Table, bool IsMigration, long VisitedRows)> ListRemaining() =>
         check.Stamp is { } stamp ? ListRemaining(Adopt(stamp)) : [];
+
+    /// <summary>Estimates the bytes by which storing the remaining index entries makes the state grow.</summary>
+    public long MeasureRemaining(TableSizes sizes)
+    {
+        var known = check;
+        return ListRemaining()
+            .Sum(work => known.MeasureIndexGrowth(work.Table, sizes.CountRows(work.Table.Prefix) - work.VisitedRows));
+    }
 
     /// <summary>Names this build as the writer of a transaction, unless the stamp does already.</summary>
     public void Stamp(Transaction transaction)
@@ -47,7 +56,7 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, SchemaLev
         var stamp = stored is null ? CreateFirst() : Adopt(stored);
         if (!ReferenceEquals(stamp, stored))
         {
-            transaction.Write(stamp.ToRow());
+            Write(transaction, stamp, stored);
         }
     }
 
@@ -73,7 +82,16 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, SchemaLev
             stamp = Finish(stamp);
         }
 
+        Write(transaction, stamp, stored);
+    }
+
+    private void Write(Transaction transaction, WriterStamp stamp, WriterStamp? stored)
+    {
         transaction.Write(stamp.ToRow());
+        if (!level.HasConflict)
+        {
+            schema.RecordTables(transaction, isRollback: stored?.ServedBuilds.Contains(check.Build) == true);
+        }
     }
 
     private WriterStamp CreateFirst()
@@ -90,11 +108,12 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, SchemaLev
             return stamp;
         }
 
+        var generations = check.Generations with { Stamp = stamp };
         return stamp with
         {
             IsVerified = true,
             MigrationGrowth = check.MigrationGrowth,
-            CompleteIndexes = [.. ListIndexes().Order()],
+            CompleteIndexes = ListIndexes().ToImmutableSortedDictionary(static index => index, generations.Of),
             MigratedTo = level.Version,
         };
     }
@@ -111,16 +130,15 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, SchemaLev
             {
                 IsVerified = stamp.IsVerified && stamp.Build == check.Build,
                 ServedBuilds = stamp.ServedBuilds,
-                CompleteIndexes = [.. stamp.CompleteIndexes.Intersect(ListIndexes())],
+                CompleteIndexes = stamp.CompleteIndexes.RemoveRange(stamp.CompleteIndexes.Keys.Except(ListIndexes())),
                 MigratedTo = Math.Min(stamp.MigratedTo, level.Version),
                 MigrationGrowth = stamp.MigrationGrowth,
             };
         }
 
-        if (level.IsAdmitted && stamp.ServedBuilds.LastOrDefault() != check.Build)
+        if (level is { IsAdmitted: true, HasConflict: false } && stamp.ServedBuilds.LastOrDefault() != check.Build)
         {
-            var builds = stamp.ServedBuilds.Remove(check.Build).Add(check.Build);
-            stamp = stamp with { ServedBuilds = [.. builds.TakeLast(WriterStamp.MaxServedBuilds)] };
+            stamp = stamp.WithServed([check.Build]);
         }
 
         if (stamp is { HasSkippedRows: true, BackfillFrom: null } && check.IsComplete && !check.Findings.ConcernRows)
@@ -128,9 +146,9 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, SchemaLev
             stamp = stamp with { HasSkippedRows = false, BackfillFrom = [] };
         }
 
-        if (check.DifferingIndexes.Count > 0 && check.DifferingIndexes.Overlaps(stamp.CompleteIndexes))
+        if (check.Generations.Differing is { IsEmpty: false } differing && differing.Overlaps(stamp.CompleteIndexes.Keys))
         {
-            stamp = stamp with { CompleteIndexes = stamp.CompleteIndexes.RemoveRange(check.DifferingIndexes) };
+            stamp = stamp with { CompleteIndexes = stamp.CompleteIndexes.RemoveRange(differing) };
         }
 
         return stamp;

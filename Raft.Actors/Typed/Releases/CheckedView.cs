@@ -4,54 +4,56 @@ using Raft.Actors.Typed.Tables;
 namespace Raft.Actors.Typed.Releases;
 
 /// <summary>
-/// A state's rows and local indexes at one moment, for a query on another thread. That query has its own instance of the state
-/// machine, so tables and indexes are found by their names.
+/// A state's rows, local indexes and findings at one moment, for a query on another thread. That query has its own instance of
+/// the state machine, so tables are found by their names, and indexes by their IDs.
 /// </summary>
 internal sealed class CheckedView : ILocalIndexes, IDisposable
 {
     private readonly IStoreView _store;
     private readonly IndexCorrections.View? _corrections;
-    private readonly ImmutableArray<string> _uncheckedTables = [];
-    private readonly ImmutableDictionary<(string Table, string Index), string> _missingRows = [];
+    private readonly IStoreView? _findings;
+    private readonly IndexGenerations _generations;
+    private readonly ImmutableArray<string?> _unchecked = [];
+    private readonly ImmutableDictionary<ulong, (string? Delay, string? MissingRow)> _indexes = [];
 
     public CheckedView(IStoreView store, IndexCorrections.View? corrections, DataCheck check, List<TableDefinition> tables)
     {
         _store = store;
         _corrections = corrections;
-        if (check.AreRowsChecked && check.Findings.Count == 0)
+        _findings = check.Findings.TakeView();
+        _generations = check.Generations;
+        if (check is { AreRowsChecked: true, IsDeferred: false, Findings.Count: 0 })
         {
             return;
         }
 
-        _uncheckedTables = [.. tables.Where(table => !check.IsChecked(table)).Select(static table => table.Name)];
-        foreach (var table in tables)
-        {
-            foreach (var index in table.Indexes)
-            {
-                if (check.FindMissingRow(table, index) is { } missing)
-                {
-                    _missingRows = _missingRows.Add((table.Name, index.Name), missing);
-                }
-            }
-        }
+        _unchecked = [.. tables.Append(null).Where(table => !check.IsChecked(table)).Select(static table => table?.Name)];
+        var indexes = tables.SelectMany(static table => table.Indexes, static (table, index) => (table, index));
+        _indexes = indexes.ToImmutableDictionary(
+            static one => one.index.Id,
+            one => (check.FindDelay(one.table, one.index), check.FindMissingRow(one.table, one.index)));
     }
 
     public IRowReader Rows => _corrections is null ? _store : _corrections;
 
-    public bool IsChecked(TableDefinition table) => !_uncheckedTables.Contains(table.Name);
+    public bool IsChecked(TableDefinition? table) => !_unchecked.Contains(table?.Name);
+
+    public string? FindDelay(TableDefinition table, IndexDefinition index) => _indexes.GetValueOrDefault(index.Id).Delay;
+
+    public ulong GetGeneration(IndexDefinition index) => _generations.Of(index.Id);
 
     public string? FindMissingRow(TableDefinition table, IndexDefinition index) =>
-        _missingRows.GetValueOrDefault((table.Name, index.Name));
+        _indexes.GetValueOrDefault(index.Id).MissingRow;
 
-    // Only the rows of the initial state are written on a view, and a state without stored rows has no findings.
-    public bool HasFinding(ReadOnlySpan<byte> key) => false;
+    public bool HasFinding(ReadOnlySpan<byte> key) => _findings?.Seek(key, SeekMode.At) is not null;
 
-    public ReadOnlyMemory<byte>[]? FindLocalKeys(TableDefinition table, ReadOnlySpan<byte> key, RowValue row) =>
-        _corrections?.FindKeys(key);
+    // Only the rows of the initial state are written on a view, and this build has computed their keys.
+    public ReadOnlyMemory<byte>[]? FindLocalKeys(TableDefinition table, ReadOnlySpan<byte> key, RowValue row) => null;
 
     public void Dispose()
     {
         _store.Dispose();
         _corrections?.Dispose();
+        _findings?.Dispose();
     }
 }

@@ -12,11 +12,16 @@ namespace Raft.Actors.Typed.Releases;
 internal sealed class DataCheck : ILocalIndexes
 {
     private static readonly byte[][] EffectRanges = [[(byte)RowKind.Timer], [(byte)RowKind.Outbox]];
+    private static readonly byte[] RootRange = [.. RowKeys.Root];
 
     private readonly IRowReader _store;
     private readonly StateSchema _schema;
     private readonly ScanPosition _effectScan = new(EffectRanges);
     private readonly HashSet<TableDefinition> _outdated = [];
+    private readonly Dictionary<TableDefinition, (long Rows, long Bytes)> _indexGrowth = [];
+    private readonly RowSet _timedOut = new();
+    private ImmutableHashSet<ulong> _differing = [];
+    private string _overriddenDefaults;
     private ScanPosition _rowScan;
     private IndexCorrections _corrections;
     private long _checkedRows;
@@ -27,6 +32,9 @@ internal sealed class DataCheck : ILocalIndexes
 
     // The other keys to check behind the scans: timers, messages, unique values, and rows whose entries are known to be right.
     private RowSet _marked = new();
+
+    // Whether the scan only confirms what the backfill has stored, so that the unchanged indexes stay usable.
+    private bool _isConfirming;
 
     /// <param name="store">The applied rows.</param>
     /// <param name="schema">This build's declarations.</param>
@@ -39,6 +47,7 @@ internal sealed class DataCheck : ILocalIndexes
         Build = build;
         Findings = new Findings(schema);
         Stamp = WriterStamp.Read(store);
+        _overriddenDefaults = FindOverriddenDefaults();
         _rowScan = new ScanPosition(IsVerified ? [] : ListRanges());
 
         // A new state, and one that is verified and has no timers or messages, needs no step.
@@ -61,8 +70,10 @@ internal sealed class DataCheck : ILocalIndexes
 
     public bool HasCorrections => !_corrections.IsEmpty;
 
-    /// <inheritdoc cref="IndexCorrections.Differing"/>
-    public IReadOnlySet<ulong> DifferingIndexes => _corrections.Differing;
+    /// <summary>Whether the local indexes were dropped for lack of memory, so that they wait for the backfill.</summary>
+    public bool IsDeferred { get; private set; }
+
+    public IndexGenerations Generations => new(Build, Stamp, _differing);
 
     /// <summary>The memory that the check takes, in bytes.</summary>
     public long Bytes => _corrections.Bytes + Findings.Bytes + _foreign.Bytes + _marked.Bytes;
@@ -80,8 +91,29 @@ internal sealed class DataCheck : ILocalIndexes
 
     private bool IsVerified => Stamp is { IsVerified: true } && Stamp.Build == Build;
 
-    public bool IsChecked(TableDefinition table) =>
-        _rowScan.HasFinished(table.Prefix) && _foreign.FindFirst(table.Prefix) is null;
+    public bool IsChecked(TableDefinition? table)
+    {
+        var prefix = table?.Prefix ?? RootRange;
+        var marks = table is null ? _marked : _foreign;
+        return (_isConfirming || _rowScan.HasFinished(prefix)) && marks.FindFirst(prefix) is null;
+    }
+
+    public string? FindDelay(TableDefinition table, IndexDefinition index)
+    {
+        if (IsAwaitingBackfill(index))
+        {
+            return "a leader of this release has stored it, because it does not fit into memory beside the rows";
+        }
+
+        var isConfirmed = _rowScan.HasFinished(table.Prefix) || !_differing.Contains(index.Id);
+        return IsChecked(table) && isConfirmed ? null : "this server has checked the rows of another release";
+    }
+
+    public ulong GetGeneration(IndexDefinition index) => Generations.Of(index.Id);
+
+    /// <summary>Estimates the bytes by which some rows of a table grow when they get this build's index entries.</summary>
+    public long MeasureIndexGrowth(TableDefinition table, long rows) =>
+        _indexGrowth.TryGetValue(table, out var seen) ? (long)((double)seen.Bytes / seen.Rows * Math.Max(0, rows)) : 0;
 
     /// <summary>Returns whether a row of a table was seen with entries that this build would not write.</summary>
     public bool IsOutdated(TableDefinition table) => _outdated.Contains(table);
@@ -96,13 +128,12 @@ internal sealed class DataCheck : ILocalIndexes
         }
 
         // An unreadable row keeps its stored entry. That entry counts only if the index is the same for all other rows.
-        var isUnchanged = Stamp?.CompleteIndexes.Contains(index.Id) == true && !DifferingIndexes.Contains(index.Id);
-        return Findings.FindUnindexed(index) ?? (isUnchanged ? null : Findings.FindUnreadable(table));
+        return Findings.FindUnindexed(index) ?? (Generations.IsUnchanged(index.Id) ? null : Findings.FindUnreadable(table));
     }
 
     public ReadOnlyMemory<byte>[]? FindLocalKeys(TableDefinition table, ReadOnlySpan<byte> key, RowValue row)
     {
-        if (table.Indexes.Count == 0 || (AreRowsChecked && _corrections.IsEmpty))
+        if (table.Indexes.Count == 0 || (AreRowsChecked && _corrections.IsEmpty && !IsDeferred))
         {
             return null;
         }
@@ -114,8 +145,8 @@ internal sealed class DataCheck : ILocalIndexes
         }
 
         // The check may reach the row before the write is applied, so the write must cover the entries that it will add.
-        var isUnchecked = _rowScan.WillReach(key) || _foreign.Contains(key);
-        return isUnchecked ? RowCheck.Run(_schema, applied, long.MaxValue).LocalKeys : _corrections.FindKeys(key);
+        var isUnchecked = IsDeferred || _rowScan.WillReach(key) || _foreign.Contains(key);
+        return isUnchecked ? RowCheck.Run(_schema, _store, applied, long.MaxValue).LocalKeys : _corrections.FindKeys(key);
     }
 
     /// <summary>Adds what is known now to a view of the applied rows.</summary>
@@ -132,6 +163,37 @@ internal sealed class DataCheck : ILocalIndexes
         }
 
         return count;
+    }
+
+    /// <summary>Frees the local indexes. Those that have no corrections stay usable.</summary>
+    public void Defer()
+    {
+        IsDeferred = true;
+        _corrections = new IndexCorrections(_store);
+        Changes++;
+    }
+
+    /// <summary>Checks the rows again on which the application's code has timed out.</summary>
+    public void RetryTimeouts()
+    {
+        while (_timedOut.First is { } row)
+        {
+            _marked.Add(row.KeySpan);
+            _timedOut.Remove(row.KeySpan);
+            Changes++;
+        }
+    }
+
+    /// <summary>Starts again if the leader has stored another default than this process has used, such as another time.</summary>
+    public void OnSchemasChanged()
+    {
+        var overridden = FindOverriddenDefaults();
+        if (overridden != _overriddenDefaults && !IsVerified)
+        {
+            Rescan(isConfirming: false);
+        }
+
+        _overriddenDefaults = overridden;
     }
 
     /// <summary>Marks what a transaction has written, after it is applied. This runs none of the application's code.</summary>
@@ -158,6 +220,11 @@ internal sealed class DataCheck : ILocalIndexes
         }
 
         MarkUndescribed();
+        if (IsDeferred && isOwn && transaction.IsBackfill && stamp!.BackfillFrom is null)
+        {
+            // The backfill has ended, but it may have skipped rows, and nobody has seen yet whether unique values repeat.
+            Rescan(isConfirming: _isConfirming || _rowScan.HasEnded);
+        }
 
         if (IsVerified && !wasVerified)
         {
@@ -208,7 +275,23 @@ internal sealed class DataCheck : ILocalIndexes
     {
         var unique = _schema.Tables.SelectMany(static table => table.Indexes).Where(static index => index.IsUnique);
         var ranges = _schema.Tables.Select(static table => table.Prefix).Concat(unique.Select(static index => index.Prefix));
-        return _schema.Root is null ? ranges : ranges.Prepend([.. RowKeys.Root]);
+        return _schema.Root is null ? ranges : ranges.Prepend(RootRange);
+    }
+
+    private bool IsAwaitingBackfill(IndexDefinition index) => IsDeferred && _differing.Contains(index.Id);
+
+    private string FindOverriddenDefaults() => string.Concat(_schema.Tables.Where(static table => table.Indexes.Count > 0)
+        .SelectMany(table => _schema.GetDefaults(table, _store).Values, static (_, defaults) => defaults.Overrides));
+
+    private void Rescan(bool isConfirming)
+    {
+        _isConfirming = isConfirming;
+        _rowScan = new ScanPosition(ListRanges());
+        _corrections = new IndexCorrections(_store);
+        _indexGrowth.Clear();
+        Findings.RemoveDuplicates();
+        IsDeferred = false;
+        Changes++;
     }
 
     /// <summary>A leader with this build has checked the same rows, and has stored their entries.</summary>
@@ -221,6 +304,8 @@ internal sealed class DataCheck : ILocalIndexes
             _foreign = new RowSet();
             _corrections = new IndexCorrections(_store);
             _outdated.Clear();
+            _differing = [];
+            IsDeferred = false;
             var effects = EffectRanges.SelectMany(prefix => KeyRange.All.Read(_marked, prefix)).ToList();
             _marked = new RowSet();
             effects.ForEach(_marked.Put);
@@ -322,6 +407,11 @@ internal sealed class DataCheck : ILocalIndexes
     private void Record(StoredRow row, RowVerdict verdict)
     {
         Findings.Set(row.KeySpan, verdict);
+        if (verdict.IsTimeout)
+        {
+            _timedOut.Add(row.KeySpan);
+        }
+
         if (verdict.IsUnreadable || _schema.FindTable(row.KeySpan) is not { } table)
         {
             return;
@@ -329,12 +419,21 @@ internal sealed class DataCheck : ILocalIndexes
 
         _checkedRows++;
         _growthBytes += verdict.Growth;
-        var storedKeys = RowValue.Decode(row.Value).IndexKeys;
+        var stored = RowValue.Decode(row.Value);
+        var storedKeys = stored.IndexKeys;
+        var growth = RowSize.MeasureGrowth(table, row, stored, verdict.LocalKeys ?? storedKeys);
+        var seen = _indexGrowth.GetValueOrDefault(table);
+        _indexGrowth[table] = (seen.Rows + 1, seen.Bytes + growth);
         if (verdict.LocalKeys is { } localKeys)
         {
-            _corrections.Add(table, row, localKeys);
+            var differing = table.Indexes.Where(index => !index.HasSameKeys(storedKeys, index.SelectOwn(localKeys)));
+            _differing = _differing.Union(differing.Select(static index => index.Id));
             _outdated.Add(table);
             Array.ForEach(storedKeys, indexKey => MarkIfDuplicate(indexKey.Span));
+            if (!IsDeferred)
+            {
+                _corrections.Add(table, row, localKeys);
+            }
         }
 
         foreach (var indexKey in verdict.LocalKeys ?? storedKeys)
@@ -356,7 +455,7 @@ internal sealed class DataCheck : ILocalIndexes
         {
             if (table.FindIndex(value) is { } index)
             {
-                var duplicate = table.FindDuplicate(Rows, index, value.ToArray());
+                var duplicate = IsAwaitingBackfill(index) ? null : table.FindDuplicate(Rows, index, value.ToArray());
                 Findings.Set(value, new(duplicate is null ? null : $"{duplicate}. Roll back, or change or remove one of them"));
             }
         }

@@ -46,6 +46,9 @@ internal sealed class Findings(StateSchema schema)
 
     public bool Contains(ReadOnlySpan<byte> key) => _all.Contains(key);
 
+    /// <summary>Opens a view of the findings' keys; null if there are none.</summary>
+    public IStoreView? TakeView() => _all.IsEmpty ? null : _all.TakeView();
+
     /// <summary>Returns the finding of a duplicate value, given that value's key or the key of one of its entries.</summary>
     public StoredRow? FindDuplicate(ReadOnlySpan<byte> key)
     {
@@ -98,6 +101,15 @@ internal sealed class Findings(StateSchema schema)
         foreach (var rows in _unindexed.Values)
         {
             rows.Remove(key);
+        }
+    }
+
+    /// <summary>Forgets the duplicate values, which a new scan finds again.</summary>
+    public void RemoveDuplicates()
+    {
+        while (_all.FindFirst([(byte)RowKind.Index]) is { } duplicate)
+        {
+            Remove(duplicate.KeySpan);
         }
     }
 

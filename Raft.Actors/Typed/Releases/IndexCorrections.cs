@@ -14,20 +14,16 @@ internal sealed class IndexCorrections(IRowReader store) : IRowReader
 
     // All index keys of each row that has a correction. A write needs them to find the row's added entries.
     private readonly RowSet _keysByRow = new();
-    private readonly HashSet<ulong> _differing = [];
 
     public bool IsEmpty => _keysByRow.IsEmpty;
 
     public long Bytes => _added.Bytes + _hidden.Bytes + _keysByRow.Bytes;
 
-    /// <summary>The IDs of the indexes that have needed a correction, even if its row was rewritten since.</summary>
-    public IReadOnlySet<ulong> Differing => _differing;
-
     public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode) =>
         Nearer(_hidden.Seek(key, mode), _added.Seek(key, mode), mode);
 
     /// <summary>Opens a view of the corrections as they are now, on top of a view of the store.</summary>
-    public View TakeView(IRowReader storeView) => new(storeView, _hidden.TakeView(), _added.TakeView(), _keysByRow.TakeView());
+    public View TakeView(IRowReader storeView) => new(storeView, _hidden.TakeView(), _added.TakeView());
 
     /// <summary>Returns this build's index keys of a row; null if the row has no correction.</summary>
     public ReadOnlyMemory<byte>[]? FindKeys(ReadOnlySpan<byte> key) =>
@@ -44,16 +40,14 @@ internal sealed class IndexCorrections(IRowReader store) : IRowReader
             if (!stored.HasIndexKey(key))
             {
                 _added.Put(IndexDefinition.CreateEntry(key.Span, rowKey));
-                _differing.Add(table.FindIndex(key.Span)!.Id);
             }
         }
 
         foreach (var key in stored.IndexKeys)
         {
-            if (!local.HasIndexKey(key) && table.FindIndex(key.Span) is { } index)
+            if (!local.HasIndexKey(key) && table.FindIndex(key.Span) is not null)
             {
                 _hidden.Hide([.. key.Span, .. rowKey]);
-                _differing.Add(index.Id);
             }
         }
 
@@ -87,21 +81,15 @@ internal sealed class IndexCorrections(IRowReader store) : IRowReader
     private static StoredRow? Nearer(StoredRow? stored, StoredRow? local, SeekMode mode) =>
         local is { } added && !RowOverlay.IsNearer(stored, added, mode) ? added : stored;
 
-    public sealed class View(IRowReader store, IStoreView hidden, IStoreView added, IStoreView keysByRow)
-        : IRowReader, IDisposable
+    public sealed class View(IRowReader store, IStoreView hidden, IStoreView added) : IRowReader, IDisposable
     {
         public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode) =>
             Nearer(HiddenEntries.Seek(store, hidden, key, mode), added.Seek(key, mode), mode);
-
-        /// <inheritdoc cref="IndexCorrections.FindKeys"/>
-        public ReadOnlyMemory<byte>[]? FindKeys(ReadOnlySpan<byte> key) =>
-            keysByRow.Seek(key, SeekMode.At) is { } row ? RowValue.Decode(row.Value).IndexKeys : null;
 
         public void Dispose()
         {
             hidden.Dispose();
             added.Dispose();
-            keysByRow.Dispose();
         }
     }
 }

@@ -11,6 +11,9 @@ internal readonly record struct RowVerdict(string? Finding)
     /// <summary>Whether the row did not become an object, so that none of its index values is known.</summary>
     public bool IsUnreadable { get; init; }
 
+    /// <summary>Whether the application's code did not return in time, so that another attempt may succeed.</summary>
+    public bool IsTimeout { get; init; }
+
     /// <summary>The indexes whose functions failed for the row; null if none did.</summary>
     public List<IndexDefinition>? FailedIndexes { get; init; }
 
@@ -29,31 +32,32 @@ internal static class RowCheck
 {
     /// <summary>Checks the root row, or a row of a declared table.</summary>
     /// <param name="schema">This build's declarations.</param>
+    /// <param name="rows">The state, for its stored defaults.</param>
     /// <param name="row">The row.</param>
     /// <param name="maxBytes">The size limit of the transaction that will store a migrated or newly indexed row.</param>
-    public static RowVerdict Run(StateSchema schema, StoredRow row, long maxBytes)
+    public static RowVerdict Run(StateSchema schema, IRowReader rows, StoredRow row, long maxBytes)
     {
         var table = schema.FindTable(row.KeySpan);
         var type = table?.Rows ?? schema.Root!;
+        var defaults = schema.GetDefaults(table, rows);
         RowValue stored;
         object value;
-        Exception? alteration;
         try
         {
-            stored = RowValue.Decode(row.Value);
-            var decoded = type.CodecOf(stored).Read(stored.Json.Span);
-            alteration = FindAlteration(type, stored, decoded);
-            value = type.Migrate(decoded, stored);
+            stored = RowValue.Decode(row.Value, defaults);
+            value = type.Read(stored);
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
             return new RowVerdict(Describe("read", table, row, cause)) { IsUnreadable = true };
         }
 
+        // The remaining problems concern only the row itself, so its indexes still list it.
         var verdict = table is null ? default : CheckIndexes(table, row, stored, value);
         try
         {
-            RequireSameKey(table, row);
+            table?.RequireSameKey(row.KeySpan);
+            type.RequireFaithful(stored);
             var growth = MeasureConverted(type, stored, value) - stored.Json.Length;
             if (stored.Version != type.LatestVersion || verdict.LocalKeys is not null)
             {
@@ -61,26 +65,11 @@ internal static class RowCheck
                 RowSize.RequireFit(RowSize.Measure(row.Key.Length, indexed, stored.IndexKeys) + growth, maxBytes);
             }
 
-            verdict = verdict with { Growth = growth };
-            return alteration is null ? verdict : verdict with { Finding = Describe("store", table, row, alteration) };
+            return verdict with { Growth = growth };
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
             return verdict with { Finding = Describe("store", table, row, cause) };
-        }
-    }
-
-    /// <summary>Handlers can read a row that a setter has altered, so it still needs its index values.</summary>
-    private static Exception? FindAlteration(RowType type, RowValue stored, object decoded)
-    {
-        try
-        {
-            type.CodecOf(stored).RequireUnalteredIn(decoded, stored.Json.Span);
-            return null;
-        }
-        catch (Exception cause) when (cause is not OutOfMemoryException)
-        {
-            return cause;
         }
     }
 
@@ -112,20 +101,6 @@ internal static class RowCheck
         }
 
         return differs ? verdict with { LocalKeys = [.. keys] } : verdict;
-    }
-
-    private static void RequireSameKey(TableDefinition? table, StoredRow row)
-    {
-        if (table is null)
-        {
-            return;
-        }
-
-        var stored = row.KeySpan[table.Prefix.Length..];
-        if (!stored.SequenceEqual(table.Keys.Encode(table.Keys.Decode(stored))))
-        {
-            throw new NotSupportedException("the key's type changes the stored key, so that key would not find its row");
-        }
     }
 
     private static int MeasureConverted(RowType type, RowValue stored, object value) => stored.Version == type.LatestVersion

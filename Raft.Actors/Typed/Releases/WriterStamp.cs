@@ -12,7 +12,7 @@ namespace Raft.Actors.Typed.Releases;
 internal sealed record WriterStamp(ulong Build, int Version)
 {
     /// <summary>The number of builds that <see cref="ServedBuilds"/> remembers.</summary>
-    public const int MaxServedBuilds = 8;
+    public const int MaxServedBuilds = 16;
 
     /// <summary>Whether that build can use all rows, and all index entries are its own. Its starts then check no row.</summary>
     public bool IsVerified { get; init; }
@@ -20,8 +20,11 @@ internal sealed record WriterStamp(ulong Build, int Version)
     /// <summary>The latest builds that have led as ready servers, oldest first. Deploying one again is a rollback.</summary>
     public ImmutableArray<ulong> ServedBuilds { get; init; } = [];
 
-    /// <summary>The IDs of the indexes that were verified, and that no writer since has lacked or found to differ.</summary>
-    public ImmutableArray<ulong> CompleteIndexes { get; init; } = [];
+    /// <summary>
+    /// The IDs of the indexes that were verified, and that no writer since has lacked or found to differ. Each has the build that
+    /// gave it its present order.
+    /// </summary>
+    public ImmutableSortedDictionary<ulong, ulong> CompleteIndexes { get; init; } = ImmutableSortedDictionary<ulong, ulong>.Empty;
 
     /// <summary>The version up to which all rows of the tables have passed their migrations.</summary>
     public int MigratedTo { get; init; }
@@ -50,7 +53,7 @@ internal sealed record WriterStamp(ulong Build, int Version)
         {
             IsVerified = reader.Bool(),
             ServedBuilds = ReadBuilds(ref reader),
-            CompleteIndexes = reader.Hashes(ushort.MaxValue, "indexes"),
+            CompleteIndexes = ReadIndexes(ref reader),
             MigratedTo = reader.Int(),
             BackfilledRows = reader.Index(),
             HasSkippedRows = reader.Bool(),
@@ -58,6 +61,10 @@ internal sealed record WriterStamp(ulong Build, int Version)
             BackfillFrom = reader.Bool() ? reader.Bytes().ToArray() : null,
         };
     }
+
+    /// <summary>Returns this stamp with some builds as the latest that have served.</summary>
+    public WriterStamp WithServed(ImmutableArray<ulong> builds) =>
+        this with { ServedBuilds = [.. ServedBuilds.RemoveRange(builds).AddRange(builds).TakeLast(MaxServedBuilds)] };
 
     public StoredRow ToRow()
     {
@@ -71,7 +78,13 @@ internal sealed record WriterStamp(ulong Build, int Version)
             writer.Hash(build);
         }
 
-        writer.Hashes(CompleteIndexes);
+        writer.Index(CompleteIndexes.Count);
+        foreach (var (index, build) in CompleteIndexes)
+        {
+            writer.Hash(index);
+            writer.Hash(build);
+        }
+
         writer.Index(MigratedTo);
         writer.Index(BackfilledRows);
         writer.Bool(HasSkippedRows);
@@ -83,6 +96,17 @@ internal sealed record WriterStamp(ulong Build, int Version)
         }
 
         return StoredRow.Of(Key, writer.ToArray());
+    }
+
+    private static ImmutableSortedDictionary<ulong, ulong> ReadIndexes(ref WireReader reader)
+    {
+        var indexes = ImmutableSortedDictionary<ulong, ulong>.Empty;
+        for (var remaining = reader.Count(2 * sizeof(ulong)); remaining > 0; remaining--)
+        {
+            indexes = indexes.SetItem(reader.Hash(), reader.Hash());
+        }
+
+        return indexes;
     }
 
     private static ImmutableArray<ulong> ReadBuilds(ref WireReader reader)

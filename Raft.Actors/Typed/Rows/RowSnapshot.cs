@@ -12,9 +12,9 @@ internal sealed class RowSnapshot(IStoreView view) : ICanonicalSnapshot
 {
     private const int BlockBytes = 48 * 1024;
 
-    public string Format => "rows/3";
+    public string Format => "rows/4";
 
-    private static ReadOnlySpan<byte> Signature => "rows/3\n"u8;
+    private static ReadOnlySpan<byte> Signature => "rows/4\n"u8;
 
     public static bool IsFirstBlock(ReadOnlySpan<byte> block) => block.StartsWith(Signature);
 
@@ -48,12 +48,17 @@ internal sealed class RowSnapshot(IStoreView view) : ICanonicalSnapshot
     /// <summary>Reads a snapshot into a new store, row by row. It runs none of the application's code.</summary>
     /// <param name="onRow">Sees each row, and may throw to reject the snapshot.</param>
     /// <param name="install">Receives the complete store; null to keep no rows.</param>
-    internal sealed class Reader(Action<StoredRow> onRow, Action<IRowStore>? install) : IStateMachineRestore
+    internal sealed class Reader(Action<StoredRow> onRow, Action<IRowStore>? install) : IStateMachineRestore, IRestoreCheck
     {
         private readonly MemoryRowStore? _store = install is null ? null : new();
         private bool _hasBegun;
 
         public bool HasEnded { get; private set; }
+
+        /// <summary>Given the complete store, returns why this release cannot use it; null if that is not asked.</summary>
+        public Func<IRowStore, string?>? Compare { get; init; }
+
+        public string? FindConflict() => Compare?.Invoke(_store!);
 
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         public void Add(ReadOnlyMemory<byte> block)

@@ -19,6 +19,9 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
 
     // The rows that have changed, as they were, and a tombstone for each new one. Null once the view is closed.
     private volatile RowTree? _undo = new();
+
+    // A handler may keep a closed view, which must not keep a store in memory that has since been replaced.
+    private volatile Source? _source = new(current, unpack);
     private volatile bool _hasExpired;
     private long _undoBytes;
 
@@ -30,14 +33,14 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
     /// <summary>Called under the lock, before a row is stored or deleted.</summary>
     public void OnChanging(ReadOnlySpan<byte> key, StoredRow? row, bool isDeletion)
     {
-        if (_undo is not { } undo)
+        if (_undo is not { } undo || _source is not { } source)
         {
             return;
         }
 
         if (undo.Find(key) is not { } original)
         {
-            var saved = row is { } existing ? unpack(existing) : StoredRow.TombstoneOf(key);
+            var saved = row is { } existing ? source.Unpack(existing) : StoredRow.TombstoneOf(key);
             undo.Put(saved);
             Charge(saved.MemoryBytes + ArrayOverhead);
         }
@@ -83,13 +86,17 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
         }
     }
 
-    public void Dispose() => _undo = null;
+    public void Dispose()
+    {
+        _undo = null;
+        _source = null;
+    }
 
     /// <summary>Frees the undo log, after which reading fails. Any thread may call it.</summary>
     public void Expire()
     {
         _hasExpired = true;
-        _undo = null;
+        Dispose();
     }
 
     private static StoredRow? Next(IEnumerator<StoredRow> rows)
@@ -108,13 +115,14 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
         lock (storeLock)
         {
             var original = (_undo ?? throw CreateClosedException()).Seek(key, mode);
-            if (current.Seek(key, mode) is not { } row)
+            var source = _source ?? throw CreateClosedException();
+            if (source.Rows.Seek(key, mode) is not { } row)
             {
                 return original;
             }
 
             var isOriginalNearest = original is { } saved && !RowOverlay.IsNearer(row, saved, mode);
-            return isOriginalNearest ? original : unpack(row);
+            return isOriginalNearest ? original : source.Unpack(row);
         }
     }
 
@@ -134,14 +142,15 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
     private byte[]? ReadBatch(byte[] from, List<StoredRow> batch)
     {
         var undo = _undo ?? throw CreateClosedException();
+        var source = _source ?? throw CreateClosedException();
         using var originals = undo.Scan(from).GetEnumerator();
-        using var rows = current.Scan(from).GetEnumerator();
+        using var rows = source.Rows.Scan(from).GetEnumerator();
         var original = Next(originals);
         var row = Next(rows);
         for (var count = 0; original is not null || row is not null; count++)
         {
             var order = original is null ? -1 : row?.KeySpan.SequenceCompareTo(original.Value.KeySpan) ?? 1;
-            var next = order < 0 ? unpack(row!.Value) : original!.Value;
+            var next = order < 0 ? source.Unpack(row!.Value) : original!.Value;
             if (count == RowsPerBatch)
             {
                 return next.KeySpan.ToArray();
@@ -158,4 +167,6 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
 
         return null;
     }
+
+    private sealed record Source(RowTree Rows, Func<StoredRow, StoredRow> Unpack);
 }

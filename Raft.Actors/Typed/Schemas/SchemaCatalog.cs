@@ -14,7 +14,7 @@ internal sealed record SchemaEntry(RowKind Kind, string Name, int Version, TypeS
 /// <summary>The schemas of a state's data, of several states', or of a release's tables. It is immutable.</summary>
 internal sealed record SchemaCatalog
 {
-    public SchemaCatalog(IEnumerable<SchemaEntry> entries, IEnumerable<(string Table, string Sibling)> siblings)
+    public SchemaCatalog(IEnumerable<SchemaEntry> entries)
     {
         Entries =
         [
@@ -22,20 +22,11 @@ internal sealed record SchemaCatalog
                 .OrderBy(static entry => entry.Name, StringComparer.Ordinal)
                 .ThenBy(static entry => (entry.Kind, entry.Version, entry.Type.Id)),
         ];
-        Siblings =
-        [
-            .. siblings.Distinct()
-                .OrderBy(static pair => pair.Table, StringComparer.Ordinal)
-                .ThenBy(static pair => pair.Sibling, StringComparer.Ordinal),
-        ];
     }
 
-    public static SchemaCatalog Empty { get; } = new([], []);
+    public static SchemaCatalog Empty { get; } = new([]);
 
     public ImmutableArray<SchemaEntry> Entries { get; }
-
-    /// <summary>The tables that a release has declared together, so that one is not the other's new name.</summary>
-    public ImmutableArray<(string Table, string Sibling)> Siblings { get; }
 
     /// <summary>Is equal for equal catalogs.</summary>
     public ulong Id => field == 0 ? field = Capabilities.Hash(Bytes) : field;
@@ -43,11 +34,8 @@ internal sealed record SchemaCatalog
     private byte[] Bytes => field ??= Encode();
 
     /// <summary>Returns the union of some catalogs.</summary>
-    public static SchemaCatalog Merge(params IEnumerable<SchemaCatalog> catalogs)
-    {
-        var all = catalogs.ToList();
-        return new(all.SelectMany(static one => one.Entries), all.SelectMany(static one => one.Siblings));
-    }
+    public static SchemaCatalog Merge(params IEnumerable<SchemaCatalog> catalogs) =>
+        new(catalogs.SelectMany(static one => one.Entries));
 
     public static SchemaCatalog Decode(ReadOnlyMemory<byte> bytes)
     {
@@ -58,17 +46,11 @@ internal sealed record SchemaCatalog
             entries[i] = new((RowKind)reader.Byte(), reader.Text(), reader.Int(), TypeSchema.Decode(reader.Bytes().Span));
         }
 
-        var siblings = new (string, string)[reader.Count(minimumSize: 2)];
-        for (var i = 0; i < siblings.Length; i++)
-        {
-            siblings[i] = (reader.Text(), reader.Text());
-        }
-
         reader.End();
-        return new SchemaCatalog(entries, siblings);
+        return new SchemaCatalog(entries);
     }
 
-    /// <summary>Serializes the catalog. Equal catalogs have equal bytes.</summary>
+    /// <summary>Serializes the catalog without its defaults. Equal catalogs have equal bytes.</summary>
     public byte[] Encode()
     {
         var writer = new WireWriter(1024);
@@ -79,13 +61,6 @@ internal sealed record SchemaCatalog
             writer.Text(entry.Name);
             writer.Index(entry.Version);
             writer.Bytes(entry.Type.Bytes.Span);
-        }
-
-        writer.Index(Siblings.Length);
-        foreach (var (table, sibling) in Siblings)
-        {
-            writer.Text(table);
-            writer.Text(sibling);
         }
 
         return writer.ToArray();

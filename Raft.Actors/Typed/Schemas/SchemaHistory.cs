@@ -6,11 +6,13 @@ namespace Raft.Actors.Typed.Schemas;
 /// The schemas of all releases that have led while a table had rows, or of the root row. None is dropped until it is empty,
 /// because a row may have properties from each.
 /// </summary>
-/// <param name="Schemas">The schemas' IDs, each with the version of its rows.</param>
-/// <param name="Siblings">The names of the tables that these releases have declared, also as removed.</param>
-internal sealed record SchemaHistory(ImmutableArray<(int Version, ulong Id)> Schemas, ImmutableArray<string> Siblings)
+/// <param name="Schemas">
+/// The schemas' IDs, each with the version of its rows, in the order in which they have led. One that has returned after a
+/// rollback is listed a second time.
+/// </param>
+internal sealed record SchemaHistory(ImmutableArray<(int Version, ulong Id)> Schemas)
 {
-    public static SchemaHistory Empty { get; } = new([], []);
+    public static SchemaHistory Empty { get; } = new([]);
 
     public static SchemaHistory Decode(ReadOnlyMemory<byte> bytes)
     {
@@ -21,13 +23,20 @@ internal sealed record SchemaHistory(ImmutableArray<(int Version, ulong Id)> Sch
             schemas[i] = (reader.Int(), reader.Hash());
         }
 
-        var siblings = new string[reader.Count(minimumSize: 1)];
-        for (var i = 0; i < siblings.Length; i++)
+        return new SchemaHistory([.. schemas]);
+    }
+
+    /// <summary>Makes a schema the latest of its version. Its first position stays, for its defaults.</summary>
+    public SchemaHistory Append((int Version, ulong Id) schema)
+    {
+        if (Schemas.LastOrDefault(other => other.Version == schema.Version) == schema)
         {
-            siblings[i] = reader.Text();
+            return this;
         }
 
-        return new SchemaHistory([.. schemas], [.. siblings]);
+        var last = Schemas.LastIndexOf(schema);
+        var others = last > Schemas.IndexOf(schema) ? Schemas.RemoveAt(last) : Schemas;
+        return new SchemaHistory(others.Add(schema));
     }
 
     public byte[] Encode()
@@ -38,12 +47,6 @@ internal sealed record SchemaHistory(ImmutableArray<(int Version, ulong Id)> Sch
         {
             writer.Index(version);
             writer.Hash(id);
-        }
-
-        writer.Index(Siblings.Length);
-        foreach (var sibling in Siblings)
-        {
-            writer.Text(sibling);
         }
 
         return writer.ToArray();

@@ -28,8 +28,8 @@ internal static class SchemaRows
     public static byte[] HistoryKey(ReadOnlySpan<byte> prefix) => [(byte)RowKind.Schema, .. prefix];
 
     /// <summary>Returns the row that stores a schema; null if the rows have it.</summary>
-    public static StoredRow? CreateIfMissing(IRowReader rows, TypeSchema schema) =>
-        rows.Seek(KeyOf(schema.Id), SeekMode.At) is null ? StoredRow.Of(KeyOf(schema.Id), schema.Bytes.Span) : null;
+    public static StoredRow? CreateIfMissing(IRowReader rows, EncodedSchema schema) =>
+        rows.Seek(KeyOf(schema.Id), SeekMode.At) is null ? StoredRow.Of(KeyOf(schema.Id), schema.Bytes) : null;
 
     public static TypeSchema? Find(IRowReader rows, ulong id) => rows.Seek(KeyOf(id), SeekMode.At) is { } row
         ? Decoded.GetOrAdd(id, static (_, found) => DecodeSchema(found), row)
@@ -44,6 +44,10 @@ internal static class SchemaRows
         if (row.KeySpan is [_, ById, ..])
         {
             _ = DecodeSchema(row);
+        }
+        else if (row.KeySpan.SequenceEqual(DeclaredTables.Key))
+        {
+            _ = DeclaredTables.Decode(row.Value);
         }
         else
         {
@@ -64,21 +68,19 @@ internal static class SchemaRows
     public static SchemaCatalog ReadTables(IRowReader rows)
     {
         var entries = new List<SchemaEntry>();
-        var siblings = new List<(string, string)>();
         foreach (var row in KeyRange.All.StartingAt([ById + 1]).Read(rows, [(byte)RowKind.Schema]))
         {
             var prefix = row.KeySpan[1..].ToArray();
             var kind = RowKeys.KindOf(prefix);
             var name = kind == RowKind.Table ? RowKeys.TableOf(prefix) : string.Empty;
-            var history = SchemaHistory.Decode(row.Value);
-            siblings.AddRange(history.Siblings.Select(sibling => (name, sibling)));
-            if (HasRows(rows, prefix))
+            if (kind != RowKind.Catalog && HasRows(rows, prefix))
             {
+                var history = SchemaHistory.Decode(row.Value);
                 entries.AddRange(history.Schemas.Select(one => new SchemaEntry(kind, name, one.Version, Read(rows, one.Id))));
             }
         }
 
-        return new SchemaCatalog(entries, siblings);
+        return new SchemaCatalog(entries);
     }
 
     public static bool HasRows(IRowReader rows, byte[] prefix) => KeyRange.All.Read(rows, prefix).Any();
@@ -86,7 +88,7 @@ internal static class SchemaRows
     private static TypeSchema DecodeSchema(StoredRow row)
     {
         var schema = TypeSchema.Decode(row.Value.Span);
-        return row.KeySpan.SequenceEqual(KeyOf(schema.Id))
+        return row.KeySpan.SequenceEqual(KeyOf(schema.Stored.Id))
             ? schema
             : throw new InvalidDataException("a schema is stored under the ID of another");
     }

@@ -20,6 +20,9 @@ internal sealed class SchemaUsage
     /// <summary>Whether this release was found to fit all schemas that have data.</summary>
     public bool IsKnownCompatible { get; private set; }
 
+    /// <summary>The number of schemas and histories that were stored.</summary>
+    public long Changes { get; private set; }
+
     /// <summary>Returns the schemas that have data. It is the same instance until they change.</summary>
     public SchemaCatalog GetCatalog(IRowReader rows) => _catalog ??= ReadCatalog(rows);
 
@@ -29,7 +32,7 @@ internal sealed class SchemaUsage
         IsKnownCompatible = true;
     }
 
-    /// <summary>Returns the serialized <see cref="SchemaHistory"/> of a row's table, without siblings; null if none.</summary>
+    /// <summary>Returns the serialized <see cref="SchemaHistory"/> of a row's table; null if none.</summary>
     public byte[]? FindHistory(ReadOnlySpan<byte> rowKey)
     {
         foreach (var (prefix, history) in _histories)
@@ -48,11 +51,11 @@ internal sealed class SchemaUsage
         var prefix = row.KeySpan[1..].ToArray();
         if (RowKeys.KindOf(prefix) == RowKind.Table)
         {
-            var history = SchemaHistory.Decode(row.Value) with { Siblings = [] };
             _histories.RemoveAll(table => table.Prefix.SequenceEqual(prefix));
-            _histories.Add((prefix, history.Encode()));
+            _histories.Add((prefix, row.Value.ToArray()));
         }
 
+        Changes++;
         _tables = null;
         _catalog = null;
         _compatible.Clear();
@@ -100,6 +103,6 @@ internal sealed class SchemaUsage
             .Select(used => (used.Kind, Schema: SchemaRows.Read(rows, used.Id)))
             .Select(static used => new SchemaEntry(used.Kind, used.Schema.Name, Version: 0, used.Schema))
             .ToList();
-        return effects.Count == 0 ? _tables : new SchemaCatalog([.. _tables.Entries, .. effects], _tables.Siblings);
+        return effects.Count == 0 ? _tables : new SchemaCatalog([.. _tables.Entries, .. effects]);
     }
 }

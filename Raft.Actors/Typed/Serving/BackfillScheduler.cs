@@ -105,7 +105,7 @@ internal sealed class BackfillScheduler(
                 oldestKey = (storedAt.Timestamp, storedAt.LogTime - timeOffset, slot);
             }
 
-            if (machine.FindMaintenance(typed.Level, mayBackfill: checker.SchemaConflict is null) is { } step)
+            if (machine.FindMaintenance(typed.Level, mayBackfill: checker.Shortage is null) is { } step)
             {
                 yield return step with { Extensions = typed.Slots.GetExtensions(slot) };
             }

@@ -10,7 +10,7 @@ namespace Raft.Actors.Typed.Serving;
 
 /// <summary>
 /// Runs the <see cref="DataCheck"/> of each of a replica's states, in time slices between its other work. The application's code
-/// runs on the handlers' thread, so a row on which it hangs becomes a finding.
+/// runs on the handlers' thread, so a row on which it hangs is a finding until a later attempt returns in time.
 /// </summary>
 internal sealed class DataChecker(ReplicaContext replica, StateCondition condition, AppliedState state, TypedState typed)
 {
@@ -20,6 +20,8 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     private static readonly TimeSpan MaxSlice = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxCommandDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MinRetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(10);
 
     private readonly IScheduler _clock = replica.Clock;
     private readonly List<HandlerWatch> _hanging = [];
@@ -35,9 +37,10 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     private bool _isScheduled;
     private TimeSpan _sliceEndedAt;
     private TimeSpan? _busySince;
+    private TimeSpan _retryDelay = MinRetryDelay;
 
-    /// <summary>Why this release's types conflict with stored ones, in any slot or partition; null if they do not.</summary>
-    public string? SchemaConflict { get; private set; }
+    /// <summary>Describes the indexes or migrations that would not fit into the quota once stored; null if all do.</summary>
+    public string? Shortage { get; private set; }
 
     /// <summary>
     /// Whether commands should wait. Those that need an unchecked index would be refused, and a new leader usually has only its
@@ -57,6 +60,25 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     {
         _isScheduled = false;
         _reportedFor = null;
+    }
+
+    /// <summary>Checks the rows again that have timed out, once all abandoned calls have returned.</summary>
+    public void RetryTimeouts()
+    {
+        _hanging.RemoveAll(static earlier => !earlier.IsHanging);
+        if (_hanging.Count > 0)
+        {
+            replica.Timers.StartSingleTimer(TypedTick.RetryCheck, TypedTick.RetryCheck, MinRetryDelay);
+            return;
+        }
+
+        // Each attempt that times out again holds up the replica for that long.
+        _retryDelay = TimeSpan.FromTicks(Math.Min(4 * _retryDelay.Ticks, MaxRetryDelay.Ticks));
+        _reportedFor = null;
+        foreach (var machine in typed.Slots.Machines)
+        {
+            machine.Rows.Check?.RetryTimeouts();
+        }
     }
 
     /// <summary>Updates what no message announces, or what changes too often to follow each time.</summary>
@@ -99,8 +121,9 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         }
 
         _examined = current;
-        SchemaConflict = FindStoredConflict() ?? current.MapConflict;
-        var basis = (state.LastAppliedTerm, state.Version, SchemaConflict);
+        typed.UpdateHasServed();
+        typed.SchemaConflict = FindStoredConflict() ?? current.MapConflict;
+        var basis = (state.LastAppliedTerm, state.Version, typed.SchemaConflict);
         if (_reportedFor == basis && AreChecksUnchanged())
         {
             return false;
@@ -108,33 +131,34 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
 
         _reportedFor = basis;
         FindIncomplete();
-        var shortage = FindShortage();
-        if (shortage is null && !_isScheduled)
+        if (!_isScheduled)
         {
             Advance();
         }
 
-        shortage ??= FindMigrationShortage();
+        DeferIfTooLarge();
+        Shortage = FindShortage();
 
         // No message announces that memory was freed by another replica, or that the map has changed.
-        if ((shortage ?? current.MapConflict) is not null)
+        if ((Shortage ?? current.MapConflict) is not null)
         {
             ScheduleRefresh();
         }
 
-        _reporter.Report(SchemaConflict, shortage);
+        _reporter.Report(Shortage);
         return true;
     }
 
-    private string? FindStoredConflict() =>
-        typed.Slots.Machines.Select(machine => machine.FindConflict(typed.Outbox)).OfType<string>().FirstOrDefault();
+    private string? FindStoredConflict() => typed.Slots.Machines
+        .Select(machine => machine.FindConflict(typed.Outbox, typed.HasServed))
+        .FirstOrDefault(static conflict => conflict is not null);
 
     /// <summary>Returns why this release conflicts with the data of any partition; null if it does not.</summary>
     private string? FindMapConflict()
     {
         if (typed.Approval?.Schemas is { } schemas && !schemas.Equals(_map.Schemas))
         {
-            _map = (schemas, typed.Slots.Prototype!.FindConflict(schemas, typed.Outbox));
+            _map = (schemas, typed.Slots.Prototype!.Compare(schemas, typed.Outbox).Conflict);
         }
 
         return _map.Conflict;
@@ -180,41 +204,44 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         }
     }
 
-    private string? FindShortage()
+    private void DeferIfTooLarge()
     {
-        if (!_incomplete.Any(static one => one.Check.IsScanning))
+        if (!typed.Quota.AreChecksTooLarge)
         {
-            return null;
+            return;
         }
 
-        var level = typed.Quota.GetLevel();
-        return level.UsedBytes > level.QuotaBytes && typed.Slots.Targets.Any(static one => one.Machine.Rows.Check!.HasCorrections)
-            ? $"the new or changed indexes of this release do not fit into {level.QuotaBytes} bytes beside the rows. Roll back, "
-                + "or raise raft.transactions.quota"
-            : null;
+        var checks = typed.Slots.Machines.Select(static one => one.Rows.Check);
+        foreach (var check in checks.Where(static one => one?.HasCorrections == true))
+        {
+            check!.Defer();
+        }
+
+        typed.MeasureRows();
     }
 
     /// <summary>
-    /// Once a migration has begun, a full quota could neither be avoided nor be rolled back. Partitions begin together, and the
-    /// one that ends its check last sees the growth of all.
+    /// A backfill that used up the quota would make writes fail, and a migration that has begun cannot be rolled back. Partitions
+    /// share the memory, and the one that ends its check last sees the growth of all.
     /// </summary>
-    private string? FindMigrationShortage()
+    private string? FindShortage()
     {
-        if (state.Version >= state.SupportedVersion || _incomplete.Any(static one => one.Check.IsScanning))
-        {
-            typed.Quota.SetPlanned(0);
-            return null;
-        }
-
-        var growth = typed.Slots.Targets.Select(static target => target.Machine.Rows)
-            .Sum(static rows => rows.Sizes.All.Sum(static table => table.Rows) * rows.Check!.MigrationGrowth / 1000);
+        var isScanning = _incomplete.Any(static one => one.Check.IsScanning);
+        var growth = isScanning ? 0 : typed.Slots.Targets.Sum(target => MeasureGrowth(target.Machine));
         typed.Quota.SetPlanned(Math.Max(0, growth));
         var planned = typed.Quota.PlannedBytes;
         var level = typed.Quota.GetLevel(planned);
         return growth > 0 && level.UsedBytes > level.QuotaBytes
-            ? $"the migrations of this release add about {planned} bytes, which do not fit into {level.QuotaBytes} beside the "
-                + "rows. Roll back, remove rows, or raise raft.transactions.quota"
+            ? $"the indexes and migrations of this release add about {planned} bytes, which do not fit into {level.QuotaBytes} "
+                + "beside the rows. Roll back, remove rows, or raise raft.transactions.quota"
             : null;
+    }
+
+    private long MeasureGrowth(TypedStateMachine machine)
+    {
+        var rows = machine.Rows;
+        var unmigrated = state.Version < state.SupportedVersion ? rows.Sizes.All.Sum(static table => table.Rows) : 0;
+        return machine.GetBackfill(typed.Level).MeasureRemaining(rows.Sizes) + (unmigrated * rows.Check!.MigrationGrowth / 1000);
     }
 
     private void Advance()
@@ -247,6 +274,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         {
             _hanging.Add(watch);
             _incomplete.Peek().Check.TryStep(row => GiveUp(row, "its code did not return within raft.transactions.timeout"));
+            replica.Timers.StartSingleTimer(TypedTick.RetryCheck, TypedTick.RetryCheck, _retryDelay);
         }
 
         _sliceEndedAt = Now;
@@ -282,7 +310,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         var handler = watch.Enter();
         var verdict = EffectCheck.Covers(row)
             ? EffectCheck.Run(target, row, typed.Outbox)
-            : RowCheck.Run(target.Machine.Schema, row, replica.Settings.Transactions.MaxBytes);
+            : RowCheck.Run(target.Machine.Schema, target.Machine.Rows.Store, row, replica.Settings.Transactions.MaxBytes);
         return watch.TryExit(handler) ? verdict : null;
     }
 
@@ -290,6 +318,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     {
         var table = _incomplete.Peek().Target.Machine.Schema.FindTable(row.KeySpan);
         var subject = table?.DescribeStoredRow(row.KeySpan) ?? "the state, a timer or a message";
-        return new($"this release cannot check {subject}, because {reason}. Roll back, or fix the code") { IsUnreadable = true };
+        var finding = $"this release cannot check {subject}, because {reason}. If that lasts, roll back, or fix the code";
+        return new RowVerdict(finding) { IsUnreadable = true, IsTimeout = true };
     }
 }

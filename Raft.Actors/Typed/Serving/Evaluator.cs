@@ -2,6 +2,7 @@ using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Inspection;
+using Raft.Actors.Typed.Schemas;
 using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Actors.Typed.Serving;
@@ -140,7 +141,8 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
             MaxOutboxBytes = proposal.IsFromEffect ? typed.Effects.MaxBytesForHandlers : 0,
             MaxTimerAttempts = settings.Timers.MaxAttempts,
             TraceParent = proposal.TraceParent,
-            SchemaConflict = checker.SchemaConflict,
+            SchemaConflict = typed.SchemaConflict,
+            AllSchemas = typed.Approval?.Schemas ?? SchemaCatalog.Empty,
         };
     }
 

@@ -15,21 +15,19 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
     /// <inheritdoc cref="DataChecked.SchemaDigest"/>
     public ulong SchemaDigest { get; set; }
 
-    /// <param name="schemaConflict">See <see cref="DataChecker.SchemaConflict"/>.</param>
     /// <param name="shortage">Describes what does not fit into the quota; null if all does.</param>
-    public void Report(string? schemaConflict, string? shortage)
+    public void Report(string? shortage)
     {
         var result = AddUp();
-        if (schemaConflict is not null)
+        if (typed.SchemaConflict is { } schemaConflict)
         {
             var fitness = result.Fitness with { Findings = ReleaseFitness.SchemaConflict };
             result = result with { Fitness = fitness, Conflict = schemaConflict };
         }
         else if (shortage is not null)
         {
-            // This is the result until memory is freed. A server that waited for the end of its scan would never be ready.
-            var fitness = new ReleaseFitness(state.LastAppliedTerm, ReleaseFitness.Shortage);
-            result = result with { Fitness = fitness, Conflict = shortage, HasServed = false };
+            var fitness = result.Fitness with { Findings = ReleaseFitness.Shortage };
+            result = result with { Fitness = fitness, Conflict = shortage };
         }
 
         // The node will decide the same, and a first stamp that says so saves a second one.
@@ -51,13 +49,11 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
     {
         var checkedTerm = state.LastAppliedTerm;
         var findings = 0L;
-        var hasServed = false;
         var hasWork = false;
         string? example = null;
         foreach (var (machine, _, _) in typed.Slots.Targets)
         {
             var check = machine.Rows.Check!;
-            hasServed = hasServed || check.Stamp?.ServedBuilds.Contains(check.Build) == true;
             hasWork = hasWork || !check.IsComplete || machine.IsBackfillDue(typed.Level);
             if (!check.IsComplete)
             {
@@ -74,7 +70,7 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
         var conflict = findings > 1 ? $"{example} (one of {findings} findings)" : example;
         return new DataChecked(new ReleaseFitness(checkedTerm, findings), conflict)
         {
-            HasServed = hasServed,
+            HasServed = typed.HasServed,
             Progress = hasWork ? GetProgress(checkedTerm) : [],
             SchemaDigest = SchemaDigest,
         };

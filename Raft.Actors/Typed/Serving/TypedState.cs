@@ -14,6 +14,7 @@ internal enum TypedTick
     Maintenance,
     CheckHandlers,
     CheckData,
+    RetryCheck,
     RefreshFitness,
     WatchQueries,
     SweepKeys,
@@ -24,6 +25,7 @@ internal sealed class TypedState(
     ReplicaContext replica, AppliedState state, OutboxTarget outbox, RowMemory memory, ReleaseApproval? approval)
 {
     private string? _build;
+    private ulong? _stampedBuild;
 
     public ITypedSlots Slots { get; } = (ITypedSlots)state.Machine;
 
@@ -40,14 +42,45 @@ internal sealed class TypedState(
 
     public RowQuota Quota { get; } = new(replica.Settings.Transactions.Quota, memory);
 
-    public SchemaLevel Level => new(state.Version, _build ??= replica.FixedBuild ?? DescribeBuild()) { IsAdmitted = IsAdmitted };
+    public SchemaLevel Level => new(state.Version, _build ??= replica.FixedBuild ?? DescribeBuild())
+    {
+        IsAdmitted = IsAdmitted,
+        HasServed = HasServed,
+        HasConflict = SchemaConflict is not null,
+    };
 
     /// <inheritdoc cref="SchemaLevel.IsAdmitted"/>
     public bool IsAdmitted { get; set; }
 
-    /// <summary>Counts the applied rows, timers and local indexes toward the quota.</summary>
-    public void MeasureRows() =>
-        Quota.SetUsed(Slots.Machines.Sum(static one => one.Rows.QuotaBytes + (one.Rows.Check?.Bytes ?? 0)));
+    /// <inheritdoc cref="SchemaLevel.HasServed"/>
+    public bool HasServed { get; private set; }
+
+    /// <summary>Why this release's types conflict with stored ones, in any slot or partition; null if they do not.</summary>
+    public string? SchemaConflict { get; set; }
+
+    /// <summary>Looks for this build among those that have served. A later restore does not undo the result.</summary>
+    public void UpdateHasServed()
+    {
+        if (!HasServed)
+        {
+            var build = _stampedBuild ??= Slots.Prototype!.IdentifyBuild(Level.Build);
+            HasServed = Slots.Machines.Any(machine => machine.Rows.Stamp?.ServedBuilds.Contains(build) == true);
+        }
+    }
+
+    /// <summary>Counts the applied rows and timers toward the quota, and measures the data checks.</summary>
+    public void MeasureRows()
+    {
+        var rowBytes = 0L;
+        var checkBytes = 0L;
+        foreach (var machine in Slots.Machines)
+        {
+            rowBytes += machine.Rows.QuotaBytes;
+            checkBytes += machine.Rows.Check?.Bytes ?? 0;
+        }
+
+        Quota.SetUsed(rowBytes, checkBytes);
+    }
 
     // Another version of .NET may compute other index values, for example with newer Unicode data.
     private string DescribeBuild() => $"{ServerBuilds.Describe(state.Machine, string.Empty).Build} {Environment.Version.Major}";

@@ -45,10 +45,10 @@ internal sealed class DeclaredSchemas(RowType type, KeyCodec? keys, ImmutableArr
     }
 
     /// <summary>Compares one part of a table's schemas.</summary>
-    public static string? ComparePart(
+    public static SchemaVerdict ComparePart(
         string part, TypeSchema declared, IEnumerable<TypeSchema> stored, SchemaUse use, string remedy)
     {
-        return SchemaComparison.FindConflict(Select(declared), stored.Select(Select), use, remedy);
+        return SchemaComparison.Compare(Select(declared), stored.Select(Select), use, remedy);
 
         TypeSchema Select(TypeSchema whole)
         {
@@ -57,23 +57,39 @@ internal sealed class DeclaredSchemas(RowType type, KeyCodec? keys, ImmutableArr
         }
     }
 
-    /// <summary>Returns why this release cannot use these rows of a catalog; null if it can.</summary>
-    public string? FindConflict(SchemaCatalog catalog) => FindConflict(catalog.Entries
+    /// <summary>Compares this release with these rows' schemas in a catalog.</summary>
+    public SchemaVerdict Compare(SchemaCatalog catalog) => Compare(catalog.Entries
         .Where(entry => entry.Kind == Entries[0].Kind && entry.Name == Entries[0].Name)
         .Select(static entry => (entry.Version, entry.Type)));
 
-    /// <summary>Returns why this release cannot use rows of some schemas; null if it can.</summary>
-    public string? FindConflict(IEnumerable<(int Version, TypeSchema Type)> stored)
+    /// <summary>Compares this release with the schemas of those that have led, in their order.</summary>
+    public SchemaVerdict Compare(IEnumerable<(int Version, TypeSchema Type)> stored)
     {
+        var verdict = stored.GroupBy(static one => one.Version, static one => one.Type)
+            .Select(schemas => Compare(schemas.Key, schemas))
+            .Aggregate(default(SchemaVerdict), SchemaVerdict.Combine);
+        return new SchemaVerdict(Explain(verdict.Conflict), Explain(verdict.Doubt));
+
+        string? Explain(string? reason) =>
+            reason is null ? null : $"this release cannot use {type.Owner}, so roll back or fix it: {reason}";
+    }
+
+    /// <summary>Returns the defaults of the rows of each version that needs any.</summary>
+    /// <param name="stored">The schemas of the releases that have led, in their order.</param>
+    /// <param name="findOwn">Returns the reader's schema of a version; null if it has none.</param>
+    public static ImmutableDictionary<int, StoredDefaults> FindDefaults(
+        IEnumerable<(int Version, TypeSchema Type)> stored, Func<int, TypeSchema?> findOwn)
+    {
+        var defaults = ImmutableDictionary<int, StoredDefaults>.Empty;
         foreach (var schemas in stored.GroupBy(static one => one.Version, static one => one.Type))
         {
-            if (FindConflict(schemas.Key, schemas) is { } conflict)
+            if (findOwn(schemas.Key) is { } own && StoredDefaults.Create(own, [.. schemas]) is { } found)
             {
-                return $"this release cannot use {type.Owner}, so roll back or fix it: {conflict}";
+                defaults = defaults.Add(schemas.Key, found);
             }
         }
 
-        return null;
+        return defaults;
     }
 
     private static int CountTupleElements(Type declared)
@@ -83,20 +99,21 @@ internal sealed class DeclaredSchemas(RowType type, KeyCodec? keys, ImmutableArr
         return own + declared.GenericTypeArguments.Sum(CountTupleElements);
     }
 
-    private string? FindConflict(int version, IEnumerable<TypeSchema> stored)
+    private SchemaVerdict Compare(int version, IEnumerable<TypeSchema> stored)
     {
         if (Find(version) is not { } declared)
         {
-            return $"its rows have passed migration {version}, which this release lacks for them; keep all earlier migrations";
+            return new($"its rows have passed migration {version}, which this release lacks; keep all earlier migrations");
         }
 
         if (stored.All(schema => schema.Id == declared.Id))
         {
-            return null;
+            return default;
         }
 
-        return ComparePart(SchemaRows.KeyPart, declared, stored, SchemaUse.Store, KeyRemedy)
-            ?? ComparePart(SchemaRows.ValuePart, declared, stored, SchemaUse.Store, RowRemedy);
+        return SchemaVerdict.Combine(
+            ComparePart(SchemaRows.KeyPart, declared, stored, SchemaUse.Store, KeyRemedy),
+            ComparePart(SchemaRows.ValuePart, declared, stored, SchemaUse.Store, RowRemedy));
     }
 
     private SchemaEntry CreateEntry(int stage)

@@ -1,10 +1,16 @@
 namespace Raft.Actors.Typed.Tables;
 
-/// <summary>What this server knows about index entries that another build has written, whose functions may differ.</summary>
+/// <summary>What this server knows about the rows and index entries that another build has written.</summary>
 internal interface ILocalIndexes
 {
-    /// <summary>Returns whether this build has computed the index values of all rows of a table.</summary>
-    bool IsChecked(TableDefinition table);
+    /// <summary>Returns whether this build has checked all rows of a table, or the root row if that is null.</summary>
+    bool IsChecked(TableDefinition? table);
+
+    /// <summary>Returns what an index is waiting for; null if its entries are this build's.</summary>
+    string? FindDelay(TableDefinition table, IndexDefinition index);
+
+    /// <summary>Returns a number that changes whenever a release has changed the order of an index.</summary>
+    ulong GetGeneration(IndexDefinition index);
 
     /// <summary>Describes a row whose value in an index cannot be computed; null if the index lacks no row.</summary>
     string? FindMissingRow(TableDefinition table, IndexDefinition index);

@@ -70,6 +70,9 @@ internal sealed partial class IndexDefinition
         var value => [Keys.Encode(value, Prefix)],
     };
 
+    /// <summary>Returns those of a row's index keys that belong to this index.</summary>
+    public ReadOnlyMemory<byte>[] SelectOwn(ReadOnlyMemory<byte>[] all) => Array.FindAll(all, key => key.Span.StartsWith(Prefix));
+
     /// <summary>Returns whether a row's index keys include exactly these keys of this index.</summary>
     public bool HasSameKeys(ReadOnlyMemory<byte>[] all, ReadOnlyMemory<byte>[] own)
     {

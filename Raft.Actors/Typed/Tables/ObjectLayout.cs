@@ -17,6 +17,7 @@ internal sealed class ObjectLayout
 
     private static readonly ConcurrentDictionary<Type, ObjectLayout> Layouts = [];
 
+    private readonly ConcurrentDictionary<IndexInputs, Probe[]> _probes = [];
     private readonly Type _type;
     private readonly FieldInfo[] _fields;
     private readonly FieldInfo[] _references;
@@ -43,10 +44,8 @@ internal sealed class ObjectLayout
             || Array.Exists(parts, static one => one.IsValueType && Of(one)._isOpaque);
     }
 
-    /// <summary>Returns the position of the first instance that differs from its shallow copy, or else the end.</summary>
-    public delegate int Search((object Instance, object Copy)[] pairs, int start, int end);
-
-    public Search FindDifferent => field ??= CompileSearch();
+    /// <summary>Returns the position of the first object whose value differs from the remembered one, or else the end.</summary>
+    public delegate int Search(Array owners, Array values, int start, int end);
 
     public static ObjectLayout Of(Type type) => Layouts.GetOrAdd(type, static type => new ObjectLayout(type));
 
@@ -71,7 +70,7 @@ internal sealed class ObjectLayout
                 return null;
             }
 
-            if (isObject && (next.Value is Array || Array.Exists(layout._mutableFields, inputs.Contains)))
+            if (isObject && layout.GetProbes(inputs) is not [])
             {
                 found.Add(next.Value);
             }
@@ -81,6 +80,10 @@ internal sealed class ObjectLayout
 
         return found;
     }
+
+    /// <summary>Returns a probe for each input that can change in an instance; for an array, one for all items.</summary>
+    public Probe[] GetProbes(IndexInputs inputs) =>
+        _probes.GetOrAdd(inputs, static (inputs, layout) => layout.CreateProbes(inputs), this);
 
     private static bool IsLeaf(Type type) => type.IsPrimitive || type.IsEnum || type == typeof(string)
         || type.IsAssignableTo(typeof(MemberInfo)) || type.IsAssignableTo(typeof(Delegate));
@@ -139,19 +142,40 @@ internal sealed class ObjectLayout
         }
     }
 
-    private Search CompileSearch()
+    private Probe[] CreateProbes(IndexInputs inputs) =>
+        _type.IsArray ? [CreateProbe(field: null)] : [.. _mutableFields.Where(inputs.Contains).Select(CreateProbe)];
+
+    private Probe CreateProbe(FieldInfo? field)
     {
-        var pairs = Expression.Parameter(typeof((object, object)[]));
+        var ownerType = _type.IsValueType ? typeof(object) : _type;
+        var valueType = field?.FieldType ?? _type;
+        Func<object, object?> read = field is null ? static array => ((Array)array).Clone() : field.GetValue;
+        return new Probe(ownerType, valueType, read, new(() => CompileSearch(ownerType, valueType, field)));
+    }
+
+    private Search CompileSearch(Type ownerType, Type valueType, FieldInfo? field)
+    {
+        var untypedOwners = Expression.Parameter(typeof(Array));
+        var untypedValues = Expression.Parameter(typeof(Array));
         var position = Expression.Parameter(typeof(int));
         var end = Expression.Parameter(typeof(int));
-        var instance = Expression.Variable(_type);
-        var copy = Expression.Variable(_type);
-        var pair = Expression.ArrayIndex(pairs, position);
-        var isUnchanged = Expression.Block(
-            [instance, copy],
-            Expression.Assign(instance, Expression.Convert(Expression.Field(pair, nameof(ValueTuple<,>.Item1)), _type)),
-            Expression.Assign(copy, Expression.Convert(Expression.Field(pair, nameof(ValueTuple<,>.Item2)), _type)),
-            _type.IsArray ? HaveIdenticalItems(instance, copy) : AreIdentical(instance, copy, _mutableFields));
-        return Expression.Lambda<Search>(AdvanceWhile(position, end, isUnchanged), pairs, position, end).Compile();
+        var owners = Expression.Variable(ownerType.MakeArrayType());
+        var values = Expression.Variable(valueType.MakeArrayType());
+        var owner = Expression.Convert(Expression.ArrayIndex(owners, position), _type);
+        var value = Expression.ArrayIndex(values, position);
+        var isUnchanged = field is null ? HaveIdenticalItems(owner, value) : AreIdentical(Expression.Field(owner, field), value);
+        var body = Expression.Block(
+            [owners, values],
+            Expression.Assign(owners, Expression.Convert(untypedOwners, owners.Type)),
+            Expression.Assign(values, Expression.Convert(untypedValues, values.Type)),
+            AdvanceWhile(position, end, isUnchanged));
+        return Expression.Lambda<Search>(body, untypedOwners, untypedValues, position, end).Compile();
     }
+
+    /// <summary>Watches one field in many objects. Their earlier values are adjacent, so a search is fast.</summary>
+    /// <param name="OwnerType">The type of the items in the array of the objects.</param>
+    /// <param name="ValueType">The type of the items in the array of their earlier values.</param>
+    /// <param name="Read">Returns the value to remember.</param>
+    /// <param name="FindChanged">Compares the two arrays.</param>
+    public sealed record Probe(Type OwnerType, Type ValueType, Func<object, object?> Read, Lazy<Search> FindChanged);
 }

@@ -1,15 +1,13 @@
-using Raft.Actors.Serialization.Json;
-
 namespace Raft.Actors.Typed.Tables;
 
 /// <summary>
-/// Detects changes in place without running the application's code. It keeps a shallow copy of each mutable object in a row,
-/// grouped by type, so that one compiled loop compares them.
+/// Detects changes in place without running the application's code. It remembers the mutable fields of each object in a row,
+/// grouped by field, so that one compiled loop compares them.
 /// </summary>
 /// <param name="inputs">The fields whose changes matter.</param>
 internal sealed class ObjectSnapshots(IndexInputs inputs)
 {
-    private readonly Dictionary<ObjectLayout, Group> _groups = [];
+    private readonly Dictionary<ObjectLayout.Probe, Group> _groups = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<TrackedRow, List<Entry>> _entries = [];
 
     /// <summary>Copies a row's objects. Returns false if a change of them could go unnoticed.</summary>
@@ -20,7 +18,10 @@ internal sealed class ObjectSnapshots(IndexInputs inputs)
             return false;
         }
 
-        _entries.Add(row, objects.ConvertAll(instance => GroupOf(instance).Add(row, instance)));
+        var entries = from instance in objects
+                      from probe in ObjectLayout.Of(instance.GetType()).GetProbes(inputs)
+                      select GroupOf(probe).Add(row, instance);
+        _entries.Add(row, [.. entries]);
         return true;
     }
 
@@ -44,13 +45,12 @@ internal sealed class ObjectSnapshots(IndexInputs inputs)
         return changed;
     }
 
-    private Group GroupOf(object instance)
+    private Group GroupOf(ObjectLayout.Probe probe)
     {
-        var layout = ObjectLayout.Of(instance.GetType());
-        if (!_groups.TryGetValue(layout, out var group))
+        if (!_groups.TryGetValue(probe, out var group))
         {
-            group = new Group(layout);
-            _groups.Add(layout, group);
+            group = new Group(probe);
+            _groups.Add(probe, group);
         }
 
         return group;
@@ -61,20 +61,23 @@ internal sealed class ObjectSnapshots(IndexInputs inputs)
         public int Position { get; set; }
     }
 
-    private sealed class Group(ObjectLayout layout)
+    private sealed class Group(ObjectLayout.Probe probe)
     {
         private readonly List<Entry> _entries = [];
-        private (object Instance, object Copy)[] _pairs = new (object, object)[4];
+        private Array _owners = Array.CreateInstance(probe.OwnerType, 4);
+        private Array _values = Array.CreateInstance(probe.ValueType, 4);
 
         public Entry Add(TrackedRow row, object instance)
         {
-            if (_entries.Count == _pairs.Length)
+            if (_entries.Count == _owners.Length)
             {
-                Array.Resize(ref _pairs, 2 * _pairs.Length);
+                _owners = Grow(_owners);
+                _values = Grow(_values);
             }
 
             var entry = new Entry(row, this) { Position = _entries.Count };
-            _pairs[entry.Position] = (instance, ValueModel.CloneMembers(instance));
+            _owners.SetValue(instance, entry.Position);
+            _values.SetValue(probe.Read(instance), entry.Position);
             _entries.Add(entry);
             return entry;
         }
@@ -82,7 +85,8 @@ internal sealed class ObjectSnapshots(IndexInputs inputs)
         public void Remove(Entry entry)
         {
             var last = _entries[^1];
-            _pairs[entry.Position] = _pairs[last.Position];
+            Array.Copy(_owners, last.Position, _owners, entry.Position, length: 1);
+            Array.Copy(_values, last.Position, _values, entry.Position, length: 1);
             _entries[entry.Position] = last;
             _entries.RemoveAt(last.Position);
             last.Position = entry.Position;
@@ -90,12 +94,20 @@ internal sealed class ObjectSnapshots(IndexInputs inputs)
 
         public void CollectChanged(List<TrackedRow> changed)
         {
-            var position = layout.FindDifferent(_pairs, 0, _entries.Count);
+            var findChanged = probe.FindChanged.Value;
+            var position = findChanged(_owners, _values, 0, _entries.Count);
             while (position < _entries.Count)
             {
                 changed.Add(_entries[position].Row);
-                position = layout.FindDifferent(_pairs, position + 1, _entries.Count);
+                position = findChanged(_owners, _values, position + 1, _entries.Count);
             }
+        }
+
+        private static Array Grow(Array items)
+        {
+            var larger = Array.CreateInstanceFromArrayType(items.GetType(), 2 * items.Length);
+            items.CopyTo(larger, 0);
+            return larger;
         }
     }
 }

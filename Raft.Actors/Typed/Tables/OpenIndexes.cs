@@ -31,7 +31,7 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
 
     /// <summary>Returns the starts of the keys of a saved row's entries in an index.</summary>
     public ReadOnlyMemory<byte>[] FindSavedKeys(IndexDefinition index, ReadOnlySpan<byte> rowKey, RowValue row) =>
-        Array.FindAll(GetListedKeys(rowKey, row), key => key.Span.StartsWith(index.Prefix));
+        index.SelectOwn(GetListedKeys(rowKey, row));
 
     /// <summary>Notifies the running loops that a row is about to be saved.</summary>
     public void OnSaving(TrackedRow row)
@@ -59,6 +59,13 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
     {
         transaction.RequireActive();
         return transaction.LocalIndexes?.FindLocalKeys(Definition, key, row) ?? row.IndexKeys;
+    }
+
+    /// <inheritdoc cref="ILocalIndexes.GetGeneration"/>
+    public ulong GetGeneration(IndexDefinition index)
+    {
+        RequireChecked(index);
+        return transaction.LocalIndexes?.GetGeneration(index) ?? 0;
     }
 
     /// <summary>Replaces the entries of a row, before the row itself is written.</summary>
@@ -134,11 +141,11 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
 
     private void RequireChecked(IndexDefinition index)
     {
-        if (transaction.LocalIndexes?.IsChecked(Definition) == false)
+        if (transaction.LocalIndexes?.FindDelay(Definition, index) is { } delay)
         {
-            // A ready server gets here after a restore or an election. Its check ends by itself, so the client must retry.
-            var reason = $"the index {index.Name} of {Definition.Name} cannot be used until this server has checked the rows "
-                + "of another release; 'raftctl status' shows the progress";
+            // The wait ends by itself, so the client must retry.
+            var reason = $"the index {index.Name} of {Definition.Name} cannot be used until {delay}; 'raftctl status' shows the "
+                + "progress";
             throw transaction.Abort(new CommandRefusedException(new Unavailable(reason)));
         }
     }

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
 using Raft.Actors.Serialization.Json;
+using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Rows;
 
@@ -14,6 +15,8 @@ internal sealed class OpenTable
 {
     private readonly Transaction _transaction;
     private readonly Dictionary<ReadOnlyMemory<byte>, TrackedRow> _tracked = new(BytesComparer.Instance);
+    private readonly ImmutableDictionary<int, StoredDefaults> _defaults;
+    private readonly bool _isChecked;
 
     // One for each index that the handler has read.
     private ChangeTracker[] _changes = [];
@@ -31,14 +34,13 @@ internal sealed class OpenTable
         Definition = definition;
         Indexes = new OpenIndexes(transaction, this);
         _catalog = definition.ReadCatalog(transaction);
-        if (_catalog is null)
+        (_defaults, _isHistoryObsolete) = definition.Schemas.Open(transaction);
+        if (!transaction.Level.HasServed && definition.FindDoubt(transaction) is { } doubt)
         {
-            definition.RequireNotRenamed(transaction);
+            throw new NotSupportedException(doubt);
         }
-        else
-        {
-            _isHistoryObsolete = definition.Schemas.Check(transaction);
-        }
+
+        _isChecked = transaction.LocalIndexes?.IsChecked(definition) != false;
     }
 
     public TableDefinition Definition { get; }
@@ -71,7 +73,7 @@ internal sealed class OpenTable
 
     /// <summary>Returns a row as it was last saved; null if it never was.</summary>
     public RowValue? FindSaved(byte[] key) =>
-        _transaction.Seek(key, SeekMode.At) is { Value.IsEmpty: false } row ? RowValue.Decode(row.Value) : null;
+        _transaction.Seek(key, SeekMode.At) is { Value.IsEmpty: false } row ? RowValue.Decode(row.Value, _defaults) : null;
 
     public object? Find(byte[] key) => _transaction.Seek(key, SeekMode.At) is { } row ? Load(row) : null;
 
@@ -97,13 +99,30 @@ internal sealed class OpenTable
         return value;
     }
 
+    /// <summary>Returns a row's key for the handler.</summary>
+    public object DecodeKey(StoredRow row)
+    {
+        if (IsInDoubt(row))
+        {
+            Definition.RequireSameKey(row.KeySpan);
+        }
+
+        return Definition.Keys.Decode(row.KeySpan[Definition.Prefix.Length..]);
+    }
+
     /// <summary>Returns a new object for a row that is saved.</summary>
     public object Decode(StoredRow row, out RowValue stored)
     {
+        var isInDoubt = IsInDoubt(row);
         try
         {
-            stored = RowValue.Decode(row.Value);
+            stored = RowValue.Decode(row.Value, _defaults);
             var value = Definition.Rows.Read(stored, out var isPlain);
+            if (isInDoubt)
+            {
+                Definition.Rows.RequireFaithful(stored);
+            }
+
             stored = stored with { IsPlain = isPlain };
             return value;
         }
@@ -224,7 +243,7 @@ internal sealed class OpenTable
     /// <summary>Stores a row with this release's index entries, and converts it if its migration has begun.</summary>
     public void Backfill(StoredRow row)
     {
-        var stored = RowValue.Decode(row.Value);
+        var stored = RowValue.Decode(row.Value, _defaults);
         var version = _transaction.Level.Version;
         var isMigrationDue = stored.Version < Definition.Rows.GetWrittenVersion(version);
         try
@@ -255,9 +274,13 @@ internal sealed class OpenTable
             throw new NotSupportedException($"the key's type turns it into '{decodedKey}', so no handler would find the row");
         }
 
+        row = row with { Defaults = _defaults.GetValueOrDefault(row.Version) };
         var value = Definition.Rows.Read(row);
         Write(FindSaved(key) is { } stored ? new(key, value, RowState.Replaced) { Stored = stored } : Add(key, value), row);
     }
+
+    /// <summary>The data check has verified every other row, so only these are checked as they are read.</summary>
+    private bool IsInDoubt(StoredRow row) => !_isChecked || _transaction.LocalIndexes?.HasFinding(row.KeySpan) == true;
 
     private TrackedRow Add(byte[] key, object value)
     {
@@ -334,7 +357,8 @@ internal sealed class OpenTable
             RowState.Added => type.Write(row.Value, replaced: null, version, origins),
             RowState.Loaded => type.Update(row.Value, row.AsLoaded, row.Stored, version, origins),
             RowState.Replaced => type.Replace(row.Value, row.Stored!.Value, version, origins),
-            RowState.Moved => type.Write(row.Value, row.Origin, version, origins) ?? row.Origin,
+            RowState.Moved => type.Write(row.Value, row.Origin, version, origins)
+                ?? new RowValue(row.Origin!.Value.Version, [], type.Complete(row.Origin.Value)),
             _ => throw new UnreachableException(),
         };
     }

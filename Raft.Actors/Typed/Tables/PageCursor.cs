@@ -9,26 +9,14 @@ namespace Raft.Actors.Typed.Tables;
 /// Writes and reads the cursors of one range. Any bytes are a position, so a mistyped cursor, or one of another range, would skip
 /// or repeat rows in silence.
 /// </summary>
-/// <remarks>
-/// An index's function may call code that a deploy changes. So its cursor also describes the next row, which the page's handler
-/// has not seen. If that row is unchanged but has another position, then the order has changed.
-/// </remarks>
 internal sealed class PageCursor(OpenTable table, IndexDefinition? index, KeyRange range)
 {
-    /// <summary>Returns the cursor between the last position of a page and the next row.</summary>
-    public string Encode(ReadOnlySpan<byte> last, ReadOnlySpan<byte> nextPosition, StoredRow next)
+    /// <summary>Returns the cursor after the last position of a page.</summary>
+    public string Encode(ReadOnlySpan<byte> last)
     {
         var writer = new WireWriter(64);
         writer.Hash(HashRange());
         writer.Bytes(last);
-        if (index is not null)
-        {
-            var key = next.KeySpan[table.Definition.Prefix.Length..];
-            writer.Bytes(key);
-            writer.Index(Crc32C.Of(RowValue.Decode(next.Value).Json.Span));
-            writer.Index(Crc32C.Of(nextPosition[..^key.Length]));
-        }
-
         return ToText(writer.ToArray());
     }
 
@@ -39,8 +27,7 @@ internal sealed class PageCursor(OpenTable table, IndexDefinition? index, KeyRan
         var reader = new WireReader(FromText(cursor));
         var isSameRange = reader.Hash() == HashRange();
         var last = reader.Bytes().ToArray();
-        var isReordered = isSameRange && index is not null && HasMoved(reader.Bytes(), reader.Index(), reader.Index());
-        if (!isSameRange || !range.Contains(last) || isReordered)
+        if (!isSameRange || !range.Contains(last))
         {
             throw new ArgumentException(
                 $"the cursor belongs to another range than this one of {index?.Name ?? table.Definition.Name}: the table, index, "
@@ -85,21 +72,10 @@ internal sealed class PageCursor(OpenTable table, IndexDefinition? index, KeyRan
             writer.Text(index.Name);
             writer.Text(index.Keys.Signature);
             writer.Hash(index.SourceHash);
+            writer.Hash(table.Indexes.GetGeneration(index));
             writer.Index(table.Definition.Rows.LatestVersion);
         }
 
         return Capabilities.Hash(writer.ToArray());
-    }
-
-    private bool HasMoved(ReadOnlyMemory<byte> key, long rowChecksum, long valueChecksum)
-    {
-        byte[] rowKey = [.. table.Definition.Prefix, .. key.Span];
-        if (table.FindSaved(rowKey) is not { } row || Crc32C.Of(row.Json.Span) != rowChecksum)
-        {
-            return false;
-        }
-
-        var indexKeys = table.Indexes.FindSavedKeys(index!, rowKey, row);
-        return !Array.Exists(indexKeys, indexKey => Crc32C.Of(indexKey.Span[index!.Prefix.Length..]) == valueChecksum);
     }
 }

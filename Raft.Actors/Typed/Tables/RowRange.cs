@@ -34,9 +34,10 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
     {
         get
         {
-            foreach (var (_, row) in Read(Handle.Open(), _range))
+            var table = Handle.Open();
+            foreach (var (_, row) in Read(table, _range))
             {
-                yield return KeyOf(row);
+                yield return (TKey)table.DecodeKey(row);
             }
         }
     }
@@ -124,10 +125,10 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
         {
             if (rows.Count == limit)
             {
-                return new RowPage<TKey, TRow>(rows, cursors.Encode(last.Span, position.Span, row));
+                return new RowPage<TKey, TRow>(rows, cursors.Encode(last.Span));
             }
 
-            rows.Add(new(KeyOf(row), (TRow)table.Load(row)));
+            rows.Add(new((TKey)table.DecodeKey(row), (TRow)table.Load(row)));
             last = position;
         }
 
@@ -140,7 +141,7 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
         var table = Handle.Open();
         foreach (var (_, row) in Read(table, _range))
         {
-            yield return new(KeyOf(row), (TRow)table.Load(row));
+            yield return new((TKey)table.DecodeKey(row), (TRow)table.Load(row));
         }
     }
 
@@ -162,8 +163,6 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
     private ArgumentException WrongPrefix(KeyCodec prefix) => new(
         $"{_index?.Name ?? Handle.Definition.Name} is ordered by {KeyPrefixes.Describe(Order)}, which does not begin with "
         + $"{KeyPrefixes.Describe(prefix)}; pass its first parts with their declared types, or declare another index");
-
-    private TKey KeyOf(StoredRow row) => (TKey)Handle.Definition.Keys.Decode(row.KeySpan[Handle.Definition.Prefix.Length..]);
 
     private IEnumerable<(ReadOnlyMemory<byte> Position, StoredRow Row)> Read(OpenTable table, KeyRange range) => _index is null
         ? table.Scan(range).Select(row => (row.Key[table.Definition.Prefix.Length..], row))

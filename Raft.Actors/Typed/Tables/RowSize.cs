@@ -1,3 +1,5 @@
+using Raft.Actors.Typed.Rows;
+
 namespace Raft.Actors.Typed.Tables;
 
 /// <summary>An import or a backfill writes a row with all of its index entries, so they must fit in one transaction.</summary>
@@ -25,6 +27,22 @@ internal static class RowSize
         }
 
         return bytes;
+    }
+
+    /// <summary>Returns the memory that a row and its entries gain when it gets the keys of this release's indexes.</summary>
+    public static long MeasureGrowth(TableDefinition table, StoredRow row, RowValue stored, ReadOnlyMemory<byte>[] indexKeys)
+    {
+        var declared = Array.FindAll(indexKeys, key => table.FindIndex(key.Span) is not null);
+        if (indexKeys == stored.IndexKeys && declared.Length == indexKeys.Length)
+        {
+            return 0;
+        }
+
+        var next = StoredRow.Of(row.KeySpan, (stored with { IndexKeys = declared }).Encode());
+        return next.MemoryBytes - row.MemoryBytes + declared.Sum(MeasureEntry) - stored.IndexKeys.Sum(MeasureEntry);
+
+        long MeasureEntry(ReadOnlyMemory<byte> key) =>
+            IndexDefinition.CreateEntry(key.Span, row.KeySpan[table.Prefix.Length..]).MemoryBytes;
     }
 
     /// <exception cref="NotSupportedException">A transaction has no room for a row of this size.</exception>

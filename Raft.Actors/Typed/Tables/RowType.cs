@@ -69,10 +69,33 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     public object Read(RowValue row) => Read(row, out _);
 
     /// <summary>Returns the object of a row, and its <see cref="RowValue.IsPlain"/>.</summary>
-    public object Read(RowValue row, out bool isPlain) => Migrate(CodecOf(row).Read(row.Json.Span, out isPlain), row);
+    public object Read(RowValue row, out bool isPlain) => Migrate(CodecOf(row).Read(Complete(row).Span, out isPlain), row);
+
+    /// <summary>Returns the JSON of a row, with the stored defaults of the properties that it lacks.</summary>
+    public ReadOnlyMemory<byte> Complete(RowValue row) =>
+        row.Defaults is { } defaults && CodecOf(row).Plain?.TryRead(row.Json.Span) is null
+            ? defaults.Complete(row.Json)
+            : row.Json;
+
+    /// <summary>Verifies that a readable row reads as it was stored, and the same each time.</summary>
+    /// <exception cref="Exception">It does not, or the application's code has failed.</exception>
+    public void RequireFaithful(RowValue row)
+    {
+        var codec = CodecOf(row);
+        var json = Complete(row).Span;
+        row.Defaults?.RequireConstant(row.Json.Span);
+        codec.RequireUnalteredIn(codec.Read(json), json);
+        if (row.Version != LatestVersion
+            && JsonDifference.Find(Codec.WriteUnverified(Read(row)), Codec.WriteUnverified(Read(row))) is { } varying)
+        {
+            throw new NotSupportedException(
+                $"its migration gives '{varying}' another value each time; compute it from the old row, without a clock or "
+                + "a new ID");
+        }
+    }
 
     /// <summary>Converts the object of a row from its stored type to the one that handlers see.</summary>
-    public object Migrate(object value, RowValue row)
+    private object Migrate(object value, RowValue row)
     {
         for (var stage = StageOf(row); stage < _migrations.Count; stage++)
         {
@@ -197,7 +220,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
 
         if (StageOf(old) == stage)
         {
-            return CodecAt(stage).Rewrite(value, old.Json.Span, origins);
+            return CodecAt(stage).Rewrite(value, Complete(old).Span, origins);
         }
 
         if (FindUnknown(old) is { } unknown)

@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Serialization.Schemas;
 
 namespace Raft.Actors.Typed.Tables;
 
@@ -13,6 +14,16 @@ internal readonly record struct RowValue(int Version, ReadOnlyMemory<byte>[] Ind
 {
     /// <summary>Whether the JSON is known to have exactly this release's properties. It is not stored.</summary>
     public bool IsPlain { get; init; }
+
+    /// <summary>The values of the properties that the JSON may lack; null if it needs none. They are not stored here.</summary>
+    public StoredDefaults? Defaults { get; init; }
+
+    /// <summary>Decodes a row that is going to be read, given the defaults of its table's versions.</summary>
+    public static RowValue Decode(ReadOnlyMemory<byte> bytes, ImmutableDictionary<int, StoredDefaults> defaults)
+    {
+        var row = Decode(bytes);
+        return defaults.IsEmpty ? row : row with { Defaults = defaults.GetValueOrDefault(row.Version) };
+    }
 
     public static RowValue Decode(ReadOnlyMemory<byte> bytes)
     {

@@ -43,7 +43,7 @@ internal sealed class StateSchema
 
         RefuseCollection(type, "the state");
         Root = new RowType("the state", type, RowCodec.OfRoot);
-        _rootSchemas = new StoredSchemas(new DeclaredSchemas(Root, keys: null, tupleNames), [.. RowKeys.Root], siblings: []);
+        _rootSchemas = new StoredSchemas(new DeclaredSchemas(Root, keys: null, tupleNames), [.. RowKeys.Root]);
         for (var level = type; level is not null; level = level.BaseType)
         {
             foreach (var field in level.GetFields(Declared))
@@ -72,9 +72,7 @@ internal sealed class StateSchema
     public int Version => RowTypes.Max(static type => type.LatestVersion);
 
     /// <summary>The schemas that this release declares for its tables and the root row, in all versions.</summary>
-    public SchemaCatalog Catalog => field ??= new(
-        Schemas.SelectMany(static schemas => schemas.Declared.Entries),
-        Tables.SelectMany(_ => _knownNames, static (table, sibling) => (table.Name, sibling)));
+    public SchemaCatalog Catalog => field ??= new(Schemas.SelectMany(static schemas => schemas.Declared.Entries));
 
     private IEnumerable<StoredSchemas> Schemas =>
         Tables.Select(static table => table.Schemas).Prepend(_rootSchemas).OfType<StoredSchemas>();
@@ -129,23 +127,41 @@ internal sealed class StateSchema
         _ = Catalog;
     }
 
-    /// <summary>Returns why this release cannot use a table or the root row as they are stored; null if it can use all.</summary>
-    public string? FindConflict(SchemaCatalog catalog) => Schemas.Select(schemas => schemas.Declared.FindConflict(catalog))
-        .Concat(Tables.Select(table => table.FindRename(catalog)))
-        .FirstOrDefault(static conflict => conflict is not null);
+    /// <summary>Compares this release with a catalog. Its doubts hold only if the catalog is that of one release.</summary>
+    public SchemaVerdict Compare(SchemaCatalog catalog) =>
+        Schemas.Select(schemas => schemas.Declared.Compare(catalog)).Aggregate(SchemaVerdict.Combine);
+
+    /// <summary>Returns why a build that has not served should not be deployed on a state; null if there is no doubt.</summary>
+    public string? FindDoubt(IRowReader rows) => Schemas.Select(schemas => schemas.Judge(rows).Doubt)
+        .Concat(Tables.Select(table => table.FindDoubt(rows)))
+        .FirstOrDefault(static doubt => doubt is not null);
+
+    /// <summary>Returns the defaults for a table's rows, or for the root row if the table is null.</summary>
+    public ImmutableDictionary<int, StoredDefaults> GetDefaults(TableDefinition? table, IRowReader rows) =>
+        (table?.Schemas ?? _rootSchemas!).GetDefaults(rows);
 
     /// <summary>
     /// Returns whether the leader has yet to record its release. Even one that only reads gives old rows the defaults of its new
     /// properties, which later releases must keep.
     /// </summary>
-    public bool IsUnrecorded(IRowReader rows) =>
-        Schemas.Any(schemas => schemas.IsUnrecorded(rows)) && FindConflict(SchemaRows.ReadTables(rows)) is null;
+    public bool IsUnrecorded(IRowReader rows, bool hasServed) => Schemas.Any(schemas => schemas.IsUnrecorded(rows, hasServed));
 
     public void Record(Transaction transaction)
     {
-        foreach (var schemas in Schemas.Where(schemas => schemas.IsUnrecorded(transaction)))
+        foreach (var schemas in Schemas.Where(schemas => schemas.IsUnrecorded(transaction, transaction.Level.HasServed)))
         {
             schemas.Record(transaction, version: null);
+        }
+    }
+
+    /// <summary>Records the names of this release's tables, unless the state has them.</summary>
+    public void RecordTables(Transaction transaction, bool isRollback)
+    {
+        var stored = DeclaredTables.Read(transaction);
+        ImmutableArray<string> names = [.. Tables.Select(static table => table.Name)];
+        if (stored?.Current.SequenceEqual(names) != true)
+        {
+            transaction.Put(DeclaredTables.Key, (stored?.Replace(names, isRollback) ?? new DeclaredTables(names, [])).Encode());
         }
     }
 
@@ -194,7 +210,7 @@ internal sealed class StateSchema
     /// <summary>Stores an operator's root row as it is.</summary>
     public void ImportRoot(Transaction transaction, RowValue row)
     {
-        _rootSchemas!.Check(transaction);
+        _ = _rootSchemas!.Open(transaction);
         _ = Root!.Read(row);
         transaction.Put(RowKeys.Root, row.Encode());
         _rootSchemas.Record(transaction, row.Version);
@@ -236,7 +252,12 @@ internal sealed class StateSchema
 
         var types = initial.GetType().GenericTypeArguments;
         var table = (IUntypedTable)Activator.CreateInstance(initial.GetType())!;
-        var definition = new TableDefinition(name, types[0], types[1]) { KnownNames = _knownNames, TupleNames = tupleNames };
+        var definition = new TableDefinition(name, types[0], types[1])
+        {
+            KnownNames = _knownNames,
+            IsNameDeclared = field is not null && RowCodec.FindDeclaredName(field) is not null,
+            TupleNames = tupleNames,
+        };
         table.Handle = new TableHandle(definition, current);
         _knownNames.Add(name);
         Tables.Add(table.Handle.Definition);
@@ -245,7 +266,7 @@ internal sealed class StateSchema
 
     private object ReadRoot(Transaction transaction)
     {
-        _rootSchemas!.Check(transaction);
+        var (defaults, _) = _rootSchemas!.Open(transaction);
         var row = transaction.Seek(RowKeys.Root, SeekMode.At);
         if (_tablesOnlyRoot is var (decodedRow, decoded) && row?.HasSameBytes(decodedRow) == true)
         {
@@ -255,12 +276,18 @@ internal sealed class StateSchema
 
         // There is no root row if the state of an earlier release was a single table.
         var stored = row is { } found
-            ? RowValue.Decode(found.Value)
+            ? RowValue.Decode(found.Value, defaults)
             : new RowValue(Root!.LatestVersion, [], Root.Codec.Write(_initial));
+        var isInDoubt = transaction.LocalIndexes is { } check
+            && (!check.IsChecked(table: null) || check.HasFinding(RowKeys.Root));
         object state;
         try
         {
             state = Root!.Read(stored);
+            if (isInDoubt)
+            {
+                Root.RequireFaithful(stored);
+            }
         }
         catch (Exception cause)
         {
@@ -292,12 +319,9 @@ internal sealed class StateSchema
         try
         {
             // A handler may assign the state without reading it.
-            if (transaction.RootAsLoaded is null)
-            {
-                _rootSchemas?.Check(transaction);
-            }
-
-            var stored = FindRoot(transaction);
+            var defaults = _rootSchemas?.Open(transaction).Defaults ?? [];
+            var found = transaction.Seek(RowKeys.Root, SeekMode.At);
+            RowValue? stored = found is { } row ? RowValue.Decode(row.Value, defaults) : null;
             var version = transaction.Level.Version;
             if (Root?.Update(state, transaction.RootAsLoaded, stored, version, transaction.Origins) is { } changed)
             {

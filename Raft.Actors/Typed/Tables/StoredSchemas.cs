@@ -7,8 +7,7 @@ namespace Raft.Actors.Typed.Tables;
 /// <summary>Checks and extends the <see cref="SchemaHistory"/> of a table or of the root row, within transactions.</summary>
 /// <param name="declared">This release's schemas.</param>
 /// <param name="prefix">The start of the rows' keys.</param>
-/// <param name="siblings">The names of the state's tables, and those that it declares as removed.</param>
-internal sealed class StoredSchemas(DeclaredSchemas declared, byte[] prefix, IReadOnlyList<string> siblings)
+internal sealed class StoredSchemas(DeclaredSchemas declared, byte[] prefix)
 {
     private readonly byte[] _key = SchemaRows.HistoryKey(prefix);
 
@@ -20,54 +19,68 @@ internal sealed class StoredSchemas(DeclaredSchemas declared, byte[] prefix, IRe
     /// <summary>Stores a schema under its ID, unless the state has it.</summary>
     public static void Store(Transaction transaction, TypeSchema schema)
     {
-        if (SchemaRows.CreateIfMissing(transaction, schema) is { } row)
+        if (SchemaRows.CreateIfMissing(transaction, schema.Stored) is { } row)
         {
             transaction.Write(row);
         }
     }
 
-    /// <summary>Refuses rows that this release would misread. Without rows, any schema is fine.</summary>
-    /// <returns>Whether the history is obsolete: it has other releases' schemas, but there are no rows.</returns>
+    /// <summary>Compares this release with the history. Without rows, any schema is fine.</summary>
+    public SchemaVerdict Judge(IRowReader rows) =>
+        Compare(rows) is { HasOthers: true } comparison && SchemaRows.HasRows(rows, prefix) ? comparison.Verdict : default;
+
+    /// <summary>Returns the defaults that the rows of each version need.</summary>
+    public ImmutableDictionary<int, StoredDefaults> GetDefaults(IRowReader rows) => Compare(rows)?.Defaults ?? [];
+
+    /// <summary>Refuses rows that this release would misread, and returns what a transaction needs to use them.</summary>
+    /// <returns>The defaults, and whether the history is obsolete: it has other schemas, but there are no rows.</returns>
     /// <exception cref="NotSupportedException">This release would misread the rows.</exception>
-    public bool Check(IRowReader rows)
+    public (ImmutableDictionary<int, StoredDefaults> Defaults, bool IsObsolete) Open(Transaction transaction)
     {
-        if (Compare(rows) is not { HasOthers: true } comparison)
+        if (Compare(transaction) is not { } comparison)
         {
-            return false;
+            return ([], false);
         }
 
-        var hasRows = SchemaRows.HasRows(rows, prefix);
-        return hasRows && comparison.Conflict is { } conflict ? throw new NotSupportedException(conflict) : !hasRows;
+        if (comparison.HasOthers && !SchemaRows.HasRows(transaction, prefix))
+        {
+            return ([], true);
+        }
+
+        return comparison.Verdict.For(transaction.Level.HasServed) is { } conflict
+            ? throw new NotSupportedException(conflict)
+            : (comparison.Defaults, false);
     }
 
-    /// <summary>Returns whether this release can use the stored rows, but their history lacks it.</summary>
-    public bool IsUnrecorded(IRowReader rows) =>
-        Compare(rows) is { IsRecorded: false, Conflict: null } && SchemaRows.HasRows(rows, prefix);
+    /// <summary>Returns whether this release can use the stored rows, but is not the latest in their history.</summary>
+    public bool IsUnrecorded(IRowReader rows, bool hasServed) => Compare(rows) is { IsRecorded: false } comparison
+        && comparison.Verdict.For(hasServed) is null && SchemaRows.HasRows(rows, prefix);
 
-    /// <summary>Adds this release to the history.</summary>
+    /// <summary>Makes this release the latest in the history.</summary>
     /// <param name="transaction">The transaction.</param>
     /// <param name="version">The version of the row that it writes; null if it writes none.</param>
-    /// <param name="isObsolete">Whether to drop the earlier schemas; see <see cref="Check"/>.</param>
+    /// <param name="isObsolete">Whether to drop the earlier schemas; see <see cref="Open"/>.</param>
     public void Record(Transaction transaction, int? version, bool isObsolete = false)
     {
-        var comparison = Compare(transaction);
-        if (!isObsolete && comparison is { IsRecorded: true } && (version is null || comparison.Versions.Contains(version.Value)))
+        var comparison = isObsolete ? null : Compare(transaction);
+        if (comparison is { IsRecorded: true } && (version is null || comparison.Versions.Contains(version.Value)))
         {
             return;
         }
 
         var history = comparison?.History ?? SchemaHistory.Empty;
-        Extend(transaction, isObsolete ? history with { Schemas = [] } : history, version);
-    }
+        var versions = comparison?.Versions ?? [];
+        foreach (var own in declared.Entries.Where(own => own.Version == version || versions.Contains(own.Version)))
+        {
+            // The defaults that were stored first apply, even if this process has evaluated others.
+            var schema = history.Schemas.Where(stored => stored.Version == own.Version)
+                .Select(stored => SchemaRows.Read(transaction, stored.Id))
+                .FirstOrDefault(stored => stored.Id == own.Type.Id, own.Type);
+            Store(transaction, schema);
+            history = history.Append((own.Version, schema.Stored.Id));
+        }
 
-    private void Extend(Transaction transaction, SchemaHistory history, int? version)
-    {
-        var own = declared.Entries
-            .Where(entry => entry.Version == version || history.Schemas.Any(stored => stored.Version == entry.Version))
-            .ToList();
-        own.ForEach(entry => Store(transaction, entry.Type));
-        var schemas = history.Schemas.Union(own.Select(static entry => (entry.Version, entry.Type.Id)));
-        transaction.Put(_key, new SchemaHistory([.. schemas], [.. history.Siblings.Union(siblings)]).Encode());
+        transaction.Put(_key, history.Encode());
     }
 
     private Comparison? Compare(IRowReader rows)
@@ -83,17 +96,24 @@ internal sealed class StoredSchemas(DeclaredSchemas declared, byte[] prefix, IRe
     private Comparison Compare(IRowReader rows, byte[] bytes)
     {
         var history = SchemaHistory.Decode(bytes);
-        var own = history.Schemas.Count(stored => declared.Find(stored.Version)?.Id == stored.Id);
-        ImmutableArray<int> versions = [.. history.Schemas.Select(static stored => stored.Version).Distinct()];
-        return new Comparison(
-            bytes,
-            history,
-            versions,
-            declared.FindConflict(history.Schemas.Select(stored => (stored.Version, SchemaRows.Read(rows, stored.Id)))),
-            HasOthers: own < history.Schemas.Length,
-            IsRecorded: own == versions.Length && siblings.All(history.Siblings.Contains));
+        var stored = history.Schemas.Select(one => (one.Version, Type: SchemaRows.Read(rows, one.Id))).ToList();
+        var versions = stored.ToLookup(static one => one.Version);
+        return new Comparison(bytes, history, [.. versions.Select(static schemas => schemas.Key)], declared.Compare(stored))
+        {
+            Defaults = DeclaredSchemas.FindDefaults(stored, declared.Find),
+            HasOthers = !stored.TrueForAll(IsOwn),
+            IsRecorded = versions.All(schemas => IsOwn(schemas.Last())),
+        };
+
+        bool IsOwn((int Version, TypeSchema Type) one) => declared.Find(one.Version)?.Id == one.Type.Id;
     }
 
-    private sealed record Comparison(
-        byte[] Bytes, SchemaHistory History, ImmutableArray<int> Versions, string? Conflict, bool HasOthers, bool IsRecorded);
+    private sealed record Comparison(byte[] Bytes, SchemaHistory History, ImmutableArray<int> Versions, SchemaVerdict Verdict)
+    {
+        public required ImmutableDictionary<int, StoredDefaults> Defaults { get; init; }
+
+        public required bool HasOthers { get; init; }
+
+        public required bool IsRecorded { get; init; }
+    }
 }

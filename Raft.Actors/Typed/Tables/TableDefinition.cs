@@ -1,4 +1,3 @@
-using System.Text;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Typed.Keys;
 using Raft.Actors.Typed.Rows;
@@ -13,6 +12,12 @@ internal readonly record struct SchemaLevel(int Version, string Build)
 {
     /// <summary>Whether the data check has let this server become ready.</summary>
     public bool IsAdmitted { get; init; }
+
+    /// <summary>Whether this build has led as a ready server, so that deploying it is a restart or a rollback.</summary>
+    public bool HasServed { get; init; }
+
+    /// <summary>Whether this build's types conflict with any stored ones, so that they must not be recorded.</summary>
+    public bool HasConflict { get; init; }
 }
 
 /// <summary>A table as this release declares it. It changes only in the state machine's constructor.</summary>
@@ -24,6 +29,9 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
 
     /// <summary>The names of the state's tables, and those that it declares as removed.</summary>
     public IReadOnlyList<string> KnownNames { get; init; } = [];
+
+    /// <summary>Whether its name is given with <see cref="PayloadNameAttribute"/>, and so means the stored rows.</summary>
+    public bool IsNameDeclared { get; init; }
 
     /// <summary>The names of the tuple elements in the declaration of its key and its row.</summary>
     public ImmutableArray<string> TupleNames { get; init; } = [];
@@ -38,7 +46,7 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
 
     public byte[] Prefix { get; } = RowKeys.TablePrefix(name);
 
-    public StoredSchemas Schemas => field ??= new(new DeclaredSchemas(Rows, Keys, TupleNames), Prefix, KnownNames);
+    public StoredSchemas Schemas => field ??= new(new DeclaredSchemas(Rows, Keys, TupleNames), Prefix);
 
     public byte[] CatalogKey { get; } = RowKeys.Named(RowKind.Catalog, name);
 
@@ -88,27 +96,36 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
             + $"{index.Keys.DescribeBytes(key.AsSpan(index.Prefix.Length))} in the unique index {index.Name}";
     }
 
-    /// <summary>Returns why this table may be a stored one's new name, so that it would look empty; null if it is not.</summary>
-    public string? FindRename(SchemaCatalog catalog)
+    /// <summary>Returns why a new build may not mean what it would find in this table; null if there is no doubt.</summary>
+    public string? FindDoubt(IRowReader rows)
     {
-        var stored = catalog.Entries.Where(static entry => entry.Kind == RowKind.Table).Select(static entry => entry.Name);
-        var other = stored.FirstOrDefault(table => !KnownNames.Contains(table)
-            && !catalog.Siblings.Contains((table, name)) && !catalog.Siblings.Contains((name, table)));
-        return other is null
+        if (DeclaredTables.Read(rows) is not { } last || last.Current.Contains(name))
+        {
+            return null;
+        }
+
+        if (!IsNameDeclared && last.Retired.Contains(name) && SchemaRows.HasRows(rows, Prefix))
+        {
+            return $"the table {name} has the name of a removed one, and would show the rows that are left. Give it another "
+                + $"stored name with [PayloadName], or add [PayloadName(\"{name}\")] if you want them back";
+        }
+
+        var lacked = last.Current.Except(KnownNames)
+            .FirstOrDefault(other => SchemaRows.HasRows(rows, RowKeys.TablePrefix(other)));
+        return lacked is null
             ? null
-            : $"the table {name} is new, and this release lacks the stored table {other}. If it was renamed, add "
-                + $"[PayloadName(\"{other}\")] to it; if not, add [RemovedProperty(\"{other}\")] to the state's class";
+            : $"the table {name} is new, and this release lacks the stored table {lacked}. If it was renamed, add "
+                + $"[PayloadName(\"{lacked}\")] to it; if not, add [RemovedProperty(\"{lacked}\")] to the state's class";
     }
 
-    /// <exception cref="NotSupportedException">See <see cref="FindRename"/>.</exception>
-    public void RequireNotRenamed(IRowReader rows)
+    /// <exception cref="NotSupportedException">This release's type turns a stored key into another.</exception>
+    public void RequireSameKey(ReadOnlySpan<byte> key)
     {
-        // Each request for a table that has never had a row gets here, and the names are cheaper to read than the schemas.
-        var stored = KeyRange.All.Read(rows, [(byte)RowKind.Catalog]);
-        if (stored.Any(row => !KnownNames.Contains(Encoding.UTF8.GetString(row.KeySpan[1..])))
-            && FindRename(SchemaRows.ReadTables(rows)) is { } conflict)
+        var stored = key[Prefix.Length..];
+        if (!stored.SequenceEqual(Keys.Encode(Keys.Decode(stored))))
         {
-            throw new NotSupportedException(conflict);
+            throw new NotSupportedException(
+                $"the key's type changes the stored key of {DescribeStoredRow(key)}, so that key would not find its row");
         }
     }
 

@@ -39,7 +39,7 @@ internal sealed class Transaction : IRowReader
     /// <summary>The limit of <see cref="Bytes"/>.</summary>
     public long MaxBytes { get; }
 
-    /// <summary>How the rows' index entries relate to this build; null if it has written them all.</summary>
+    /// <summary>How the rows and their index entries relate to this build; null if it has written them all.</summary>
     public ILocalIndexes? LocalIndexes { get; init; }
 
     /// <summary>Whether the handler is a query's.</summary>
@@ -54,7 +54,7 @@ internal sealed class Transaction : IRowReader
     /// <summary>The bytes of rows, plus an overhead for each, beyond which reading counts as long.</summary>
     public long LongReadCost { get; set; }
 
-    /// <summary>Called once, when that much has been read. It may abort the transaction.</summary>
+    /// <summary>Called each time that this much has been read. It may abort the transaction.</summary>
     public Action<Transaction>? OnLongRead { get; set; }
 
     /// <summary>The size of the writes and the result.</summary>
@@ -133,7 +133,7 @@ internal sealed class Transaction : IRowReader
             && type.FindUnknown(row) is not null)
         {
             Origins ??= new RowMatcher();
-            type.Codec.AddOrigins(value, row.Json.Span, Origins);
+            type.Codec.AddOrigins(value, type.Complete(row).Span, Origins);
         }
     }
 
@@ -225,7 +225,7 @@ internal sealed class Transaction : IRowReader
         _readCost += row.Length + CostPerRow;
         if (_readCost > LongReadCost && OnLongRead is { } notify)
         {
-            OnLongRead = null;
+            _readCost = 0;
             notify(this);
         }
 

@@ -18,8 +18,12 @@ internal sealed class AppliedRows
     // The last transaction number before the latest load, which an older backup must not rewind.
     private long _numberBeforeLoad;
     private EffectControl _controlBeforeLoad;
+    private WriterStamp? _stampBeforeLoad;
 
     public IRowStore Store { get; private set; } = new MemoryRowStore();
+
+    /// <summary>Identifies <see cref="Store"/>, which a load replaces, without keeping it in memory.</summary>
+    public object StoreIdentity { get; private set; } = new();
 
     public TimerTable Timers { get; private set; } = new();
 
@@ -99,17 +103,33 @@ internal sealed class AppliedRows
         {
             known = Math.Max(known, _numberBeforeLoad);
             Apply(_controlBeforeLoad.AfterRestore(Control, Header, epoch).ToRow().ToWrite());
+
+            // The builds that have served since the backup have not become new ones.
+            if (_stampBeforeLoad is { } before)
+            {
+                var restored = Stamp ?? new WriterStamp(Build: 0, Version: 0);
+                Apply(restored.WithServed(before.ServedBuilds).ToRow().ToWrite());
+                Check = null;
+            }
         }
 
         var number = Math.Max(epoch.ContinueAfter(known), epoch.Revision);
         Apply(new StateHeader(Header.IsInitialized, number, epoch).ToRow().ToWrite());
     }
 
-    public IStateMachineRestore BeginLoad()
+    /// <param name="findConflict">Returns why this release cannot use data of some schemas, for an operator's restore.</param>
+    public IStateMachineRestore BeginLoad(Func<SchemaCatalog, string?>? findConflict = null)
     {
         var loaded = new AppliedRows();
-        return new RowSnapshot.Reader(loaded.OnStored, store =>
+        return new RowSnapshot.Reader(loaded.OnStored, Install)
         {
+            Compare = store => findConflict?.Invoke(loaded.Schemas.GetCatalog(store)),
+        };
+
+        void Install(IRowStore store)
+        {
+            _stampBeforeLoad = Stamp;
+            StoreIdentity = new object();
             _numberBeforeLoad = Header.LastNumber;
             _controlBeforeLoad = Control;
             Store = store;
@@ -124,7 +144,7 @@ internal sealed class AppliedRows
             Check = null;
             AreSchemasRecorded = false;
             Schemas = loaded.Schemas;
-        });
+        }
     }
 
     private StoredRow? Delete(ReadOnlySpan<byte> key)

@@ -130,9 +130,21 @@ internal sealed class CommandRun
     // A slot without rows accepts any schema. Rows in the schema of a release that must be rolled back would prevent that.
     private void RefuseSchemaOfConflictingRelease(StoredRow[] writes)
     {
-        if (_input.SchemaConflict is { } conflict && writes.Any(static row => RowKeys.KindOf(row.KeySpan) == RowKind.Schema))
+        if (_input.SchemaConflict is not { } conflict)
         {
-            throw new NotSupportedException(conflict);
+            return;
+        }
+
+        foreach (var key in writes.Select(static row => row.Key).Where(static key => RowKeys.KindOf(key.Span) == RowKind.Schema))
+        {
+            // A build that has served loses only the tables that it would misread in another slot.
+            var refusal = _input.Level.HasServed
+                ? _machine.Schema.FindTable(key.Span[1..])?.Schemas.Declared.Compare(_input.AllSchemas).Conflict
+                : conflict;
+            if (refusal is not null)
+            {
+                throw new NotSupportedException(refusal);
+            }
         }
     }
 
@@ -154,9 +166,7 @@ internal sealed class CommandRun
             }
         }
 
-        // The backfill frees the local indexes, so those must not stop it.
-        var reclaimable = _body.Kind == WriteKind.Backfill ? _machine.Rows.Check!.Bytes : 0;
-        if (growth > reclaimable && _input.Quota is { } quota && quota.UsedBytes + growth > quota.QuotaBytes)
+        if (growth > 0 && _input.Quota is { } quota && quota.UsedBytes + growth > quota.QuotaBytes)
         {
             var exceeded = new QuotaExceeded(quota.UsedBytes, growth, quota.QuotaBytes);
             return _body.Fail(new CommandRefusedException(exceeded), wasRun: true);

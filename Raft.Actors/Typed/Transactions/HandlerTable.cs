@@ -50,7 +50,9 @@ internal sealed class HandlerTable(Type owner)
     {
         try
         {
-            return CommandCodec.Decode(timer.Command)!;
+            var command = CommandCodec.Decode(timer.Command)!;
+            CommandCodec.RequireNullsKept(timer.Command);
+            return command;
         }
         catch (PayloadException cause)
         {

@@ -1,6 +1,7 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Rows;
+using Raft.Actors.Typed.Schemas;
 using Raft.Actors.Typed.Tables;
 using Raft.Actors.Typed.Timers;
 
@@ -57,6 +58,9 @@ internal readonly record struct TransactionInput(
 
     /// <summary>Why this release cannot use some rows of the replica, in any of its slots; null if it can use all.</summary>
     public string? SchemaConflict { get; init; }
+
+    /// <summary>The schemas of the data in all partitions; empty outside of a partition.</summary>
+    public SchemaCatalog AllSchemas { get; init; } = SchemaCatalog.Empty;
 
     public TimerInput ForTimers => new(Rows, Timestamp, LogTime, LogTimestamp, ReachedTime, MaxTimerAttempts);
 }

@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Typed.Formats;
 using Raft.Actors.Typed.Outbox;
@@ -16,7 +17,7 @@ public abstract partial class TypedStateMachine
     ITypedSlots, IContractSource
 {
     private TableFeed? _feed;
-    private (SchemaCatalog? Catalog, string? Conflict) _lastComparison;
+    private (SchemaCatalog? Catalog, SchemaVerdict Verdict) _lastComparison;
     private volatile Transaction? _current;
 
     RequestContract? IContractSource.Contract => Handlers.Contract;
@@ -55,7 +56,7 @@ public abstract partial class TypedStateMachine
         (!Rows.Header.IsInitialized && !IsInitializedLazily) || (Rows.Header.DueEpoch is not null && _observesEpochs);
 
     // What is never logged need not suit other servers.
-    private static SchemaLevel LocalLevel => new(int.MaxValue, string.Empty);
+    private static SchemaLevel LocalLevel => new(int.MaxValue, string.Empty) { HasServed = true };
 
     object? IStateMachine.Apply(in Command command)
     {
@@ -73,6 +74,7 @@ public abstract partial class TypedStateMachine
     internal object? Apply(TransactionRecord transaction, long revision)
     {
         Observer?.OnApplying(this, transaction);
+        var schemaChanges = Rows.Schemas.Changes;
         foreach (var write in transaction.Writes)
         {
             if (Rows.Apply(write) is { } row && !transaction.IsBackfill)
@@ -83,6 +85,11 @@ public abstract partial class TypedStateMachine
 
         _feed?.Publish(revision);
         Rows.Check?.OnApplied(transaction, Rows.Stamp);
+        if (Rows.Schemas.Changes != schemaChanges)
+        {
+            Rows.Check?.OnSchemasChanged();
+        }
+
         Observer?.OnApplied(this, transaction);
         return transaction.Failure ?? CopyResult(transaction.Result);
     }
@@ -103,18 +110,21 @@ public abstract partial class TypedStateMachine
         if (EffectFormat.ReadSchemaQuery(query) is { } id)
         {
             var declared = Schema.Catalog.Entries.FirstOrDefault(entry => entry.Type.Id == id)?.Type;
-            return (declared ?? SchemaRows.Find(Rows.Store, id))?.Bytes;
+            return (SchemaRows.Find(Rows.Store, id) ?? declared)?.Stored.Bytes;
         }
 
         // Servers run the application's queries on views. Only the test kits query a state machine itself.
         return FindQueryObstacle() is { } obstacle
             ? throw new CommandRefusedException(obstacle)
-            : RunQuery(query, BeginRead(Rows.Reader, Rows.Check, Rows.Header.IsInitialized));
+            : RunQuery(query, BeginRead(Rows.Reader, Rows.Check, Rows.Header.IsInitialized, hasServed: true));
     }
 
     IStateMachineSnapshot IStateMachine.TakeSnapshot() => new RowSnapshot(Rows.Store.TakeView());
 
-    IStateMachineRestore IStateMachine.BeginRestore() => Rows.BeginLoad();
+    IStateMachineRestore IStateMachine.BeginRestore() => Rows.BeginLoad(catalog =>
+        Compare(catalog, outbox: null).Conflict is { } conflict
+            ? $"the running release would misread this backup, so restore it into a cluster of its own release ({conflict})"
+            : null);
 
     void IRestoreObserver.OnEpochStarted(Epoch epoch) => Rows.StartEpoch(epoch);
 
@@ -142,21 +152,25 @@ public abstract partial class TypedStateMachine
 
     /// <summary>Returns the library's command that is due, which begins an epoch or is a step of a backfill; or null.</summary>
     /// <param name="level">How this server stores rows.</param>
-    /// <param name="mayBackfill">False for a release with a schema conflict, which must leave the data as it is.</param>
+    /// <param name="mayBackfill">False while the result would not fit into the quota.</param>
     internal Apply? FindMaintenance(SchemaLevel level, bool mayBackfill)
     {
-        Rows.AreSchemasRecorded = Rows.AreSchemasRecorded || !Schema.IsUnrecorded(Rows.Store);
-        if (IsEpochDue || (mayBackfill && !Rows.AreSchemasRecorded))
+        // A release with a conflict must leave the data as it is.
+        Rows.AreSchemasRecorded = Rows.AreSchemasRecorded
+            || (!level.HasConflict && !Schema.IsUnrecorded(Rows.Store, level.HasServed));
+        if (IsEpochDue || (!level.HasConflict && !Rows.AreSchemasRecorded))
         {
             return new Apply(EffectFormat.WriteMaintenance(isBackfill: false));
         }
 
-        return mayBackfill && IsBackfillDue(level) ? new Apply(EffectFormat.WriteMaintenance(isBackfill: true)) : null;
+        var isDue = mayBackfill && !level.HasConflict && IsBackfillDue(level);
+        return isDue ? new Apply(EffectFormat.WriteMaintenance(isBackfill: true)) : null;
     }
 
     /// <summary>Returns why this release cannot use the rows as they are stored; null if it can.</summary>
     /// <param name="outbox">This release's handlers of messages. It must be the same in each call.</param>
-    internal string? FindConflict(OutboxTarget? outbox)
+    /// <param name="hasServed">See <see cref="SchemaLevel.HasServed"/>. It never becomes false again.</param>
+    internal string? FindConflict(OutboxTarget? outbox, bool hasServed)
     {
         if (Rows.Schemas.IsKnownCompatible)
         {
@@ -165,29 +179,30 @@ public abstract partial class TypedStateMachine
 
         if (!ReferenceEquals(_lastComparison.Catalog, Rows.Catalog))
         {
-            _lastComparison = (Rows.Catalog, FindConflict(Rows.Catalog, outbox));
+            _lastComparison = (Rows.Catalog, Compare(Rows.Catalog, outbox) with { Doubt = Schema.FindDoubt(Rows.Store) });
         }
 
-        if (_lastComparison.Conflict is null)
+        var conflict = _lastComparison.Verdict.For(hasServed);
+        if (conflict is null)
         {
             Rows.Schemas.MarkCompatible();
         }
 
-        return _lastComparison.Conflict;
+        return conflict;
     }
 
-    /// <summary>Returns why this release cannot use data of a catalog's schemas; null if it can.</summary>
+    /// <inheritdoc cref="StateSchema.Compare" path="/summary"/>
     /// <param name="catalog">The schemas of this state, or of any others of the application.</param>
     /// <param name="outbox">This release's handlers of messages; null to leave the messages out.</param>
-    internal string? FindConflict(SchemaCatalog catalog, OutboxTarget? outbox)
+    internal SchemaVerdict Compare(SchemaCatalog catalog, OutboxTarget? outbox)
     {
-        var effects = catalog.Entries.Select(entry => entry.Kind switch
+        var effects = catalog.Entries.Select(entry => new SchemaVerdict(entry.Kind switch
         {
             RowKind.Timer => Handlers.FindConflict(entry.Type),
             RowKind.Outbox => outbox?.FindConflict(entry.Type),
             _ => null,
-        });
-        return Schema.FindConflict(catalog) ?? effects.FirstOrDefault(static conflict => conflict is not null);
+        }));
+        return effects.Aggregate(Schema.Compare(catalog), SchemaVerdict.Combine);
     }
 
     /// <summary>Connects a typed state machine to the feed of its server or slot. Other state machines are left alone.</summary>
@@ -247,12 +262,16 @@ public abstract partial class TypedStateMachine
     /// <param name="build">See <see cref="SchemaLevel.Build"/>. It must be the same in each call.</param>
     internal DataCheck GetCheck(string build) => Rows.Check ??= CreateCheck(build);
 
-    internal DataCheck CreateCheck(string build) => new(Rows.Store, Schema, Schema.IdentifyBuild($"{build} {GetType()}"));
+    internal DataCheck CreateCheck(string build) => new(Rows.Store, Schema, IdentifyBuild(build));
+
+    /// <summary>Returns the <see cref="WriterStamp.Build"/> for a <see cref="SchemaLevel.Build"/>.</summary>
+    internal ulong IdentifyBuild(string build) => Schema.IdentifyBuild($"{build} {GetType()}");
 
     internal Backfill GetBackfill(SchemaLevel level) => new(Schema, GetCheck(level.Build), level);
 
-    /// <summary>A state without rows is checked in a moment, and a partition may have a thousand, so it gets no stamp.</summary>
-    internal bool IsBackfillDue(SchemaLevel level) => Rows.Sizes.HasTableRows && GetBackfill(level).IsDue;
+    /// <summary>A slot without rows is checked in a moment, and a partition may have a thousand, so it gets no stamp.</summary>
+    internal bool IsBackfillDue(SchemaLevel level) =>
+        (Rows.Sizes.HasTableRows || !IsInitializedLazily) && GetBackfill(level).IsDue;
 
     /// <summary>Makes a transaction the one that the state and its tables use.</summary>
     internal Transaction Begin(Transaction transaction)
@@ -268,9 +287,9 @@ public abstract partial class TypedStateMachine
         : null;
 
     /// <summary>Begins a read-only transaction on the rows of this instance, or of another.</summary>
-    internal Transaction BeginRead(IRowReader rows, ILocalIndexes? indexes, bool isInitialized)
+    internal Transaction BeginRead(IRowReader rows, ILocalIndexes? indexes, bool isInitialized, bool hasServed)
     {
-        var transaction = Begin(new Transaction(rows, LocalLevel) { LocalIndexes = indexes });
+        var transaction = Begin(new Transaction(rows, LocalLevel with { HasServed = hasServed }) { LocalIndexes = indexes });
         if (!isInitialized)
         {
             Schema.WriteInitialState(transaction);

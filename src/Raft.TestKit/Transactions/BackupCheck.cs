@@ -80,7 +80,7 @@ internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<T
 
     private void Check(TransactionTarget target, CancellationToken cancellationToken)
     {
-        if (target.Machine.FindConflict(target.Machine.Rows.Catalog, _outbox) is { } conflict)
+        if (target.Machine.FindConflict(_outbox, hasServed: false) is { } conflict)
         {
             _problems.Add(conflict);
             return;
@@ -93,7 +93,7 @@ internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<T
             cancellationToken.ThrowIfCancellationRequested();
             check.TryStep(row => EffectCheck.Covers(row)
                 ? EffectCheck.Run(target, row, _outbox)
-                : RowCheck.Run(target.Machine.Schema, row, maxBytes));
+                : RowCheck.Run(target.Machine.Schema, target.Machine.Rows.Store, row, maxBytes));
         }
 
         _findings += check.Findings.Count;

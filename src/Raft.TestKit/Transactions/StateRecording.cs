@@ -113,7 +113,8 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
         _ => null,
     };
 
-    private string? FindConflict(SchemaCatalog catalog) => machine.FindConflict(catalog, outbox: null) ?? catalog.Entries
+    private string? FindConflict(SchemaCatalog catalog) => machine.Compare(catalog, outbox: null).For(hasServed: false)
+        ?? catalog.Entries
         .Where(static entry => entry.Kind == RowKind.Outbox)
         .Select(entry => EffectSchemas.FindConflict(_messages, entry.Type))
         .FirstOrDefault(static conflict => conflict is not null);

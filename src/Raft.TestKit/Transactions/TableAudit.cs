@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.Typed.Releases;
 using Raft.Actors.Typed.Rows;
 using Raft.Actors.Typed.Tables;
@@ -25,7 +26,8 @@ internal static class TableAudit
 
         // A slot gets its check only after its first transaction.
         var check = machine.Rows.Check ?? machine.CreateCheck(build);
-        return machine.Schema.Tables.SelectMany(table => FindWrongValues(check, table)).FirstOrDefault() is { } value
+        var wrong = machine.Schema.Tables.SelectMany(table => FindWrongValues(check, table, table.Schemas.GetDefaults(store)));
+        return wrong.FirstOrDefault() is { } value
             ? new CheckFailure(Rule, location, [value], "An index's function must depend only on what its row stores.")
             : null;
     }
@@ -71,14 +73,11 @@ internal static class TableAudit
     }
 
     /// <summary>Runs the functions of the indexes that this server would let a handler use, and reads them as it would.</summary>
-    private static IEnumerable<string> FindWrongValues(DataCheck check, TableDefinition table)
+    private static IEnumerable<string> FindWrongValues(
+        DataCheck check, TableDefinition table, ImmutableDictionary<int, StoredDefaults> defaults)
     {
-        if (!check.IsChecked(table))
-        {
-            yield break;
-        }
-
-        foreach (var index in table.Indexes.Where(index => check.FindMissingRow(table, index) is null))
+        var stored = table.Indexes.Where(index => check.FindDelay(table, index) is null);
+        foreach (var index in stored.Where(index => check.FindMissingRow(table, index) is null))
         {
             var entries = KeyRange.All.Read(check.Rows, index.Prefix).ToLookup(
                 static entry => Convert.ToHexString(IndexDefinition.RowKeyOf(entry)),
@@ -88,7 +87,8 @@ internal static class TableAudit
             {
                 var listed = entries[Convert.ToHexString(row.KeySpan[table.Prefix.Length..])];
                 listedRows += listed.Any() ? 1 : 0;
-                if (!check.HasFinding(row.KeySpan) && string.Concat(listed) != ComputeKey(table, index, row))
+                var value = RowValue.Decode(row.Value, defaults);
+                if (!check.HasFinding(row.KeySpan) && string.Concat(listed) != ComputeKey(table, index, value))
                 {
                     yield return $"the index {index.Name} does not list {table.DescribeRow(row.KeySpan)} under its value";
                 }
@@ -101,6 +101,6 @@ internal static class TableAudit
         }
     }
 
-    private static string ComputeKey(TableDefinition table, IndexDefinition index, StoredRow row) =>
-        string.Concat(index.FindKeys(table.Rows.Read(RowValue.Decode(row.Value))).Select(key => Convert.ToHexString(key.Span)));
+    private static string ComputeKey(TableDefinition table, IndexDefinition index, RowValue row) =>
+        string.Concat(index.FindKeys(table.Rows.Read(row)).Select(key => Convert.ToHexString(key.Span)));
 }

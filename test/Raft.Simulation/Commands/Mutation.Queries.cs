@@ -12,7 +12,7 @@ internal sealed partial record Mutation
         ForProduct("queries: sent again while they are queued", "Client/RaftClientActor.Probes.cs",
             "if (status.HasQueryBacklog)", "if (status.HasQueryBacklog && address.Length == 0)"),
         ForTyped("queries: a view shows a later row", "Typed/Rows/StoreView.cs",
-            "isOriginalNearest ? original : unpack(row)", "unpack(row)"),
+            "isOriginalNearest ? original : source.Unpack(row)", "source.Unpack(row)"),
         ForTyped("queries: a view lacks the local indexes", "Typed/Releases/DataCheck.cs",
             "HasCorrections ? _corrections.TakeView(rows) : null", "null"),
         ForTyped("queries: a second run reports the index of the first", "Typed/Queries/QueryLauncher.cs",

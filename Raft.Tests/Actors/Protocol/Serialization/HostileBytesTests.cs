@@ -113,7 +113,7 @@ public sealed class HostileBytesTests
     [InlineData("j.e", "08FFFFFFFF0701")]
     [InlineData("r.s", "0ADD7FFFFFFFA167")]
     [InlineData("f.ir", "0A91DB7FFFFFFF")]
-    [InlineData("p.ae", "0F01670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
+    [InlineData("p.ae", "1001670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
         + "0000000000FFFFFFFF0701")]
     public void Huge_length_or_count_is_rejected_without_a_large_allocation(string manifest, string hex)
     {

@@ -7,10 +7,8 @@ namespace Raft.Tests.Actors.Serialization.Json;
 /// <summary>Tests types that are written in the styles of EF Core, web APIs and result libraries.</summary>
 public sealed class DomainTypesTests
 {
-    private interface IAttachment;
-
     [Fact]
-    public void Loading_runs_neither_the_business_constructor_nor_a_private_setter()
+    public void Loading_does_not_run_the_business_constructor()
     {
         var voucher = new Voucher(1);
         voucher.Redeem();
@@ -37,7 +35,6 @@ public sealed class DomainTypesTests
 
         Assert.Equal(login with { Scratch = 0, Cache = null }, Stored(login));
         Assert.Equal(login with { Scratch = 0, Cache = null }, Sent(login));
-        Assert.Throws<RoundTripException>(() => Stored(login with { Internal = 1 }));
     }
 
     [Fact]
@@ -54,36 +51,6 @@ public sealed class DomainTypesTests
     }
 
     [Fact]
-    public void Immutable_static_instance_is_read_as_itself()
-    {
-        Assert.Same(Units.Metre, Stored(Units.Metre));
-        Assert.Same(Units.Gram, Sent((1, Units.Gram)).Gram);
-        Assert.Same(Tier.Gold, Stored(new List<Tier> { Tier.Gold })[0]);
-        Assert.Same(Tier.Gold, Stored(new Dictionary<Unit, Tier> { [Units.Gram] = Tier.Gold })[Units.Gram]);
-        Assert.Equal("s", Stored(new Unit("s")).Symbol);
-    }
-
-    [Fact]
-    public void Row_keeps_its_data_after_a_release_changed_the_static_instance() =>
-        Assert.Equal(9, ((Tier)RowCodec.Of(typeof(Tier)).Read("""{"Prices":[9]}"""u8)).Prices[0]);
-
-    [Fact]
-    public void Mutable_static_instance_is_refused_although_it_overrides_Equals() =>
-        Assert.Contains("static instances", Assert.Throws<RoundTripException>(() => Stored(Team.Red)).Message);
-
-    [Fact]
-    public void Collection_class_behind_an_interface_is_loaded_and_its_items_are_checked()
-    {
-        var codec = RowCodec.Of(typeof(IAttachment[]));
-        IAttachment[] row = [new Headers { ["a"] = "b" }, new Pages { new("m") }];
-        var newer = """[{"$type":"pages","$values":[{"Symbol":"m","New":1}]}]"""u8;
-
-        Assert.Equivalent(row, Sent(row));
-        Assert.Null(codec.FindUnknown(codec.Write(row)));
-        Assert.Equal("Unit.New", codec.FindUnknown(codec.Rewrite(row, newer)));
-    }
-
-    [Fact]
     public void Result_whose_getters_throw_is_returned()
     {
         Assert.Equal(5, Returned(new Attempt(5, null)).Value);
@@ -97,7 +64,7 @@ public sealed class DomainTypesTests
         var union = new Union<int, string>(0, "no");
 
         Assert.Equal("no", Returned(union).Value);
-        Assert.Contains("JsonConverter<Union<Int32, String>>", Assert.Throws<RoundTripException>(() => Stored(union)).Message);
+        Assert.Contains("JsonConverter<Union<Int32, String>>", Assert.Throws<NotSupportedException>(() => Stored(union)).Message);
     }
 
     private static T Stored<T>(T row) => (T)RowCodec.Of(typeof(T)).Read(RowCodec.Of(typeof(T)).Write(row!));
@@ -141,7 +108,11 @@ public sealed class DomainTypesTests
 
     private sealed class Voucher
     {
-        public Voucher(int uses) => Uses = uses > 0 ? uses : throw new ArgumentOutOfRangeException(nameof(uses));
+        public Voucher(int uses)
+        {
+            Uses = uses > 0 ? uses : throw new ArgumentOutOfRangeException(nameof(uses));
+            Events.Add("issued");
+        }
 
         private Voucher()
         {
@@ -150,15 +121,7 @@ public sealed class DomainTypesTests
         [NotStored]
         public List<string> Events { get; } = [];
 
-        public int Uses
-        {
-            get;
-            private set
-            {
-                field = value;
-                Events.Add("changed");
-            }
-        }
+        public int Uses { get; private set; }
 
         public void Redeem() => Uses--;
     }
@@ -182,57 +145,20 @@ public sealed class DomainTypesTests
 
         [NotStored]
         public string? Cache { get; init; }
-
-        [JsonIgnore]
-        internal int Internal { get; init; }
     }
 
     private sealed class Weight(int grams)
     {
+        [NotStored]
         private int _hash;
+
+        [NotStored]
         private int? _product;
-        private string? _label;
 
         public int Grams { get; } = grams;
 
         public int Square => _product ??= Grams * Grams;
 
-        public string Label => _label ??= $"{Grams} g";
-
         public override int GetHashCode() => _hash = Grams;
     }
-
-    private sealed class Unit(string symbol)
-    {
-        public string Symbol { get; } = symbol;
-    }
-
-    private static class Units
-    {
-        public static readonly Unit Metre = new("m");
-
-        public static Unit Gram { get; } = new("g");
-    }
-
-    private sealed record Tier(ImmutableArray<int> Prices)
-    {
-        public static readonly Tier Gold = new([10]);
-    }
-
-    private sealed class Team
-    {
-        public static readonly Team Red = new() { Id = 1 };
-        public static readonly Team Blue = new() { Id = 2 };
-
-        public int Id { get; set; }
-
-        public override bool Equals(object? obj) => (obj as Team)?.Id == Id;
-
-        public override int GetHashCode() => Id;
-    }
-
-    private sealed class Headers : Dictionary<string, string>, IAttachment;
-
-    [PayloadName("pages")]
-    private sealed class Pages : List<Unit>, IAttachment;
 }

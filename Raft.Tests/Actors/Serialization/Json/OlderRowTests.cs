@@ -31,7 +31,6 @@ public sealed class OlderRowTests
     [Theory]
     [InlineData("Declared", """["a","A"]""")]
     [InlineData("Immutable", """{"a":1,"A":1}""")]
-    [InlineData("Subclass", """{"a":1,"A":2}""")]
     [InlineData("Tours", """[{"Item1":1,"Newer":1},{"Item1":1,"Newer":2}]""")]
     public void Collection_that_would_merge_stored_items_is_unreadable(string name, string items)
     {
@@ -72,18 +71,6 @@ public sealed class OlderRowTests
         Assert.Contains($"Normalizing.{name}", Assert.Throws<JsonException>(() => codec.RequireUnalteredIn(row, stored)).Message);
     }
 
-    [Fact]
-    public void Static_instance_that_an_added_property_would_turn_into_a_copy_is_reported()
-    {
-        var codec = RowCodec.Of(typeof(List<Phase>));
-        var stored = """[{"Name":"open"},{"Name":"other"},{"Name":"closed"}]"""u8.ToArray();
-        var phases = (List<Phase>)codec.Read(stored);
-
-        Assert.Same(Phase.Open, phases[0]);
-        Assert.NotSame(Phase.Closed, phases[2]);
-        Assert.Contains("[2]", Assert.Throws<JsonException>(() => codec.RequireUnalteredIn(phases, stored)).Message);
-    }
-
     private sealed class Normalizing(int? limit, IReadOnlyCollection<string> labels, Dictionary<string, int> stock)
     {
         public int? Limit { get; } = limit ?? 0;
@@ -92,16 +79,6 @@ public sealed class OlderRowTests
 
         public Dictionary<string, int> Stock { get; } =
             stock.ToDictionary(static one => one.Key.ToUpperInvariant(), static one => one.Value);
-    }
-
-    private sealed class Phase(string name, bool isFinal)
-    {
-        public static readonly Phase Open = new("open", isFinal: false);
-        public static readonly Phase Closed = new("closed", isFinal: true);
-
-        public string Name { get; } = name;
-
-        public bool IsFinal { get; } = isFinal;
     }
 
     [JsonConverter(typeof(CustomerIdConverter))]
@@ -118,8 +95,6 @@ public sealed class OlderRowTests
 
     private sealed record Tour(int Day, CustomerId[] Customers);
 
-    private sealed class Counts() : Dictionary<string, int>(StringComparer.OrdinalIgnoreCase);
-
     private sealed class Tags
     {
         public Tags(string owner)
@@ -134,8 +109,6 @@ public sealed class OlderRowTests
 
         public ImmutableDictionary<string, int> Immutable { get; } =
             ImmutableDictionary.Create<string, int>(StringComparer.OrdinalIgnoreCase);
-
-        public Counts Subclass { get; } = [];
 
         public HashSet<ValueTuple<int>> Tours { get; } = [];
     }

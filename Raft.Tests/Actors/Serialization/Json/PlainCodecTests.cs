@@ -64,20 +64,31 @@ public sealed class PlainCodecTests
     }
 
     [Theory]
-    [InlineData(typeof(Trimming))]
-    [InlineData(typeof(Swapping))]
-    [InlineData(typeof(Clamping))]
     [InlineData(typeof(Hiding))]
     [InlineData(typeof(Forgetting))]
     [InlineData(typeof(Omitting))]
     [InlineData(typeof(Notified))]
     [InlineData(typeof(Recursive))]
     [InlineData(typeof(SpecialPart))]
-    [InlineData(typeof(List<Trimming>))]
     [InlineData(typeof(HashSet<string>))]
     [InlineData(typeof(byte[]))]
-    public void Type_that_may_alter_its_values_has_no_fast_path(Type type) =>
+    public void Type_with_more_than_its_properties_has_no_fast_path(Type type) =>
         Assert.Null(JsonContract.States.FindPlainCodec(type));
+
+    [Fact]
+    public void Value_that_a_constructor_would_alter_is_refused_on_the_fast_path_too()
+    {
+        Assert.Throws<RoundTripException>(static () => Write(new Generated.Clamping(1) with { Count = -1 }));
+        Assert.Throws<RoundTripException>(static () => Write(new Swapping(1, 2, 3, 4, 5)));
+        Assert.Equal("""[{"Name":"a"}]"""u8, Write(new List<Trimming> { new(" a") }));
+
+        static byte[] Write(object row)
+        {
+            var codec = RowCodec.Of(row.GetType());
+            Assert.NotNull(codec.Plain);
+            return codec.Write(row);
+        }
+    }
 
     [Fact]
     public void Object_is_declined_once_its_constructor_fails()
@@ -85,11 +96,12 @@ public sealed class PlainCodecTests
         Scoped.CurrentTenant.Value = "ann";
         var value = new Scoped { Tenant = "bob" };
         var codec = JsonContract.States.FindPlainCodec(typeof(Scoped))!;
-        Assert.NotNull(codec.TryWrite(value));
+        var json = codec.TryWrite(value)!;
+        Assert.NotNull(codec.TryReadBack(json));
 
         Scoped.CurrentTenant.Value = null;
 
-        Assert.Null(codec.TryWrite(value));
+        Assert.Null(codec.TryReadBack(json));
     }
 
     private static void AssertReadsAlike(JsonContract contract, byte[] json, object value)

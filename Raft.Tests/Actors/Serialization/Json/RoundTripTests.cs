@@ -24,10 +24,6 @@ public sealed class RoundTripTests
 
     private static readonly Dictionary<string, (Func<object> Create, string Message)> Unsound = new()
     {
-        ["private field"] = (Secret, ".Value._secret' is read back with another value; give it a public property"),
-        ["object"] = (static () => new Untyped(5), "'Untyped.Value' is a 'System.Int32', but is read back as"),
-        ["field of a collection"] = (static () => new Basket { Owner = "ann" }, "'Basket.Owner' is read back as null"),
-        ["omitted zero"] = (static () => new Omitting { Retries = 0 }, "'Omitting.Retries'"),
         ["lossy converter"] = (static () => new Converted(IPAddress.Any, 1.5m, default, 1), "'Converted.Price'"),
         ["local time"] = (static () => Box(DateTime.UnixEpoch.ToLocalTime()), ".Value' is a local time; use UTC"),
         ["broken string"] = (static () => Box(new List<string> { "a", "\uD83D" }), ".Value[1]' contains half of a surrogate"),
@@ -35,9 +31,6 @@ public sealed class RoundTripTests
         ["value comparer"] = (
             static () => Box(ImmutableDictionary.Create<int, string>(null, StringComparer.OrdinalIgnoreCase)),
             ".Value' has a value comparer"),
-        ["no representation"] = (static () => Box(new System.Numerics.BigInteger(5)), ".Value' is read back with another value"),
-        ["delegate"] = (static () => Box<Action>(static () => { }), "$.Value"),
-        ["mutable constant"] = (static () => Box(Phase.Open), ".Value' is one of its type's static instances"),
         ["cycle"] = (Cycle, "it has a cycle or more than 64 levels at $.Next.Next"),
         ["view of a member"] = (View, ".Item2' is shared with another member"),
         ["keys of a member"] = (Keys, ".Item2' is shared with another member"),
@@ -94,11 +87,11 @@ public sealed class RoundTripTests
     [Fact]
     public void Dictionary_value_that_would_change_is_refused()
     {
-        var format = new DictionaryFormat<string, Omitting>("settings");
+        var format = new DictionaryFormat<string, Clamping>("settings");
 
-        var refusal = Assert.Throws<RaftRequestException>(() => format.WriteValue(new Omitting { Retries = 0 }));
+        var refusal = Assert.Throws<RaftRequestException>(() => format.WriteValue(new Clamping(1) with { Count = -1 }));
 
-        Assert.Contains("'Omitting.Retries'", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("'Clamping.Count'", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -251,8 +244,14 @@ public sealed class RoundTripTests
     }
 
     [Fact]
-    public void Result_that_would_lose_data_is_refused() =>
-        Assert.Throws<PayloadException>(() => new PayloadCodec([typeof(Basket)]).EncodeResult(new Basket { Owner = "ann" }));
+    public void Untyped_member_of_a_message_may_only_be_null()
+    {
+        var codec = new PayloadCodec([typeof(Untyped)]);
+
+        Assert.Equal(new Untyped(null), codec.EncodeResult(new Untyped(null)).Copy);
+        Assert.Throws<PayloadException>(() => codec.EncodeResult(new Untyped(5)));
+        Assert.Throws<PayloadException>(() => codec.EncodeReadable(new Untyped(5)));
+    }
 
     private static Boxed<T> Box<T>(T value) => new(value);
 
@@ -275,13 +274,6 @@ public sealed class RoundTripTests
         var restored = default(TRead);
         CanonicalHash.Restore(JsonSnapshot.Of(state), JsonSnapshot.Restore<TRead>(read => restored = read));
         return restored!;
-    }
-
-    private static Boxed<Secretive<int>> Secret()
-    {
-        var secretive = new Secretive<int>(1);
-        secretive.Keep(7);
-        return Box(secretive);
     }
 
     private static Link Cycle()
@@ -333,14 +325,6 @@ public sealed class RoundTripTests
     private sealed record Counter
     {
         public int Count { get; set; }
-    }
-
-    private sealed class Phase(int code)
-    {
-        public static readonly Phase Open = new(1);
-        public static readonly Phase Shut = new(2);
-
-        public int Code { get; set; } = code;
     }
 
     private sealed class Link

@@ -67,13 +67,13 @@ public sealed class RowCodecTests
     [Fact]
     public void Table_in_a_result_is_refused_unless_it_is_declared_as_a_dictionary()
     {
-        var codec = new PayloadCodec([typeof(Box<Rows>), typeof(Box<IDictionary<int, int>>)]);
+        var codec = new PayloadCodec([typeof(Box<IDictionary<int, int>>)]);
         var rows = new Rows { [1] = 2 };
 
         var copy = (Box<IDictionary<int, int>>)codec.EncodeResult(new Box<IDictionary<int, int>>(rows)).Copy!;
 
         Assert.Equal(2, copy.Value[1]);
-        Assert.Throws<PayloadException>(() => codec.EncodeResult(new Box<Rows>(rows)));
+        Assert.Throws<RaftConfigurationException>(static () => new PayloadCodec([typeof(Box<Rows>)]));
     }
 
     [Theory]
@@ -123,18 +123,6 @@ public sealed class RowCodecTests
         var stored = Encoding.UTF8.GetBytes(json);
 
         Assert.Null(codec.Rewrite(codec.Read(stored), stored));
-    }
-
-    [Fact]
-    public void Change_of_a_private_field_is_refused_although_the_JSON_is_the_same()
-    {
-        var codec = RowCodec.Of(typeof(Secretive<int>));
-        var row = new Secretive<int>(1);
-        var stored = codec.Write(row);
-
-        row.Keep(7);
-
-        Assert.Contains("_secret", Assert.Throws<RoundTripException>(() => codec.Rewrite(row, stored)).Message);
     }
 
     [Fact]

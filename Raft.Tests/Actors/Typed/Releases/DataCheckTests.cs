@@ -1,3 +1,4 @@
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Health;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Typed;
@@ -326,6 +327,108 @@ public sealed class DataCheckTests
     }
 
     [Fact]
+    public void Row_whose_check_has_timed_out_once_is_checked_again()
+    {
+        var group = Start(servers: 3);
+        var timeouts = 1;
+        group.Configure = environment => environment with
+        {
+            RunHandlers = (work, watch, limit) => timeouts-- <= 0 && environment.RunHandlers(work, watch, limit),
+        };
+        var first = FollowersOf(group)[0];
+
+        Deploy(group, static () => new IndexedRegistry(), first);
+
+        Assert.Contains(group.Log, static entry => $"{entry.Message}".Contains("did not return", StringComparison.Ordinal));
+        Assert.Null(FindReadinessProblem(group, first));
+    }
+
+    [Fact]
+    public void Index_that_does_not_fit_into_memory_waits_for_its_backfill_and_the_others_work()
+    {
+        var group = Start(servers: 3, rows: 400);
+        Deploy(group, static () => new IndexedRegistry());
+        var quota = group.Metrics.Quota!.UsedBytes * 11 / 10;
+        group.Configure = ScriptedGroup.With(all => all with { Transactions = all.Transactions with { Quota = quota } });
+        var first = FollowersOf(group)[0];
+
+        Deploy(group, static () => new Shouting(), first);
+        var check = ((TypedStateMachine)first.StateMachine!).Rows.Check!;
+        Assert.Null(FindReadinessProblem(group, first));
+        var table = ((TypedStateMachine)first.StateMachine!).Schema.Tables[0];
+        Assert.Equal([true, false], table.Indexes.Select(index => check.FindDelay(table, index) is null));
+
+        group.MakeLeader(first);
+        Assert.Equal(400, group.Get(static (Shouting next) => next.ByName.StartsWith("ANN").Keys.Count()));
+    }
+
+    [Fact]
+    public void Row_that_a_release_would_alter_is_refused_by_an_admitted_server()
+    {
+        var group = new ScriptedGroup(1, static () => new Scripted<Table<string, Person>>());
+        group.Do(static (Scripted<Table<string, Person>> old) =>
+        {
+            old.Data["a"] = new Person("Ann", "a");
+            old.Data["b"] = new Person("Bob ", "b");
+            old.Data["c "] = new Person("Cy", "c");
+        });
+
+        Deploy(group, static () => new Scripted<Table<TrimmedKey, TrimmedPerson>>());
+
+        AssertAllReady(group);
+        Assert.Equal([true, false, false], "abc".Select(key => IsServed(rows => _ = rows.From(new($"{key}")).First())));
+
+        bool IsServed(Action<Table<TrimmedKey, TrimmedPerson>> request)
+        {
+            Action<Scripted<Table<TrimmedKey, TrimmedPerson>>> handler = release => request(release.Data);
+            Assert.Equal(group.TryRead(handler) is ReadResult, group.Try(handler) is Applied);
+            return group.Try(handler) is Applied;
+        }
+    }
+
+    [Fact]
+    public void Migration_that_gives_another_result_each_time_fails_the_check()
+    {
+        var group = Start(servers: 3);
+        var first = FollowersOf(group)[0];
+
+        Deploy(group, static () => new Randomizing(), first);
+
+        Assert.Contains("gives 'Email' another value each time", FindReadinessProblem(group, first));
+    }
+
+    [Fact]
+    public void Rollback_is_ready_and_loses_only_the_table_that_it_would_misread()
+    {
+        var group = new ScriptedGroup(3, static () => new Scripted<Pair<int>>());
+        group.Advance(seconds: 5);
+        Deploy(group, static () => new Scripted<Pair<string>>());
+        group.Do(static (Scripted<Pair<string>> later) => later.Data.Changed[1] = "a");
+
+        Deploy(group, static () => new Scripted<Pair<int>>());
+
+        AssertAllReady(group);
+        group.Do(static (Scripted<Pair<int>> old) => old.Data.Same[1] = 1);
+        Assert.Contains("is stored as string", group.Fail(static (Scripted<Pair<int>> old) => _ = old.Data.Changed[1]).Reason);
+    }
+
+    [Fact]
+    public void Restore_of_a_backup_that_this_release_would_misread_is_refused()
+    {
+        var source = new ScriptedGroup(1, static () => new Scripted<Pair<string>>());
+        source.Do(static (Scripted<Pair<string>> other) => other.Data.Changed[1] = "a");
+        var backup = source.BackUp();
+        var group = new ScriptedGroup(3, static () => new Scripted<Pair<int>>());
+        group.Do(static (Scripted<Pair<int>> own) => own.Data.Changed[1] = 7);
+
+        var id = Assert.IsType<RestoreBegun>(group.Ask(new BeginRestore(backup.Length, Crc32C.Of(backup)))).RestoreId;
+        group.Ask(new RestoreBlock(id, 0, backup));
+
+        Assert.Contains("would misread this backup", Assert.IsType<RestoreRefused>(group.Ask(new CompleteRestore(id))).Message);
+        Assert.Equal(7, group.Get(static (Scripted<Pair<int>> own) => own.Data.Changed[1]));
+    }
+
+    [Fact]
     public void Finding_beyond_the_first_ones_gets_its_cause_once_those_are_repaired()
     {
         var group = Start(servers: 1);
@@ -366,6 +469,38 @@ public sealed class DataCheckTests
 
     private static void AssertAllReady(ScriptedGroup group) =>
         Assert.All(group.Group.Servers, server => Assert.Null(FindReadinessProblem(group, server)));
+
+    private sealed record TrimmedKey(string Value)
+    {
+        public string Value { get; } = Value.Trim();
+    }
+
+    private sealed record TrimmedPerson(string Name, string Email)
+    {
+        public string Name { get; } = Name.Trim();
+    }
+
+    private sealed class Pair<T>
+        where T : notnull
+    {
+        public Table<int, int> Same { get; } = new();
+
+        public Table<int, T> Changed { get; } = new();
+    }
+
+    private sealed class Shouting : Registry
+    {
+        public Shouting() => ByName = Index(static all => all, "by-name", one => one.Name.ToUpperInvariant(), unique: true);
+
+        public TableIndex<string, int, Person> ByName { get; }
+    }
+
+    private sealed class Randomizing : Scripted<Table<int, Person>>
+    {
+        public Randomizing() => Migrate(
+            static all => all, version: 1, up: (Person old) => old with { Email = $"{Guid.NewGuid()}" },
+            down: static one => one, lossy: true);
+    }
 
     private sealed class Hotfix(string? alsoRefused) : SplitRegistry(alsoRefused);
 

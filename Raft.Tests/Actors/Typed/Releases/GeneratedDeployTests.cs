@@ -75,7 +75,7 @@ public sealed class GeneratedDeployTests
 
         public DataCheck Check => GetCheck(Build.Name);
 
-        public void Step() => Check.TryStep(row => RowCheck.Run(Schema, row, long.MaxValue));
+        public void Step() => Check.TryStep(row => RowCheck.Run(Schema, Rows.Store, row, long.MaxValue));
 
         public void CompareIndexWith(ImmutableSortedDictionary<int, int> model)
         {
@@ -114,7 +114,8 @@ public sealed class GeneratedDeployTests
                 {
                     < 25 => Write,
                     < 55 => ApplyNext,
-                    < 85 => () => Check(_servers[server], random.Next(12)),
+                    < 83 => () => Check(_servers[server], random.Next(12)),
+                    < 85 => () => RunOutOfMemory(_servers[server]),
                     < 95 => Backfill,
                     < 98 => () => Elect(server),
                     _ => () => Deploy(server),
@@ -168,7 +169,7 @@ public sealed class GeneratedDeployTests
             switch (outcome)
             {
                 case RefusedEvaluation:
-                    Assert.False(Leader.Check.AreRowsChecked);
+                    Assert.True(!Leader.Check.AreRowsChecked || Leader.Check.IsDeferred);
                     break;
                 case FailedEvaluation { Exception: System.Data.ConstraintException }:
                     Assert.True(Leader.Build.CountFindings(model.Values) > 0);
@@ -222,10 +223,18 @@ public sealed class GeneratedDeployTests
                 server.Step();
             }
 
-            if (server.Check.IsComplete)
+            if (server.Check is { IsComplete: true, IsDeferred: false })
             {
                 Assert.Equal(server.Build.CountFindings(_applied.Values), server.Check.Findings.Count);
                 Assert.Null(TableAudit.FindMismatch(server, "the applied rows"));
+            }
+        }
+
+        private static void RunOutOfMemory(Numbers server)
+        {
+            if (server.Check.HasCorrections)
+            {
+                server.Check.Defer();
             }
         }
 

@@ -41,10 +41,9 @@ public sealed class DeclaredSchemaTests
     [Fact]
     public void Other_declaration_of_the_same_type_is_refused()
     {
-        Assert.Contains("is stored as string?, but is string", Change<Optional, Required>(new(null)));
         Assert.Contains("with the comparer OrdinalIgnoreCase", Change<Tags, CaselessTags>(new()));
         Assert.Contains("but is int with the converter Negating", Change<Row<int>, Negated>(new(1)));
-        Assert.Contains("is [NotStored] in this release", Change<Row<int>, Cached>(new(1)));
+        Assert.Contains("is computed or [NotStored] in this release", Change<Row<int>, Cached>(new(1)));
         Assert.Contains("is stored as (Net, Tax), but is (Tax, Net)", Change<Taxed, Swapped>(new((1, 2))));
     }
 
@@ -76,22 +75,145 @@ public sealed class DeclaredSchemaTests
     }
 
     [Fact]
-    public void Default_is_fixed_once_a_release_has_read_old_rows_with_it()
+    public void Null_may_be_allowed_and_forbidden_and_only_a_row_that_holds_it_is_refused()
     {
-        var group = Start(1, new Row<int>(1));
+        var group = Start(1, new Required("a"));
+        Assert.Null(Deploy<int, Optional>(group));
+        Assert.Null(Deploy<int, Required>(group));
+        Assert.Null(Deploy<int, Optional>(group));
+        group.Do(static (Scripted<Table<int, Optional>> release) => release.Data[2] = new(null));
 
-        Assert.Null(Deploy<int, InEuros>(group));
-        Assert.Contains("have the default \"EUR\", but would have \"USD\"", Deploy<int, InDollars>(group));
-        Assert.Null(Change<InEuros, InDollars>(new(1)));
+        Assert.Contains("the row '2'", Deploy<int, Required>(group));
+
+        Assert.Equal("a", Read<Required>(group).Item);
+        Assert.IsNotType<ReadResult>(group.TryRead(static (Scripted<Table<int, Required>> release) => _ = release.Data[2]));
     }
 
     [Fact]
-    public void Default_is_fixed_although_the_constructor_validates()
+    public void Pending_timer_is_refused_only_if_it_holds_a_null_that_this_release_forbids()
+    {
+        var group = new ScriptedGroup(1, static () => new Paying<Remind>());
+        Schedule<Remind>(new("a"));
+        Assert.Null(DeployTimers<OptionalRemind>());
+        Schedule<OptionalRemind>(new("b"));
+        Assert.Null(DeployTimers<Remind>());
+        Assert.Null(DeployTimers<OptionalRemind>());
+        Schedule<OptionalRemind>(new(null));
+        Assert.Contains("'To' is null", DeployTimers<Remind>());
+
+        void Schedule<T>(T command)
+            where T : IRaftCommand => group.Do<Paying<T>>((_, context) => context.Schedule("t", TimeSpan.FromDays(1), command));
+
+        string? DeployTimers<T>()
+            where T : IRaftCommand
+        {
+            group.Deploy(static () => new Paying<T>());
+            group.Advance(seconds: 5);
+            return group.Status.ReleaseConflict;
+        }
+    }
+
+    [Fact]
+    public void Change_that_keeps_every_value_is_accepted()
+    {
+        Assert.Null(Change<Row<int>, Row<decimal>>(new(5)));
+        Assert.Null(Change<HashSet<int>, ImmutableHashSet<int>>([1]));
+        Assert.Null(Change<Dictionary<int, int>, ImmutableDictionary<int, int>>(new() { [1] = 1 }));
+        Assert.Contains("the row '1'", Change<Row<decimal>, Row<int>>(new(1.5m)));
+    }
+
+    [Fact]
+    public void Computed_property_cannot_become_stored_nor_the_reverse()
+    {
+        Assert.Contains("'Total' was computed", Change<Summed, Frozen>(new([60, 40])));
+        Assert.Contains("'Total' is stored, but is computed", Change<Frozen, Summed>(new([60, 40], 90)));
+    }
+
+    [Fact]
+    public void Refusal_of_a_rename_names_the_attribute()
+    {
+        Assert.Contains("If a part was only renamed, add [PayloadName]", Deploy<Chair, int>(Start(new Seat(1, 2), 1)));
+        Assert.Contains("the converter was only renamed, add [PayloadName]", Change<Negated, Inverted>(new(1)));
+    }
+
+    [Fact]
+    public void Fields_behind_an_unchanged_converter_keep_their_positions() =>
+        Assert.Contains("'Lat' has the position 1", Change<Point, SwappedPoint>(new(1, 2)));
+
+    [Fact]
+    public void Old_row_keeps_the_first_default_of_an_added_property_at_any_depth()
+    {
+        RequireFirstDefault<Row<int>, InEuros, InDollars>(new(1), static row => row.Unit);
+        RequireFirstDefault<Row<int>, ValidatedEuros, ValidatedDollars>(new(1), static row => row.Unit);
+        RequireFirstDefault<List<Row<int>>, List<InEuros>, List<InDollars>>([new(1)], static rows => rows[0].Unit);
+        RequireFirstDefault<Dictionary<int, Row<int>>, Dictionary<int, InEuros>, Dictionary<int, InDollars>>(
+            new() { [1] = new(1) }, static rows => rows[1].Unit);
+        RequireFirstDefault<Chain<Row<int>>, Chain<InEuros>, Chain<InDollars>>(
+            new(new(1), new(new(2), null)), static chain => chain.Next!.Item.Unit);
+
+        static void RequireFirstDefault<TOld, TEuros, TDollars>(TOld row, Func<TDollars, string> unitOf)
+            where TOld : notnull
+            where TEuros : notnull
+            where TDollars : notnull
+        {
+            var group = Start(1, row);
+            Assert.Null(Deploy<int, TEuros>(group));
+            Assert.Null(Deploy<int, TOld>(group));
+            Assert.Null(Deploy<int, TDollars>(group));
+            Assert.Equal("EUR", unitOf(Read<TDollars>(group)));
+
+            group.Do(static (Scripted<Table<int, TDollars>> release) => release.Data[2] = release.Data[1]);
+            Assert.Equal("EUR", unitOf(Read<TDollars>(group, key: 2)));
+        }
+    }
+
+    [Fact]
+    public void Default_that_reads_the_clock_is_evaluated_once()
     {
         var group = Start(1, new Row<int>(1));
+        Assert.Null(Deploy<int, Dated<int>>(group));
+        var first = Read<Dated<int>>(group).Since;
 
-        Assert.Null(Deploy<int, ValidatedEuros>(group));
-        Assert.Contains("have the default \"EUR\", but would have \"USD\"", Deploy<int, ValidatedDollars>(group));
+        // Another type argument stands for another process, which evaluates the initializer again.
+        Assert.Null(Deploy<int, Dated<long>>(group));
+        Assert.Equal(first, Read<Dated<long>>(group).Since);
+        group.Do(static (Scripted<Table<int, Dated<long>>> release) => release.Data[1].Item++);
+        Assert.Equal(first, Read<Dated<long>>(group).Since);
+    }
+
+    [Fact]
+    public void Default_that_differs_between_rows_is_refused()
+    {
+        Assert.Contains("'Double' does not give all stored rows one value", Change<Row<int>, Doubled>(new(1)));
+        Assert.Contains("'Due' does not give all stored rows", Change<Row<DateTime>, Invoiced>(new(DateTime.UnixEpoch)));
+    }
+
+    [Fact]
+    public void Name_of_a_removed_property_stays_reserved_except_for_a_rollback_or_a_declaration()
+    {
+        var group = Start(1, new InEuros(1));
+        Assert.Null(Deploy<int, Row<int>>(group));
+
+        Assert.Contains("'Unit' has the name of a removed property", Deploy<int, InDollars>(group));
+        Assert.Null(Deploy<int, InEuros>(group));
+        Assert.Null(Deploy<int, InDollars>(group));
+        Assert.Null(Deploy<int, Row<long>>(group));
+        Assert.Null(Deploy<int, Reclaimed>(group));
+        Assert.Equal("EUR", Read<Reclaimed>(group).Unit);
+    }
+
+    [Fact]
+    public void Property_that_a_rollback_has_dropped_is_neither_reserved_nor_taken_for_a_rename()
+    {
+        var group = Start(1, new Row<int>(1));
+        Assert.Null(Deploy<int, InEuros>(group));
+        Assert.Null(Deploy<int, Row<int>>(group));
+        Assert.Null(Deploy<int, InDollars>(group));
+        Assert.Contains("If it was renamed", Deploy<int, Dated<int>>(group));
+
+        Assert.Null(Deploy<int, Row<int>>(group));
+
+        Assert.Null(Deploy<int, Dated<int>>(group));
     }
 
     [Fact]
@@ -102,10 +224,6 @@ public sealed class DeclaredSchemaTests
         Assert.Null(Deploy<int, Unvalidated>(group));
         Assert.Null(Deploy<int, ValidatedEuros>(group));
     }
-
-    [Fact]
-    public void Default_that_changes_only_daily_is_refused() =>
-        Assert.Contains("'Day' gives a stored row another value", Change<Row<int>, Dated>(new(1)));
 
     [Fact]
     public void Name_of_a_removed_property_keeps_its_type()
@@ -197,6 +315,9 @@ public sealed class DeclaredSchemaTests
         return group.Status.ReleaseConflict;
     }
 
+    private static TRow Read<TRow>(ScriptedGroup group, int key = 1)
+        where TRow : notnull => group.Get((Scripted<Table<int, TRow>> release) => release.Data[key]);
+
     private readonly record struct CustomerId(int Value);
 
     private readonly record struct OrderId(int Value);
@@ -266,10 +387,70 @@ public sealed class DeclaredSchemaTests
 
     private sealed record Reused(int Item, Guid Unit);
 
-    private sealed record Dated(int Item)
+    private sealed record Reclaimed(int Item, [PayloadName("Unit")] string Unit);
+
+    private sealed record Chain<T>(T Item, Chain<T>? Next);
+
+    private sealed class Dated<T>
+        where T : struct
     {
-        public DateTime Day { get; init; } = DateTime.UtcNow.Date;
+        public T Item { get; set; }
+
+        public DateTime Since { get; init; } = DateTime.UtcNow;
     }
+
+    private sealed record Doubled(int Item)
+    {
+        public int Double { get; init; } = 2 * Item;
+    }
+
+    private sealed record Invoiced(DateTime Item)
+    {
+        public DateTime Due { get; init; } = Item.AddDays(30);
+    }
+
+    private sealed record Summed(int[] Lines)
+    {
+        public int Total => Lines.Sum();
+    }
+
+    private sealed record Frozen(int[] Lines, int Total);
+
+    private sealed record Seat(int Line, int Number);
+
+    private sealed record Chair(int Line, int Place);
+
+    private sealed record Inverted([property: JsonConverter(typeof(Inverting))] int Item);
+
+    [JsonConverter(typeof(Coordinates))]
+    private sealed record Point(int Lat, int Lon);
+
+    [PayloadName("Point")]
+    [JsonConverter(typeof(Coordinates))]
+    private sealed record SwappedPoint(int Lon, int Lat);
+
+    private sealed class Coordinates : JsonConverterFactory
+    {
+        public override bool CanConvert(Type type) => true;
+
+        public override JsonConverter CreateConverter(Type type, JsonSerializerOptions options) =>
+            (JsonConverter)Activator.CreateInstance(typeof(ByPosition<>).MakeGenericType(type))!;
+    }
+
+    private sealed class ByPosition<T> : JsonConverter<T>
+    {
+        public override T Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
+            (T)Activator.CreateInstance(type, [.. JsonSerializer.Deserialize<int[]>(ref reader)!.Cast<object>()])!;
+
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
+            JsonSerializer.Serialize(writer, typeof(T).GetProperties().Select(property => property.GetValue(value)));
+    }
+
+    [PayloadName("Remind")]
+    private sealed record Remind(string To) : IRaftCommand;
+
+    [PayloadName("Remind")]
+    private sealed record OptionalRemind(string? To) : IRaftCommand;
 
     private sealed class Tags
     {
@@ -281,7 +462,9 @@ public sealed class DeclaredSchemaTests
         public HashSet<string> Item { get; } = new(StringComparer.OrdinalIgnoreCase);
     }
 
-    private sealed class Negating : JsonConverter<int>
+    private sealed class Inverting : Negating;
+
+    private class Negating : JsonConverter<int>
     {
         public override int Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) => -reader.GetInt32();
 

@@ -10,7 +10,7 @@ internal sealed class Parcel
 
     public string? Label { get; set; }
 
-    public object? Unstorable { get; set; }
+    public DateTime? Unstorable { get; set; }
 }
 
 internal sealed class Shelves

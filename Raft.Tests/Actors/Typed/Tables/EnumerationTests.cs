@@ -103,22 +103,28 @@ public sealed class EnumerationTests
         group.Deploy(static () => new Yard());
         Assert.Equal(3, group.Get((Yard yard) => yard.ByWeight.Page(cursor, 1).Rows[0].Key));
         group.Deploy(static () => new HeaviestFirst());
+        group.Advance(seconds: 5);
         Assert.Contains("another range", group.Fail((HeaviestFirst yard) => yard.ByWeight.Page(cursor, 1)).Reason);
     }
 
-    [Fact]
-    public void Cursor_is_refused_after_code_that_its_index_calls_has_changed()
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(0)]
+    [InlineData(7)]
+    public void Cursor_is_refused_once_code_that_its_index_calls_has_moved_any_row(int moved)
     {
-        var before = new Yard();
-        var after = new Yard(static crate => -crate.Rank);
-        Store(before);
-        Store(after);
-        Begin(before, before.Rows.Store);
-        Begin(after, after.Rows.Store);
+        var group = new ScriptedGroup(3, static () => new Ranked<int>(moved: -1));
+        group.Do(static (Ranked<int> before) => Enumerable.Range(0, 9).ToList().ForEach(key => before.Data[key] = key));
+        var cursor = group.Get(static (Ranked<int> before) => before.ByRank.Page(null, 3).Next);
 
-        var cursor = before.ByRank.Page(null, 3).Next;
+        group.Deploy(() => new Ranked<long>(moved));
+        group.Advance(seconds: 10);
+        var next = group.Get(static (Ranked<long> after) => after.ByRank.Page(null, 3).Next);
+        group.Deploy(() => new Ranked<string>(moved));
+        group.Advance(seconds: 10);
 
-        Assert.Throws<ArgumentException>(() => after.ByRank.Page(cursor, 1));
+        Assert.Equal(moved < 0, group.TryRead((Ranked<string> last) => last.ByRank.Page(cursor, 1)) is ReadResult);
+        Assert.IsType<ReadResult>(group.TryRead((Ranked<string> last) => last.ByRank.Page(next, 1)));
     }
 
     private static Transaction Begin(Yard yard, IRowReader rows) => yard.Begin(new Transaction(rows, new SchemaLevel(0, "test")));
@@ -155,5 +161,13 @@ public sealed class EnumerationTests
             Seeks++;
             return rows.Seek(key, mode);
         }
+    }
+
+    /// <summary>Each type argument is another build, with the same text of its index.</summary>
+    private sealed class Ranked<TBuild> : Scripted<Table<int, int>>
+    {
+        public Ranked(int moved) => ByRank = Index(static all => all, "by-rank", rank => rank == moved ? -100 : rank);
+
+        public TableIndex<int, int, int> ByRank { get; }
     }
 }

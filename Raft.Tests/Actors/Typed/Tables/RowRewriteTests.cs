@@ -18,8 +18,8 @@ public sealed class RowRewriteTests
         var row = Assert.Single(group.RowsOf(RowKind.Table));
         var schema = new Posts().Schema;
 
-        Assert.Contains("index entries", RowCheck.Run(schema, row, 1 << 20).Finding, StringComparison.Ordinal);
-        Assert.Null(RowCheck.Run(schema, row, 2 << 20).Finding);
+        Assert.Contains("index entries", RowCheck.Run(schema, new RowTree(), row, 1 << 20).Finding, StringComparison.Ordinal);
+        Assert.Null(RowCheck.Run(schema, new RowTree(), row, 2 << 20).Finding);
     }
 
     [Fact]

@@ -98,7 +98,7 @@ public sealed class SchemaChangeTests
         var check = new DataCheck(rows, schema, build: 1);
         while (!check.IsComplete)
         {
-            check.TryStep(row => RowCheck.Run(schema, row, long.MaxValue));
+            check.TryStep(row => RowCheck.Run(schema, new RowTree(), row, long.MaxValue));
         }
 
         new Backfill(schema, check, transaction.Level).Run(transaction, int.MaxValue, isTimeUp: () => ++checks == 3);
@@ -156,7 +156,7 @@ public sealed class SchemaChangeTests
         AssertRefused(
             new Wrapped<Before[]>([Before.Closed]), new Wrapped<After[]>([]), "'Value[].Closed' is stored as 1, but is 2");
         AssertRefused(new Euros(1), new Cents(1), """[PayloadName("Amount")]""");
-        AssertRefused(new Euros(1), new Stamped(1), "'Token' gives a stored row another value at each read");
+        AssertRefused(new Euros(1), new Stamped(1), "'Token' does not give all stored rows one value");
 
         static void AssertRefused<TOld, TNew>(TOld old, TNew next, string reason)
             where TOld : notnull

@@ -112,6 +112,21 @@ public sealed class IdempotencyTests
     }
 
     [Fact]
+    public void Null_and_zero_differ_in_any_kind_of_member()
+    {
+        Limits[] commands =
+        [
+            new(), new(Tuple: (0, 0)), new(Pair: new(0, 0)), new(Items: [(0, null)]), new(Items: [(0, 0)]), new(Text: (0, "")),
+            new(Wrapped: new(0)),
+        ];
+
+        foreach (var (one, other) in commands.SelectMany(_ => commands, static (one, other) => (one, other)))
+        {
+            Assert.Equal(ReferenceEquals(one, other), Repeat(one, other) is SucceededEvaluation);
+        }
+    }
+
+    [Fact]
     public void Extension_data_distinguishes_commands()
     {
         Assert.Empty(WritesOf(Repeat(PatchOf("1"), PatchOf("1"))));
@@ -207,5 +222,21 @@ public sealed class IdempotencyTests
         where TCommand : IRaftCommand<TResult>
     {
         public Till(TResult result) => Command<TCommand, TResult>(_ => result);
+    }
+
+    private sealed record Limits(
+        (int, int?) Tuple = default, KeyValuePair<int, int?> Pair = default, (int, int?)[]? Items = null,
+        (int, string?) Text = default, Option Wrapped = default) : IRaftCommand<long>;
+
+    [JsonConverter(typeof(OptionConverter))]
+    private readonly record struct Option(int? Value);
+
+    private sealed class OptionConverter : JsonConverter<Option>
+    {
+        public override Option Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
+            new(JsonSerializer.Deserialize<int?>(ref reader));
+
+        public override void Write(Utf8JsonWriter writer, Option value, JsonSerializerOptions options) =>
+            JsonSerializer.Serialize(writer, value.Value);
     }
 }

@@ -110,7 +110,7 @@ internal sealed partial class PartitionMachine : IBackupSource
     }
 
     /// <summary>Distinguishes the partition's own snapshot, which begins with JSON, from slots of a backup.</summary>
-    private sealed class RestoreOrImport(PartitionMachine machine) : IPartialRestore
+    private sealed class RestoreOrImport(PartitionMachine machine) : IPartialRestore, IRestoreCheck
     {
         private IStateMachineRestore? _restore;
 
@@ -123,6 +123,8 @@ internal sealed partial class PartitionMachine : IBackupSource
 
         public void Check() => Begun.Check();
 
+        public string? FindConflict() => (_restore as IRestoreCheck)?.FindConflict();
+
         public void Complete() => Begun.Complete();
 
         public void Dispose() => _restore?.Dispose();
@@ -133,7 +135,7 @@ internal sealed partial class PartitionMachine : IBackupSource
     /// preserve something across the import, as locks do their holders. Slots that have moved away meanwhile are ignored; the
     /// client detects the move in the map.
     /// </summary>
-    private sealed class Import(PartitionMachine machine) : IPartialRestore
+    private sealed class Import(PartitionMachine machine) : IPartialRestore, IRestoreCheck
     {
         private readonly List<(int Number, SlotClock Clock, IStateMachine Machine, IStateMachineRestore Restore)> _images = [];
         private readonly List<(int Number, IStateMachine? Machine)> _replaced = [];
@@ -167,6 +169,9 @@ internal sealed partial class PartitionMachine : IBackupSource
         }
 
         public void Check() => _images.ForEach(static image => image.Restore.Check());
+
+        public string? FindConflict() => _images.Select(static image => (image.Restore as IRestoreCheck)?.FindConflict())
+            .FirstOrDefault(static conflict => conflict is not null);
 
         public void Complete()
         {

@@ -52,6 +52,7 @@ internal sealed class Settable<TA, TB>() : ITemplate, IHasIdentity
 
 internal sealed class Encapsulated<TA, TB> : ITemplate, IHasIdentity
 {
+    [JsonInclude]
     private readonly List<TB> _items = [];
 
     public Encapsulated(TA first, TB second)
@@ -144,7 +145,7 @@ internal sealed record Named(string Name) : ITemplate
     public object?[] Observe() => [Name];
 }
 
-/// <summary>Loses a 0, which is omitted and then read as 3.</summary>
+/// <summary>Omits a 0 from the application's own JSON, where it is then read as 3.</summary>
 internal sealed record Omitting : ITemplate
 {
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

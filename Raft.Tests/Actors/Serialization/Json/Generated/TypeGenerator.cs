@@ -86,11 +86,9 @@ internal static class TypeGenerator
         Generator.Of(static source => new TimeOnly(source.Random.Next())),
         Generator.Of(static source => new byte[source.Random.Next(3)]),
         Generator.Of(static source => new ReadOnlyMemory<byte>([1, 2, 3])[source.Random.Next(4)..]),
-        Generator.Of(static source => new Omitting { Retries = source.Rarely(0, source.Pick(3, 4)) }),
+        Generator.Of(static source => new Omitting { Retries = source.Pick(0, 3, 4) }),
         Generator.Of(static source => new Clamping(1) with { Count = source.Rarely(-1, 2) }),
-        Generator.Of(static source => new Untyped(source.Rarely<object?>(5, null))),
         Generator.Of(static source => source.Rarely(new Dog(4, "rex"), new Animal(2))),
-        Generator.Of(static source => new Basket { Owner = source.Rarely("ann", null), Capacity = 9 }),
         Generator.Of(static source => new Converted(IPAddress.Loopback, source.Rarely(1.5m, 2m), Rights.Write, long.MinValue)),
         Generator.Of(static source =>
         {
@@ -232,12 +230,6 @@ internal static class TypeGenerator
             Generator.Of<Either<T, TKey>>(source => source.OneIn(2)
                 ? new Left<T, TKey>((T)parts[0].Next(source)!)
                 : new Right<T, TKey>((TKey)parts[1].Next(source)!)),
-            Generator.Of(source =>
-            {
-                var secretive = new Secretive<T>((T)parts[0].Next(source)!);
-                secretive.Keep(source.Rarely(7, 0));
-                return secretive;
-            }),
             new(
                 isPlainStruct ? typeof(Nullable<>).MakeGenericType(typeof(T)) : typeof(T),
                 source => isPlainStruct && source.OneIn(3) ? null : parts[0].Next(source)),

@@ -47,6 +47,7 @@ internal sealed class ReleaseEdits
         Edit("append an enum member", Enums, one => one.Members.Add(new(CreateUnshared('M'), type: null))),
         Edit("add a derived type", OfKind(DeclarationKind.Abstract), one => Unshared.Add(_source.DeclareDerived(one).Name)),
         Edit("widen an integer", UsesOf("int"), static one => one.Template = "long"),
+        Edit("allow null", UsesOf("int", "string").Where(static one => !one.IsInKey), static one => one.Template += "?"),
         Edit("exchange a list for an array", UsesOf("List<{0}>"), static one => one.Template = "{0}[]"),
         Edit("wrap a key", UsesOf(ReleaseSource.Scalars).Where(static one => one.IsInKey), Wrap),
         Edit("rename a member and declare it", Members.Where(IsPlain), static one =>
@@ -74,7 +75,6 @@ internal sealed class ReleaseEdits
         Edit("narrow a number", UsesOf("decimal", "double", "long"), one => one.Template = _source.Pick("float", "int")!),
         Edit("retype a list", UsesOf(ReleaseSource.Sequences), one => one.Template = _source.Pick(ReleaseSource.Sequences)!),
         Edit("forbid null", UsesOf("int?", "string?"), static one => one.Template = one.Template[..^1]),
-        Edit("allow null", UsesOf("int", "string").Where(static one => !one.IsInKey), static one => one.Template += "?"),
         Edit("wrap a value", UsesOf(ReleaseSource.Scalars), Wrap),
         Edit("drop a property", Objects, one => RemoveFirst(one)),
         Edit("nest a property", Objects, one => one.Members[0] =

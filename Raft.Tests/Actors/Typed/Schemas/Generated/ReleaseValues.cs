@@ -123,7 +123,7 @@ internal sealed class ReleaseValues(Random random, HashSet<string> unshared, boo
         {
             var isNullable = member == typeof(string) && type.GetProperty(name) is { } property
                 && new NullabilityInfoContext().Create(property).ReadState == NullabilityState.Nullable;
-            return isNullable && random.Next(2) == 0 ? null : Create(member, depth);
+            return isNullable && !mustFitOlder && random.Next(2) == 0 ? null : Create(member, depth);
         }
     }
 }
