@@ -3,6 +3,7 @@ using System.Reflection.Emit;
 using System.Reflection.Metadata;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Serialization.Json;
+using Raft.Actors.Typed.Reflection;
 
 namespace Raft.Actors.Typed.Tables;
 

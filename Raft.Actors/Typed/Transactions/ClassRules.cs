@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Serialization.Json;
+using Raft.Actors.Typed.Reflection;
 
 namespace Raft.Actors.Typed.Transactions;
 

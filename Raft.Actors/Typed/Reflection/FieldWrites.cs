@@ -2,8 +2,9 @@ using System.Buffers.Binary;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
+using Raft.Actors.Serialization.Json;
 
-namespace Raft.Actors.Serialization.Json;
+namespace Raft.Actors.Typed.Reflection;
 
 /// <summary>
 /// Decides from a class's IL whether a field is assigned after construction. The <c>readonly</c> flag is not enough: compilers
