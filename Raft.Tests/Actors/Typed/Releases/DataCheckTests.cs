@@ -56,6 +56,33 @@ public sealed class DataCheckTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
+    public void Slow_check_of_the_same_build_does_not_keep_the_other_servers_unready()
+    {
+        const int Rows = 6000;
+        var group = Start(servers: 3, rows: Rows);
+        var slow = FollowersOf(group)[0];
+        var checkedRows = 0;
+        static void RefuseLast(Person person) => Assert.NotEqual($"Ann {Rows - 1}", person.Name);
+        IndexedRegistry CreateCounting() => new(person =>
+        {
+            checkedRows++;
+            RefuseLast(person);
+        });
+
+        // One server starts again and again, so it never reaches the bad row.
+        group.Deploy(static () => new IndexedRegistry(RefuseLast));
+        for (var start = 0; start < 6; start++)
+        {
+            checkedRows = 0;
+            group.Deploy(CreateCounting, slow);
+            group.RunUntil(() => checkedRows > Rows * 2 / 3);
+        }
+
+        Assert.All(group.Group.Servers.Except([slow]), server => Assert.Null(FindReadinessProblem(group, server)));
+    }
+
+    [Fact]
     public void Bad_row_of_the_last_old_leader_prevents_the_migration_but_leaves_all_servers_ready()
     {
         var group = Start(servers: 3);
