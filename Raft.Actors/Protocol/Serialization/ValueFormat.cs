@@ -91,6 +91,7 @@ internal sealed record ValueFormat(PackValue Write, UnpackValue Read)
         void Write(ref MessagePackWriter writer, object list)
         {
             var items = ((ImmutableArray<T>)list).AsSpan();
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(items.Length, MaxItems);
             writer.WriteArrayHeader(items.Length);
             foreach (var value in items)
             {

@@ -79,9 +79,15 @@ public sealed class RecordFormatTests
     public void List_is_refused_beyond_its_limit()
     {
         static byte[] WithLines(int count) => Write(new Order([.. Enumerable.Repeat(new Line(1), count)], RaftOutcome.Done));
+        var longest = WithLines(ValueFormat.MaxItems);
 
-        Assert.Equal(ValueFormat.MaxItems, Read<Order>(WithLines(ValueFormat.MaxItems)).Lines.Length);
-        var refusal = Assert.Throws<MalformedMessageException>(() => Read<Order>(WithLines(ValueFormat.MaxItems + 1)));
+        // After the order's header and the list's come two bytes of its length. The last byte is the outcome.
+        byte[] tooLong = [.. longest[..^1], .. Write(new Line(1)), longest[^1]];
+        tooLong[3]++;
+
+        Assert.Equal(ValueFormat.MaxItems, Read<Order>(longest).Lines.Length);
+        Assert.Throws<ArgumentOutOfRangeException>(() => WithLines(ValueFormat.MaxItems + 1));
+        var refusal = Assert.Throws<MalformedMessageException>(() => Read<Order>(tooLong));
         Assert.Contains($"the limit is {ValueFormat.MaxItems}", refusal.Message, StringComparison.Ordinal);
     }
 
