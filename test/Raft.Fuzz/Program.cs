@@ -25,6 +25,11 @@ try
         if (target.Corpus is { } corpus)
         {
             Console.WriteLine($"{name}: reached {corpus.Branches} branches, and kept {corpus.Count} inputs");
+            if (corpus.Branches == 0)
+            {
+                Console.Error.WriteLine($"{name}: got no coverage feedback, so it ran blind; check Coverage's instrumentation");
+                failed = true;
+            }
         }
     }
 
