@@ -132,6 +132,9 @@ internal sealed class JsonContract
     public static bool IsFSharpType(Type type) =>
         type.Namespace?.StartsWith("Microsoft.FSharp.", StringComparison.Ordinal) == true;
 
+    /// <summary>Returns whether a type is an F# option, which is written as its value.</summary>
+    public static bool IsFSharpOption(Type type) => IsFSharpType(type) && type.Name is "FSharpOption`1" or "FSharpValueOption`1";
+
     public static bool IsImmutableArray(Type type) =>
         type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ImmutableArray<>);
 

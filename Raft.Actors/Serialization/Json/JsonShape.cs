@@ -102,8 +102,7 @@ internal sealed class JsonShape
     public static JsonShape Build(JsonTypeInfo info, Dictionary<Type, JsonShape> shapes)
     {
         // An optional value is written as the value itself.
-        var isOption = JsonContract.IsFSharpType(info.Type) && info.Type.Name is "FSharpOption`1" or "FSharpValueOption`1";
-        if (isOption || Nullable.GetUnderlyingType(info.Type) is not null)
+        if (JsonContract.IsFSharpOption(info.Type) || Nullable.GetUnderlyingType(info.Type) is not null)
         {
             return ShapeOf(info.Type.GenericTypeArguments[0]);
         }

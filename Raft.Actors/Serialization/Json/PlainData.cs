@@ -136,6 +136,12 @@ internal sealed class PlainData(JsonContract contract, Type? tableOwner)
     private string? Judge(JsonTypeInfo info, string? member)
     {
         var type = info.Type;
+        if (JsonContract.IsFSharpOption(type))
+        {
+            Enqueue(type.GenericTypeArguments[0], member ?? type.Name);
+            return null;
+        }
+
         if (info.Kind == JsonTypeInfoKind.Object)
         {
             return JudgeObject(info, member) is { } problem ? problem + PayloadConverters.AdviceFor(type) : null;
@@ -148,8 +154,6 @@ internal sealed class PlainData(JsonContract contract, Type? tableOwner)
 
         if (info.Kind == JsonTypeInfoKind.None && info.Converter is not ICollectionConverter)
         {
-            // An F# option is written as its value.
-            Array.ForEach(type.GenericTypeArguments, argument => Enqueue(argument, member));
             return JudgeScalar(type);
         }
 
@@ -166,6 +170,11 @@ internal sealed class PlainData(JsonContract contract, Type? tableOwner)
     private string? JudgeObject(JsonTypeInfo info, string? member)
     {
         var type = info.Type;
+        if (type.IsDefined(typeof(InlineArrayAttribute)) || type.IsDefined(typeof(UnsafeValueTypeAttribute)))
+        {
+            return "it is an inline array, and only its first element would be stored; use an array";
+        }
+
         if (!contract.IsForState && StoredMembers.IsOpaqueStruct(type))
         {
             return null;

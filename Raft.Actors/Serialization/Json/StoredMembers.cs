@@ -68,7 +68,10 @@ internal static class StoredMembers
         var member = property.AttributeProvider;
         var field = member is PropertyInfo declared ? ValueModel.BackingFieldOf(declared) : member as FieldInfo;
         property.ObjectCreationHandling = null;
-        if (field is null || ValueModel.IsNotStored(field))
+
+        // F# makes the field of a mutable property public, and names it Name@.
+        var isDuplicate = member is FieldInfo { Name: [.., '@'] };
+        if (field is null || isDuplicate || ValueModel.IsNotStored(field))
         {
             property.Get = null;
             property.Set = null;

@@ -1,8 +1,11 @@
 using System.Collections;
 using System.Collections.ObjectModel;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Microsoft.FSharp.Collections;
+using Microsoft.FSharp.Core;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Serialization.Json;
 using Raft.Tests.Actors.Serialization.Json.Generated;
@@ -35,6 +38,7 @@ public sealed class PlainDataTests
     [InlineData(typeof(BigInteger), "write a class MyConverter : JsonConverter<BigInteger>")]
     [InlineData(typeof(Lazy<int>), "that type of .NET has no JSON form")]
     [InlineData(typeof(int[,]), "use an array of arrays")]
+    [InlineData(typeof(Triple), "only its first element would be stored")]
     [InlineData(typeof(Action), "means nothing in another process")]
     [InlineData(typeof(IComparable), "declare a concrete type")]
     [InlineData(typeof(Table<int, int>), "a table can only be")]
@@ -68,6 +72,16 @@ public sealed class PlainDataTests
     public void Plain_type_is_accepted_at_any_depth(Type type) => Assert.All(Nest(type), static outer => RowCodec.Of(outer));
 
     [Fact]
+    public void FSharp_option_is_judged_and_stored_as_its_value()
+    {
+        var row = new Box<FSharpOption<Box<FSharpValueOption<FSharpList<int>>>>>(new(new(ListModule.Singleton(7))));
+        var codec = RowCodec.Of(row.GetType());
+
+        Assert.Equal(row, codec.Read(codec.Write(row)));
+        Assert.Contains("Rounding.Price", Record.Exception(() => RowCodec.Of(typeof(Box<FSharpOption<Rounding>>))).Message);
+    }
+
+    [Fact]
     public void Property_that_only_converts_another_is_not_stored() =>
         Assert.Equal("""{"Cents":150}"""u8, RowCodec.Of(typeof(Money)).Write(new Money { Euros = 1.5m }));
 
@@ -78,6 +92,12 @@ public sealed class PlainDataTests
     }
 
     private sealed record Box<T>(T Value);
+
+    [InlineArray(3)]
+    internal struct Triple
+    {
+        public int Element;
+    }
 
     private sealed record Keyed<T>(Dictionary<int, T>? Values);
 
