@@ -133,6 +133,7 @@ internal sealed class TypedReplica : IReplicaLayer
                 return true;
             case ReleaseAdmitted:
                 _typed.IsAdmitted = true;
+                _typed.UpdateHasServed();
                 _checker.Refresh();
                 return true;
             case TypedTick.CheckData:

@@ -65,6 +65,9 @@ internal sealed class TypedState(
         {
             var build = _stampedBuild ??= Slots.Prototype!.IdentifyBuild(Level.Build);
             HasServed = Slots.Machines.Any(machine => machine.Rows.Stamp?.ServedBuilds.Contains(build) == true);
+
+            // A partition without rows has no stamp that could name this build, but it may be about to be restored.
+            HasServed |= IsAdmitted && Slots.Machines.All(static machine => machine.Rows.Stamp is null);
         }
     }
 
