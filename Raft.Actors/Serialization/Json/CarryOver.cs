@@ -31,6 +31,18 @@ internal static class CarryOver
 
     public static bool HasUnknown(RowNode row) => row.SelfAndDescendants().SelectMany(FindUnknown).Any();
 
+    /// <summary>States a property's default, and returns true, if its value would otherwise be misjudged.</summary>
+    public static bool TryCorrectDefault(JsonObject owner, string name, JsonNode? correct)
+    {
+        var isMisjudged = DiffersFromDefault(owner, name) == JsonNode.DeepEquals(owner[name], correct);
+        if (isMisjudged)
+        {
+            StateDefault(owner, name, correct);
+        }
+
+        return isMisjudged;
+    }
+
     private static IEnumerable<Property> FindUnknown(RowNode node)
     {
         var shape = node.Shape;
@@ -100,13 +112,7 @@ internal static class CarryOver
 
         if (source[JsonDefaults.PropertyName] is JsonObject defaults && defaults.TryGetPropertyValue(name, out var stated))
         {
-            // Readers expect the defaults after the discriminator, and before the properties.
-            if (!target.ContainsKey(JsonDefaults.PropertyName))
-            {
-                target.Insert(target.IndexOf(JsonContract.Discriminator) + 1, JsonDefaults.PropertyName, new JsonObject());
-            }
-
-            target[JsonDefaults.PropertyName]![name] = stated?.DeepClone();
+            StateDefault(target, name, stated?.DeepClone());
         }
 
         if (NullsOf(source).Contains(name))
@@ -114,6 +120,17 @@ internal static class CarryOver
             target.TryAdd(MissingProperties.Nulls, new JsonArray());
             target[MissingProperties.Nulls]!.AsArray().Add((JsonNode)name);
         }
+    }
+
+    private static void StateDefault(JsonObject owner, string name, JsonNode? value)
+    {
+        // Readers expect the defaults after the discriminator, and before the properties.
+        if (!owner.ContainsKey(JsonDefaults.PropertyName))
+        {
+            owner.Insert(owner.IndexOf(JsonContract.Discriminator) + 1, JsonDefaults.PropertyName, new JsonObject());
+        }
+
+        owner[JsonDefaults.PropertyName]![name] = value;
     }
 
     private static RoundTripException Refuse(Property property, string reason)

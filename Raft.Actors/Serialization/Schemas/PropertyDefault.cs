@@ -41,21 +41,27 @@ internal sealed class PropertyDefault
     public string Json { get; }
 
     /// <summary>Whether deserializing yields <see cref="Json"/> by itself, today and later.</summary>
-    public bool IsConstant =>
-        (_property.AssociatedParameter is not null && _owner.CreateObject is null)
-        || JsonDefaults.IsImplicitDefault(Encoding.UTF8.GetBytes(Json));
+    public bool IsConstant => _owner.CreateObject is null ? _property.AssociatedParameter is not null : IsImplicit(Json);
 
     /// <summary>Returns whether a stored object that lacks the property would get another value than all others do.</summary>
     public bool DependsOn(JsonObject stored)
     {
-        if (Json is Varying or "" || IsConstant || _owner.CreateObject is not null)
+        if (Json == Varying || IsConstant || _owner.CreateObject is not null)
         {
             return Json == Varying;
         }
 
         var before = Evaluate();
-        return TryRead(stored.ToJsonString()) is { } own && own != before && Evaluate() == before;
+        if (TryRead(stored.ToJsonString()) is not { } own)
+        {
+            return false;
+        }
+
+        // Where no default could be stored, only a property without an initializer keeps its value.
+        return before is null ? !IsImplicit(own) : own != before && Evaluate() == before;
     }
+
+    private static bool IsImplicit(string json) => JsonDefaults.IsImplicitDefault(Encoding.UTF8.GetBytes(json));
 
     private string? Evaluate() => TryRead(_sample) ?? TryRead("{}") ?? TrySerialize(FindDeclared);
 

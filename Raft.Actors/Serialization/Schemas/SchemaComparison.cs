@@ -149,11 +149,14 @@ internal sealed class SchemaComparison
 
     private static bool IsIn(SchemaMember member, string element) => element.Length > 0 && member.TupleNames.Contains(element);
 
-    /// <summary>Returns whether a release has dropped a property. One that returns after a rollback has not.</summary>
+    /// <summary>Returns whether a release has dropped a property. A rollback to one from before it has not.</summary>
     private static bool IsRetired(string property, TypeSchema[] owners)
     {
-        var last = Array.FindLastIndex(owners, owner => owner.Find(property)?.IsStored == true);
-        return last >= 0 && owners[(last + 1)..].Except(owners[..last]).Any();
+        var first = Array.FindIndex(owners, HasProperty);
+        var last = Array.FindLastIndex(owners, HasProperty);
+        return first >= 0 && owners[(last + 1)..].Except(owners[..first]).Any();
+
+        bool HasProperty(TypeSchema owner) => owner.Find(property)?.IsStored == true;
     }
 
     private void Enqueue(string path, TypeSchema declared, IEnumerable<TypeSchema> stored)

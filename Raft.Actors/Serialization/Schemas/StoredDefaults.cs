@@ -27,7 +27,7 @@ internal sealed class StoredDefaults
     /// <param name="stored">The schemas of the releases that have led, the earliest first.</param>
     public static StoredDefaults? Create(TypeSchema declared, TypeSchema[] stored)
     {
-        var visited = new HashSet<(TypeSchema, TypeSchema)>();
+        var visited = new HashSet<(TypeSchema Declared, TypeSchema Stored)>();
         IEqualityComparer<SchemaMember> byReference = ReferenceEqualityComparer.Instance;
         var added = stored.SelectMany(old => Pair(declared, old, visited))
             .GroupBy(static pair => pair.Own, static pair => pair.Old, byReference)
@@ -37,21 +37,33 @@ internal sealed class StoredDefaults
             .Where(old => old.Default != property.Key.Default)
             .Select(static old => $"{old.Name}={old.Default} ")));
         var areConstant = added.TrueForAll(static property => property.Key.Initializer?.IsConstant != false);
-        return areConstant && overrides.Length == 0 ? null : new StoredDefaults(declared, stored, overrides);
+        var hasUnknown = visited.Any(static pair => pair.Stored.Members.Any(old => IsUnknown(old, pair.Declared)));
+        return areConstant && overrides.Length == 0 && !hasUnknown ? null : new StoredDefaults(declared, stored, overrides);
     }
 
-    /// <summary>Returns a row with the properties that it lacks.</summary>
+    /// <summary>Returns a row with the properties that it lacks, and with the first defaults of its unknown ones.</summary>
     public ReadOnlyMemory<byte> Complete(ReadOnlyMemory<byte> json)
     {
         var row = JsonNode.Parse(json.Span);
         var isComplete = true;
         foreach (var (owner, property) in FindMissing(row))
         {
-            var first = owner.Stored.Select(old => old.Find(property.Name)).FirstOrDefault(static old => old?.IsStored == true);
-            if ((first ?? property).Default is not (PropertyDefault.Varying or "") and var value)
+            if ((FindFirst(owner, property.Name) ?? property).Default is not (PropertyDefault.Varying or "") and var value)
             {
                 owner.Json[property.Name] = JsonNode.Parse(value);
                 isComplete = false;
+            }
+        }
+
+        // A writer states its own defaults. But a property that is dropped would return with its first, which may differ.
+        foreach (var owner in SchemaObject.FindAll(row, _declared, _stored))
+        {
+            foreach (var first in owner.Json.Select(member => FindFirst(owner, member.Key)).OfType<SchemaMember>().ToList())
+            {
+                if (IsUnknown(first, owner.Declared) && first.Default is not (PropertyDefault.Varying or ""))
+                {
+                    isComplete &= !CarryOver.TryCorrectDefault(owner.Json, first.Name, JsonNode.Parse(first.Default));
+                }
             }
         }
 
@@ -70,6 +82,12 @@ internal sealed class StoredDefaults
             }
         }
     }
+
+    private static bool IsUnknown(SchemaMember stored, TypeSchema declared) =>
+        stored.IsStored && declared.Find(stored.Name) is null;
+
+    private static SchemaMember? FindFirst(SchemaObject owner, string property) =>
+        owner.Stored.Select(old => old.Find(property)).FirstOrDefault(static old => old?.IsStored == true);
 
     /// <summary>Returns each property of this release with its counterpart in a stored schema, or with null.</summary>
     private static IEnumerable<(SchemaMember Own, SchemaMember? Old)> Pair(

@@ -5,7 +5,7 @@ namespace Raft.Actors.Typed.Schemas;
 
 /// <summary>The row that names the tables of the last release that wrote. A new build's tables are compared with it.</summary>
 /// <param name="Current">The tables that this release has declared.</param>
-/// <param name="Retired">The tables that a deploy has removed. One that is missing after a rollback is not among them.</param>
+/// <param name="Retired">The tables that a deploy has ever removed. A rollback neither adds nor frees a name.</param>
 internal sealed record DeclaredTables(ImmutableArray<string> Current, ImmutableArray<string> Retired)
 {
     public static byte[] Key { get; } = SchemaRows.HistoryKey([(byte)RowKind.Catalog]);
@@ -19,7 +19,7 @@ internal sealed record DeclaredTables(ImmutableArray<string> Current, ImmutableA
     }
 
     public DeclaredTables Replace(ImmutableArray<string> tables, bool isRollback) =>
-        new(tables, [.. Retired.Union(isRollback ? [] : Current).Except(tables)]);
+        new(tables, [.. Retired.Union(isRollback ? [] : Current.Except(tables))]);
 
     public byte[] Encode()
     {

@@ -182,7 +182,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     }
 
     /// <summary>Returns the name of a property of a row that holds data, and that this release lacks; null if none.</summary>
-    public string? FindUnknown(RowValue row) => CodecOf(row).FindUnknown(row.Json.Span);
+    public string? FindUnknown(RowValue row) => CodecOf(row).FindUnknown(Complete(row).Span);
 
     public RowCodec CodecOf(RowValue row) => CodecAt(StageOf(row));
 

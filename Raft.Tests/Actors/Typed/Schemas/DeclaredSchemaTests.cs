@@ -186,6 +186,57 @@ public sealed class DeclaredSchemaTests
     {
         Assert.Contains("'Double' does not give all stored rows one value", Change<Row<int>, Doubled>(new(1)));
         Assert.Contains("'Due' does not give all stored rows", Change<Row<DateTime>, Invoiced>(new(DateTime.UnixEpoch)));
+        Assert.Contains("'IsLarge' does not give all stored rows", Change<Row<int>, Flagged>(new(5000)));
+        Assert.Contains("'Total' does not give all stored rows", Change<Row<int[]>, Totalled>(new([1, 2])));
+    }
+
+    [Theory]
+    [InlineData("EUR", true)]
+    [InlineData("USD", false)]
+    [InlineData("GBP", false)]
+    public void Rollback_may_drop_only_the_first_default_of_an_unknown_property(string unit, bool isFirst)
+    {
+        var group = Start(1, new List<Counter> { new() });
+        Assert.Null(Deploy<int, List<InEuros>>(group));
+        Assert.Null(Deploy<int, List<InDollars>>(group));
+        group.Do((Scripted<Table<int, List<InDollars>>> release) => release.Data[1] = [new(1, unit)]);
+        group.Do((Scripted<Table<int, List<InDollars>>> release) => release.Data[2] = [new(1, unit)]);
+        Assert.Null(Deploy<int, List<Counter>>(group));
+
+        group.Do(static (Scripted<Table<int, List<Counter>>> release) => release.Data[1][0].Item++);
+        var replaced = group.Try(static (Scripted<Table<int, List<Counter>>> release) => release.Data[2][0] = new() { Item = 2 });
+
+        Assert.Equal(isFirst, replaced is not RaftFailure);
+        Assert.Null(Deploy<int, List<InDollars>>(group));
+        Assert.Equal([new(2, unit)], Read<List<InDollars>>(group));
+        Assert.Equal(unit, Read<List<InDollars>>(group, key: 2)[0].Unit);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Removed_names_stay_reserved_however_often_the_removal_is_rolled_back(int rollbacks)
+    {
+        var property = Start(1, new InEuros(1));
+        var table = new ScriptedGroup(1, static () => new Scripted<TwoTables<int>>());
+        table.Do(static (Scripted<TwoTables<int>> release) => release.Data.Notes[1] = 1);
+        Remove();
+        for (var rollback = 0; rollback < rollbacks; rollback++)
+        {
+            Assert.Null(Deploy<int, InEuros>(property));
+            Assert.Null(DeployState<TwoTables<int>>(table));
+            Remove();
+        }
+
+        Assert.Contains("'Unit' has the name of a removed property", Deploy<int, InDollars>(property));
+        Assert.Contains("Notes has the name of a removed one", DeployState<TwoTables<long>>(table));
+
+        void Remove()
+        {
+            Assert.Null(Deploy<int, Row<int>>(property));
+            Assert.Null(DeployState<OneTable>(table));
+        }
     }
 
     [Fact]
@@ -308,9 +359,12 @@ public sealed class DeclaredSchemaTests
 
     private static string? Deploy<TKey, TRow>(ScriptedGroup group)
         where TKey : notnull
-        where TRow : notnull
+        where TRow : notnull => DeployState<Table<TKey, TRow>>(group);
+
+    private static string? DeployState<TState>(ScriptedGroup group)
+        where TState : class, new()
     {
-        group.Deploy(static () => new Scripted<Table<TKey, TRow>>());
+        group.Deploy(static () => new Scripted<TState>());
         group.Advance(seconds: 5);
         return group.Status.ReleaseConflict;
     }
@@ -402,6 +456,34 @@ public sealed class DeclaredSchemaTests
     private sealed record Doubled(int Item)
     {
         public int Double { get; init; } = 2 * Item;
+    }
+
+    private sealed record Flagged(int Item)
+    {
+        public bool IsLarge { get; init; } = Item > 1000;
+    }
+
+    private sealed record Totalled(int[] Item)
+    {
+        public int Total { get; init; } = Item.Sum();
+    }
+
+    private sealed class Counter
+    {
+        public int Item { get; set; }
+    }
+
+    private sealed class OneTable
+    {
+        public Table<int, int> Users { get; } = new();
+    }
+
+    private sealed class TwoTables<T>
+        where T : notnull
+    {
+        public Table<int, int> Users { get; } = new();
+
+        public Table<int, T> Notes { get; } = new();
     }
 
     private sealed record Invoiced(DateTime Item)
