@@ -1,3 +1,4 @@
+using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node;

@@ -3,6 +3,7 @@ using Akka.Persistence;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.Follower;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Leader;

@@ -8,9 +8,10 @@ internal sealed partial record Mutation
 
     private static IEnumerable<Mutation> SlowServers =>
     [
-        new("slow disks: an election does not wait for writes", "Node/Campaign.cs", AwaitedWrite, PlainTimeout),
-        ForProduct("slow disks: a cluster's elections do not wait for writes", "Node/Campaign.cs", AwaitedWrite, PlainTimeout),
-        new("slow disks: failed elections do not back off", "Node/Campaign.cs", "failedElections > 0", "false"),
+        new("slow disks: an election does not wait for writes", "Node/Elections/Campaign.cs", AwaitedWrite, PlainTimeout),
+        ForProduct("slow disks: a cluster's elections do not wait for writes", "Node/Elections/Campaign.cs",
+            AwaitedWrite, PlainTimeout),
+        new("slow disks: failed elections do not back off", "Node/Elections/Campaign.cs", "failedElections > 0", "false"),
         ForProduct("slow disks: not reported", "Node/NodeStatusReporter.cs", "serving.SlowDiskReason ?? ", string.Empty),
         ForProduct("slow disks: a slow leader stays", "Node/Leader/LeadershipTransferInitiator.cs",
             "TransferToFasterIfDue();", string.Empty),

@@ -220,7 +220,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "_reads.TakeWhere(read => read.Deadline <= now)", "_reads.TakeWhere(static _ => false)"),
         new("reads on a leader never time out", "Node/Leader/LeaderReads.cs",
             "_waiting.TakeWhere(read => read.Deadline <= now)", "_waiting.TakeWhere(static _ => false)"),
-        new("lost disk: votes counted regardless of journal identity", "Node/Campaign.cs",
+        new("lost disk: votes counted regardless of journal identity", "Node/Elections/Campaign.cs",
             "JournalIdentityCheck.CountsTowardQuorum(state, effects, voter) && ", string.Empty),
         new("lost disk: acknowledgments from a different journal counted", "Node/Leader/Followers.cs",
             " && state.Configuration.MatchesJournal(follower.Server.Id, progress.Journal)\n", "\n"),

@@ -1,5 +1,6 @@
 using Raft.Actors.Node;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.State;

@@ -1,9 +1,8 @@
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.State;
 
-namespace Raft.Actors.Node;
+namespace Raft.Actors.Node.Elections;
 
 /// <summary>
 /// Runs this server's elections and pre-votes: sends the vote requests, tallies the responses and owns the election timer.
