@@ -7,10 +7,10 @@ namespace Raft.Actors.Node;
 
 /// <summary>Builds the server's status and configuration reports. It never changes state.</summary>
 internal sealed class NodeStatusReporter(
-    NodeState state, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained, ProposalQueue proposals,
+    NodeState state, StateMachineProxy machine, ServingStatus health, RetainedSnapshots retained, ProposalQueue proposals,
     PeerLinks links)
 {
-    public IntegrityStatus Integrity => machine.Integrity.Status;
+    public IntegrityStatus Integrity => health.Integrity.Status;
 
     private Capabilities LocalCapabilities => machine.Version.Capabilities;
 
@@ -41,25 +41,25 @@ internal sealed class NodeStatusReporter(
             Snapshot = retained.Newest?.Content is { } snapshot
                 ? new SnapshotStatus(snapshot.Index, snapshot.Term, snapshot.Bytes)
                 : SnapshotStatus.None,
-            Restore = machine.ManualRestore,
+            Restore = machine.Applied.Restore,
             Identity = state.Identity.Group,
             Journal = state.Identity.Journal,
-            NotServing = serving.NotServingReason ?? machine.StallReason,
-            Lagging = serving.LagReason,
-            Slow = serving.SlowDiskReason ?? leader?.TransferInitiator.SlowReason,
-            Pace = machine.Pace,
+            NotServing = health.NotServingReason ?? health.StateMachine.StallReason,
+            Lagging = health.LagReason,
+            Slow = health.SlowDiskReason ?? leader?.TransferInitiator.SlowReason,
+            Pace = health.StateMachine.Pace,
             ClockProblem = leader?.Clocks.Problem,
-            ReleaseConflict = machine.Release.Result?.Conflict,
-            IsReleaseRefused = machine.Release.IsRefused,
-            IsReleaseUnchecked = machine.Release.CheckingReason is not null,
-            IsReleaseUnproven = machine.Release.IsUnproven,
+            ReleaseConflict = health.Release.Result?.Conflict,
+            IsReleaseRefused = health.Release.IsRefused,
+            IsReleaseUnchecked = health.Release.CheckingReason is not null,
+            IsReleaseUnproven = health.Release.IsUnproven,
             LacksState = !machine.CanCatchUpFromLog,
-            DataProgress = machine.Release.Result?.Progress ?? [],
-            SchemaDigest = machine.Release.Result?.SchemaDigest ?? 0,
+            DataProgress = health.Release.Result?.Progress ?? [],
+            SchemaDigest = health.Release.Result?.SchemaDigest ?? 0,
             ConfirmedVersion = leader?.ConfirmedVersion ?? 0,
-            NeedsRestart = machine.IsBlockedAlone(state.Settings.MaxBlocked),
-            QueryDuration = machine.QueryDuration,
-            HasQueryBacklog = machine.Queries.IsDelaying && !machine.IsBlockedAlone(state.Settings.MaxLag),
+            NeedsRestart = health.StateMachine.IsBlockedAlone(state.Settings.MaxBlocked),
+            QueryDuration = health.StateMachine.QueryDuration,
+            HasQueryBacklog = machine.Shared.Queries.IsDelaying && !health.StateMachine.IsBlockedAlone(state.Settings.MaxLag),
             LeaderPriority = state.Settings.LeaderPriority,
             UnreachablePeers = unreachable,
             UnconfirmedPeers = unconfirmed,
@@ -87,7 +87,7 @@ internal sealed class NodeStatusReporter(
         {
             if (server.Id == state.Self)
             {
-                yield return StatusOf(server.Id, LocalCapabilities) with { NotServing = serving.NotServingReason };
+                yield return StatusOf(server.Id, LocalCapabilities) with { NotServing = health.NotServingReason };
             }
             else if (leader?.Followers.Find(server.Id) is { } follower)
             {
@@ -110,7 +110,7 @@ internal sealed class NodeStatusReporter(
             UnsupportedTypeCount = LocalCapabilities.Types.Count(type => !capabilities.SupportsType(type)),
             UnsupportedTypes =
             [
-                .. machine.Codec.Types
+                .. machine.Profile.Codec.Types
                     .Where(type => !capabilities.SupportsType(type.Hash))
                     .Select(static type => type.Name)
                     .Take(MemberStatus.MaxNames),

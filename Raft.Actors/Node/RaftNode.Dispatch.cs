@@ -169,19 +169,19 @@ internal sealed partial class RaftNode
                 OnFault(fault);
                 return true;
             case DiskReserveRuleFound found:
-                _machine.DiskReserveRule = found.Rule;
+                _machine.OnDiskReserveRuleFound(found);
                 return true;
             case DataChecked result:
-                _machine.Release.OnChecked(result);
+                _health.Release.OnChecked(result);
                 return true;
             case VersionSupported supported:
                 _machine.OnVersionReported(supported.Version);
                 return true;
-            case Terminated terminated when _machine.Is(terminated.ActorRef):
+            case Terminated terminated when terminated.ActorRef.Equals(_effects.StateMachine):
                 _faults.RestartNode("its state machine actor was stopped");
                 return true;
             case JournalQuarantined:
-                _machine.Integrity.OnJournalQuarantined();
+                _health.Integrity.OnJournalQuarantined();
                 return true;
             case SettingsChanged changed:
                 OnSettingsChanged(changed.Settings);

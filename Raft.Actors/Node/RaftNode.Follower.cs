@@ -76,10 +76,10 @@ internal sealed partial class RaftNode
     /// to date and transfer leadership.
     /// </summary>
     private bool MayLeadToTransfer =>
-        _machine is { Integrity.Isolation: not null, Loading: null } && _snapshots.Pending is not { IsStored: true };
+        _health.Integrity.Isolation is not null && _machine.Loading is null && _snapshots.Pending is not { IsStored: true };
 
     /// <summary>Whether this server leads only if no other can, and the others may still elect one of them.</summary>
-    private bool IsWaitingForOthers => (_state.Settings.LeaderPriority == 0 || _machine.Release.IsRefused)
+    private bool IsWaitingForOthers => (_state.Settings.LeaderPriority == 0 || _health.Release.IsRefused)
         && _state.Configuration.Voters.Length > 1
         && _state.Leader.TimeWithoutLeader(_state.Now) < LastResortTimeouts * _state.Settings.ElectionTimeout;
 

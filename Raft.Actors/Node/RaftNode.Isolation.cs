@@ -15,21 +15,15 @@ internal sealed partial class RaftNode
 
     private bool HandleIntegrityMessage(object message)
     {
-        var integrity = _machine.Integrity;
+        var integrity = _health.Integrity;
         switch (message)
         {
             case StateMachineCreated created:
                 _state.Identity.OnStateMachineCreated(created.Build);
-                _machine.Contract = created.Contract;
-                _machine.OperatorRule = created.OperatorRule;
-                _machine.CommandFilter = created.CommandFilter;
-                _machine.HasTransactions = created.HasTransactions;
-                _machine.ReplaysCommands = created.ReplaysCommands;
-                _machine.ReplayCheck.LastStop = created.LastStop;
+                _machine.OnCreated(created, _environment.Layer);
                 if (created.HasTransactions)
                 {
-                    _machine.Release.RequireCheck();
-                    _machine.Layer = _environment.Layer;
+                    _health.Release.RequireCheck();
                 }
 
                 break;
@@ -60,7 +54,7 @@ internal sealed partial class RaftNode
                 integrity.OnDamaged(damaged.Reason);
                 break;
             case StateDamagedException damage:
-                _machine.Tell(damage);
+                _effects.TellStateMachine(damage);
                 break;
             case RepairBlocked blocked:
                 integrity.OnRepairBlocked(blocked.Reason);
@@ -78,8 +72,8 @@ internal sealed partial class RaftNode
 
     private void OnCheckConcluded(ConsistencyCheck check)
     {
-        var previousOutcome = _machine.Integrity.LastCheck?.Outcome;
-        _machine.OnCheckConcluded(check);
+        var previousOutcome = _health.Integrity.LastCheck?.Outcome;
+        _health.Integrity.OnConcluded(check);
         var level = LogLevelOf(check, previousOutcome);
         _logger.Log(level, null, "{Server} applied the result of a consistency check: {Result}", PersistenceId, check.Summary);
     }
@@ -103,7 +97,7 @@ internal sealed partial class RaftNode
     {
         _isIsolationRequested = false;
         _machine.Isolate(isolated);
-        var reason = _machine.Integrity.IsolationReason!;
+        var reason = _health.Integrity.IsolationReason!;
         _logger.Error("{Server} stopped serving clients but still votes: {Reason}", PersistenceId, reason);
         _snapshots.Abandon("the state is isolated");
         _leader?.SnapshotTransfers.AbortAll();
@@ -115,7 +109,7 @@ internal sealed partial class RaftNode
         if (isolated.Term > 0
             && (isolated.Journal != _state.Identity.Journal || TermLimits.IsRecoveryBetween(isolated.Term, _state.Log.LastTerm)))
         {
-            _machine.Tell(ClearOutvotedMark.Instance);
+            _effects.TellStateMachine(ClearOutvotedMark.Instance);
         }
     }
 
@@ -125,27 +119,27 @@ internal sealed partial class RaftNode
     /// </summary>
     private void IsolateIfDamaged()
     {
-        if (_machine.Integrity is { Damage: { } damage, Isolation: null } && !_isIsolationRequested
-            && _state.Role == RaftRole.Follower && _machine.Integrity.TrustedLeaderTerm == _state.Term)
+        if (_health.Integrity is { Damage: { } damage, Isolation: null } && !_isIsolationRequested
+            && _state.Role == RaftRole.Follower && _health.Integrity.TrustedLeaderTerm == _state.Term)
         {
             _isIsolationRequested = true;
-            _machine.Tell(new IsolateState(damage));
+            _effects.TellStateMachine(new IsolateState(damage));
         }
     }
 
     private void RepairStorageIfDue()
     {
         _storageRepair.RepairIfDue();
-        if (_storageRepair.Damage != _machine.Integrity.StorageDamage)
+        if (_storageRepair.Damage != _health.Integrity.StorageDamage)
         {
-            _machine.Integrity.OnStorageChanged(_storageRepair.Damage);
+            _health.Integrity.OnStorageChanged(_storageRepair.Damage);
             PublishIntegrity();
         }
     }
 
     private void PublishIntegrity()
     {
-        var integrity = _machine.Integrity;
+        var integrity = _health.Integrity;
         _state.Metrics.SetIntegrity(_reports.Integrity);
         _leader?.Followers.AnnounceTrust(integrity.IsTrusted);
         var changed = new IntegrityChanged(integrity.History, integrity.IsolationReason ?? integrity.ReplayMismatch);

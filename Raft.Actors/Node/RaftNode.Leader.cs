@@ -14,10 +14,10 @@ internal sealed partial class RaftNode
         _state.Leader.RecordTermLeader(_state.Term, _state.Self);
         _state.Safety.ClearContradiction();
         _leader = new LeaderRole(
-            _state, _effects, _proposals, _leadershipTransfer, _restores, _machine, _retainedSnapshots, _snapshots, _compaction,
-            _observations, Context.System.Scheduler.Now);
+            _state, _effects, _proposals, _leadershipTransfer, _restores, _machine, _health, _retainedSnapshots, _snapshots,
+            _compaction, _observations);
         BecomeRole(RaftRole.Leader, _leader.Handle);
-        _machine.Tell(new LeadershipChanged(_state.Term, _isTransferElection));
+        _effects.TellStateMachine(new LeadershipChanged(_state.Term, _isTransferElection));
         _leader.Start(_followerReads.TakeAll());
     }
 
@@ -44,6 +44,6 @@ internal sealed partial class RaftNode
 
         _leader.End();
         _leader = null;
-        _machine.Tell(new LeadershipChanged(Term: null));
+        _effects.TellStateMachine(new LeadershipChanged(Term: null));
     }
 }

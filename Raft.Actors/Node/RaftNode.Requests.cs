@@ -30,7 +30,7 @@ internal sealed partial class RaftNode
                 _effects.Reply(new Unavailable(reason));
                 break;
             case OpenExport or ReadExport:
-                _machine.Tell(new ExportRequested(request, Sender));
+                _effects.TellStateMachine(new ExportRequested(request, Sender));
                 break;
             case EraseDeleted erase:
                 _erasure.OnRequest(erase);
@@ -39,16 +39,16 @@ internal sealed partial class RaftNode
                 _restores.OnCheck(check, _environment.MeasureDisk?.Invoke());
                 break;
             case PrepareRestore prepare:
-                _machine.Tell(new PreparationRequested(prepare.RestoreId, Sender));
+                _effects.TellStateMachine(new PreparationRequested(prepare.RestoreId, Sender));
                 break;
             case ReadWitness witness:
-                _machine.Tell(new WitnessRequested(witness, Sender));
+                _effects.TellStateMachine(new WitnessRequested(witness, Sender));
                 break;
             case GetLeader:
                 _effects.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress)
                 {
                     IsPartitioned = _state.Settings.Kind != GroupKind.Ordinary,
-                    Contract = _machine.Contract,
+                    Contract = _machine.Profile.Contract,
                 });
                 break;
             case Bootstrap bootstrap:
@@ -67,7 +67,7 @@ internal sealed partial class RaftNode
                 _followerReads.OnRead(read);
                 break;
             case CancelRead cancel:
-                _machine.Queries.Cancel(cancel.Id);
+                _machine.Shared.Queries.Cancel(cancel.Id);
                 break;
             case ReadChanges { From: 0 }:
                 OnWatchFromNow();
@@ -167,6 +167,6 @@ internal sealed partial class RaftNode
 
     private RaftStatus Status() => _reports.Status(_leader) with
     {
-        OwnQueryWait = _state.Now - _machine.Queries.FindOldest(_effects.Sender),
+        OwnQueryWait = _state.Now - _machine.Shared.Queries.FindOldest(_effects.Sender),
     };
 }

@@ -80,8 +80,8 @@ internal sealed partial class RaftNode
 
             // 6. The state machine. Rebuilding its state may restart the node.
             _machine.QueryVersionIfUnsupported();
-            _machine.CheckDataIfCaughtUp();
-            _machine.ReportAdmissionIfDue();
+            _health.Release.BeginCheckIfCaughtUp();
+            _health.Release.ReportAdmissionIfDue();
             IsolateIfDamaged();
             _faults.RebuildIfSkipped();
         }

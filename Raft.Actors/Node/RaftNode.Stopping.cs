@@ -14,7 +14,7 @@ internal sealed partial class RaftNode
 
     // The leader may have acknowledged these entries. If all servers stop at once, no later check would cover them.
     private bool HasUnrecordedTail => _state.Role == RaftRole.Follower && !_state.Leader.Id.IsNone
-        && _state.CommitIndex < _state.Log.LastIndex && (_machine.ReplaysCommands || _machine.IsDurable);
+        && _state.CommitIndex < _state.Log.LastIndex && (_machine.Profile.ReplaysCommands || _machine.Profile.IsDurable);
 
     /// <summary>
     /// Starts a graceful shutdown. A leader transfers leadership first, so that the group does not have to wait for an
@@ -72,7 +72,7 @@ internal sealed partial class RaftNode
         if (_state.Safety.Violation is null)
         {
             var wouldReplay = _snapshots.WouldReplayCommandUpTo(_machine.LastDispatched);
-            TakeLastSnapshot(avoidsReplay: wouldReplay && _machine.Integrity.Dispute is not null);
+            TakeLastSnapshot(avoidsReplay: wouldReplay && _health.Integrity.Dispute is not null);
             RecordStopIfNeeded(wouldReplay);
         }
 
@@ -86,19 +86,19 @@ internal sealed partial class RaftNode
     private void RecordStopIfNeeded(bool wouldReplay)
     {
         // While the replay check is pending, the recorded hash is newer than the state.
-        if (!(wouldReplay || _machine.IsDurable) || _machine.ReplayCheck.IsPending)
+        if (!(wouldReplay || _machine.Profile.IsDurable) || _machine.ReplayCheck.IsPending)
         {
             return;
         }
 
-        if (_machine.StallReason is { } stall)
+        if (_health.StateMachine.StallReason is { } stall)
         {
             _logger.Warning("{Server} failed to record its state for the next start: {Reason}", PersistenceId, stall);
             return;
         }
 
         // A state machine that has not opted in to hashing may not expect two open snapshots.
-        if (wouldReplay && _snapshots.Pending is not null && _machine.Integrity.IsHashable is not true)
+        if (wouldReplay && _snapshots.Pending is not null && _health.Integrity.IsHashable is not true)
         {
             TakeLastSnapshot(avoidsReplay: true);
             return;
@@ -107,8 +107,8 @@ internal sealed partial class RaftNode
         _isStopWaitingForRecord = true;
         var dueAt = _state.Now + (_state.Settings.Journal.StallTimeout / 2);
         var request = new RecordStop(_state.Identity.Journal, _machine.HasUncheckedResponses, dueAt);
-        _machine.Busy.PendingStop = request;
-        _machine.Tell(request);
+        _machine.Shared.Busy.PendingStop = request;
+        _effects.TellStateMachine(request);
     }
 
     private void Stopping(object message)

@@ -39,6 +39,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     // The components that exist in every role. Each owns its state and depends only on components constructed before it.
     private readonly ObservationPublisher _observations;
     private readonly StateMachineProxy _machine;
+    private readonly ServingStatus _health;
     private readonly StateMachineFaultHandler _faults;
     private readonly RetainedSnapshots _retainedSnapshots;
     private readonly SnapshotCoordinator _snapshots;
@@ -89,38 +90,39 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var integrity = new ReplicaIntegrity(state, effects, environment.IntegrityHistory);
         _reportedIntegrity = new IntegrityChanged(integrity.History, integrity.IsolationReason);
         _machine = new StateMachineProxy(state, effects, version, integrity, environment.Codec);
-        _faults = new StateMachineFaultHandler(state, effects, _machine, _termination, environment.PreviousFailure);
+        _faults = new StateMachineFaultHandler(state, effects, _machine, integrity, _termination, environment.PreviousFailure);
         _leadershipTransfer = new LeadershipTransferTracker(state, effects);
         _membership = new LocalMembership(state, effects);
         _retainedSnapshots = new RetainedSnapshots(state, effects);
         _snapshots = new SnapshotCoordinator(
-            state, effects, _machine, _retainedSnapshots, _observations, environment.EarlySnapshots);
+            state, effects, _machine, integrity, _retainedSnapshots, _observations, environment.EarlySnapshots);
         _restores = new RestoreRequests(state, effects, _machine, _snapshots, _leadershipTransfer);
         _snapshotInstaller = new SnapshotInstaller(
-            state, effects, _machine, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
+            state, effects, _machine, integrity, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
         _snapshotSelector = new SnapshotSelector(state, effects, _retainedSnapshots, _machine);
-        _compaction = new LogCompactor(state, effects, _retainedSnapshots, _machine);
+        _compaction = new LogCompactor(state, effects, _retainedSnapshots, _machine, integrity);
         _eviction = new LogEviction(state, _machine, environment.LogCache);
         _snapshotCleaner = new SnapshotCleaner(state, effects, _retainedSnapshots, _snapshots);
         _storageRepair = new StorageRepair(state, effects, _machine, _retainedSnapshots, _snapshots, _compaction);
         _erasure = new Erasure(
-            state, effects, _machine, _retainedSnapshots, _snapshots, _compaction, environment.Files,
+            state, effects, _machine, integrity, _retainedSnapshots, _snapshots, _compaction, environment.Files,
             () => SegmentJournals.Of(Context.System).GetValueOrDefault(PersistenceId));
         _disk = new DiskMonitor(state, effects, _machine, _snapshots, environment.UsesDatabase);
         _bootstrapper = new GroupBootstrapper(state, effects);
         _forwarder = new RequestForwarder(state, effects);
-        var serving = new ServingStatus(state, _bootstrapper, _machine);
+        _health = new ServingStatus(state, _bootstrapper, _machine, integrity, new ReleaseReadiness(state, effects, _machine));
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
-        _followerReads = new FollowerReadHandler(state, effects, _machine, serving, firstSequence);
-        _quiescence = new FollowerQuiescence(state, effects, serving, _snapshots);
+        var queries = new QueryDispatcher(state, effects, _machine.Shared.Queries);
+        _followerReads = new FollowerReadHandler(state, effects, _machine, _health, queries, firstSequence);
+        _quiescence = new FollowerQuiescence(state, effects, _health, _snapshots);
         _campaign = new Campaign(state, effects);
         _links = new PeerLinks(state, _campaign);
         _appendHandler = new AppendEntriesHandler(
-            state, effects, _machine, serving, _retainedSnapshots, _snapshots, _quiescence,
+            state, effects, _machine, _health, _retainedSnapshots, _snapshots, _quiescence,
             () => _links.FindSilent().Unreachable.Length);
         _recovery = new JournalRecovery(state, effects, _retainedSnapshots, _compaction);
         _peerValidator = new PeerValidator(state, effects);
-        _reports = new NodeStatusReporter(state, _machine, serving, _retainedSnapshots, _proposals, _links);
+        _reports = new NodeStatusReporter(state, _machine, _health, _retainedSnapshots, _proposals, _links);
         JournalPluginId = _state.Settings.Journal.Plugin;
 
         // The node does not use Akka.Persistence's snapshot recovery (see Snapshots/), and the default store would create an
@@ -164,17 +166,15 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var replica = new ReplicaEnvironment(
             _environment.StateMachine, _environment.Codec, _state.Settings, source, _environment.StateDirectory,
             _environment.PreviousFailure, _environment.Metrics, _environment.Files, _environment.FixedBuild,
-            _environment.RestoreResources, space, _environment.Changes, _machine.Busy, _environment.Layer,
+            _environment.RestoreResources, space, _environment.Changes, _machine.Shared, _environment.Layer,
             _environment.ApplyClock)
         {
             RunHandlers = _environment.RunHandlers,
-            GroupClock = _machine.GroupClock,
-            DeliveryLease = _machine.DeliveryLease,
-            Queries = _machine.Queries,
             MaxEntryBytes = FrameSizeCheck.GetMaxFrameSize(Context.System) - FrameSizeCheck.Overhead,
         };
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(replica));
-        _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
+        _effects.StateMachine = Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine");
+        Context.Watch(_effects.StateMachine);
         base.PreStart();
     }
 
@@ -198,7 +198,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         ConfigurationIndex = _state.Configurations.LatestIndex,
         IsQuiescent = _leader?.Quiescence.IsQuiescent ?? _state.Leader.IsQuiescent,
         LogTimeOffset = _state.Metrics.LogTimeOffset,
-        IsCopy = _machine.Integrity.History.IsCopy,
+        IsCopy = _health.Integrity.History.IsCopy,
         IsSendingSnapshot = _leader?.Followers.Members.Any(static follower => follower.Transfer is not null) == true,
         Integrity = _state.Metrics.Integrity,
     };

@@ -1,3 +1,5 @@
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node.Applying;
@@ -7,9 +9,12 @@ namespace Raft.Actors.Node.Applying;
 /// while another member has fewer findings, so a rolling deploy stops at its first server. Some member has the fewest, an
 /// admitted release stays admitted, and one that has served is always admitted, so bad data never makes all servers unready.
 /// </summary>
-internal sealed class ReleaseReadiness
+internal sealed class ReleaseReadiness(NodeState state, NodeEffects effects, StateMachineProxy machine)
 {
     private long _fewestFindings;
+    private bool _hasBegunCheck;
+    private bool _hasReportedAdmission;
+    private bool _isBackgroundWorkThrottled;
 
     /// <summary>The latest result of the check; null if the state machine is not typed.</summary>
     public DataChecked? Result { get; private set; }
@@ -61,6 +66,43 @@ internal sealed class ReleaseReadiness
     {
         _fewestFindings = fewestFindings;
         AdmitUpTo(fewestFindings);
+    }
+
+    /// <summary>Begins the data check of a typed state machine, when the state has caught up.</summary>
+    public void BeginCheckIfCaughtUp()
+    {
+        if (_hasBegunCheck || !machine.Profile.HasTransactions || !machine.HasState || machine.IsReplaying)
+        {
+            return;
+        }
+
+        // A new leader does not know yet what is committed, so a follower that has caught up with it may still lack all data.
+        var hasEarlierTerms = state.Log.TermAt(machine.LastApplied) == state.Term;
+        if (hasEarlierTerms && (state.Role == RaftRole.Leader || machine.Lag.IsMeasured))
+        {
+            _hasBegunCheck = true;
+            effects.TellStateMachine(new BeginDataCheck());
+        }
+    }
+
+    /// <summary>Lets a typed state machine record that its build has served, once that is so.</summary>
+    public void ReportAdmissionIfDue()
+    {
+        if (!_hasReportedAdmission && machine.Profile.HasTransactions && IsAdmitted)
+        {
+            _hasReportedAdmission = true;
+            effects.TellStateMachine(new ReleaseAdmitted());
+        }
+    }
+
+    /// <inheritdoc cref="ThrottleBackgroundWork"/>
+    public void SetBackgroundWorkThrottled(bool isThrottled)
+    {
+        if (isThrottled != _isBackgroundWorkThrottled)
+        {
+            _isBackgroundWorkThrottled = isThrottled;
+            effects.TellStateMachine(new ThrottleBackgroundWork(isThrottled));
+        }
     }
 
     private void AdmitUpTo(long fewestFindings)

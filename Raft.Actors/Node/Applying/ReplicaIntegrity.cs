@@ -162,6 +162,7 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
         }
     }
 
+    /// <summary>Records the result of a check. One that confirms a copied state clears the copy marker.</summary>
     public void OnConcluded(ConsistencyCheck result)
     {
         LastCheck = result;
@@ -176,7 +177,7 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
             && listed.Hash == localCheck.Hash)
         {
             _isChecked = true;
-            History = History with { IsCopy = listed.IsCopy };
+            SetCopyMark(listed.IsCopy);
         }
     }
 
@@ -238,11 +239,12 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
     }
 
     /// <summary>
-    /// Marks the state as a copy of another replica's, because a leader's state is about to replace it or has replaced it.
+    /// Marks the state as a copy of the leader's, so that it cannot outvote other replicas in a consistency check. The marker is
+    /// stored before the leader's state is installed.
     /// </summary>
-    public void OnCopying()
+    public void MarkAsCopy()
     {
-        History = History with { IsCopy = state.Settings.AreChecksEnabled };
+        SetCopyMark(state.Settings.AreChecksEnabled);
         Check = null;
         _isChecked = false;
         _hasAttemptedRepair = true;
@@ -269,6 +271,15 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
         Isolation = null;
         Damage = null;
         _report = null;
+    }
+
+    private void SetCopyMark(bool isCopy)
+    {
+        if (History.IsCopy != isCopy)
+        {
+            History = History with { IsCopy = isCopy };
+            effects.TellStateMachine(new CopyMarked(isCopy));
+        }
     }
 
     private void CountRepair()

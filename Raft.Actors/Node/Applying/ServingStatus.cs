@@ -6,10 +6,18 @@ namespace Raft.Actors.Node.Applying;
 /// <summary>
 /// Determines whether this server can serve clients from its own state. Used by the status, heartbeat responses and reads.
 /// </summary>
-internal sealed class ServingStatus(NodeState state, GroupBootstrapper bootstrapper, StateMachineProxy machine)
+internal sealed class ServingStatus(
+    NodeState state, GroupBootstrapper bootstrapper, StateMachineProxy machine, ReplicaIntegrity integrity,
+    ReleaseReadiness release)
 {
     private const string MissedRecovery = "its group was recovered by force, and it waits to be added and to get the new log "
         + "(docs/operations/troubleshooting.md, Two histories)";
+
+    public ReplicaIntegrity Integrity => integrity;
+
+    public ReleaseReadiness Release => release;
+
+    public StateMachineMonitor StateMachine { get; } = new(state, machine);
 
     /// <summary>The most serious reason why the server cannot serve; null if it can.</summary>
     public string? NotServingReason =>
@@ -19,9 +27,6 @@ internal sealed class ServingStatus(NodeState state, GroupBootstrapper bootstrap
         ?? machine.UnavailableReason
         ?? (machine.IsBlockedBySkip ? "it waits to learn whether an unapplied entry is skipped" : null)
         ?? machine.ReplayCheck.UncheckedReason;
-
-    /// <inheritdoc cref="ReleaseReadiness.IsSettled"/>
-    public bool IsReleaseSettled => machine.Release.IsSettled;
 
     /// <summary>Describes a journal whose writes are slow; otherwise null.</summary>
     public string? SlowDiskReason
@@ -49,7 +54,7 @@ internal sealed class ServingStatus(NodeState state, GroupBootstrapper bootstrap
                 return "its journal has stalled";
             }
 
-            if (machine.IsBlockedAlone(limit))
+            if (StateMachine.IsBlockedAlone(limit))
             {
                 return $"its state machine is blocked after entry {machine.LastApplied}";
             }
@@ -71,7 +76,7 @@ internal sealed class ServingStatus(NodeState state, GroupBootstrapper bootstrap
                 return "it has not caught up with the leader since it started";
             }
 
-            return state.Leader.Id.IsNone ? null : machine.Release.CheckingReason;
+            return state.Leader.Id.IsNone ? null : release.CheckingReason;
         }
     }
 }

@@ -14,7 +14,8 @@ namespace Raft.Actors.Node.Applying;
 /// stopped at it rebuilds its state without it (<see cref="SkippedEntries"/>).
 /// </summary>
 internal sealed class StateMachineFaultHandler(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, NodeTermination termination, FailedEntries? previousFailure)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, ReplicaIntegrity integrity, NodeTermination termination,
+    FailedEntries? previousFailure)
 {
     // Whether the last election timeout was skipped in favour of servers that have a state. Reset on leader contact.
     private bool _hasDeferredElection;
@@ -113,7 +114,7 @@ internal sealed class StateMachineFaultHandler(
     /// </summary>
     public bool TryDeferElection()
     {
-        _hasDeferredElection = (machine.StoppedAt is not null || !machine.Integrity.IsTrusted) && !_hasDeferredElection;
+        _hasDeferredElection = (machine.StoppedAt is not null || !integrity.IsTrusted) && !_hasDeferredElection;
         return _hasDeferredElection;
     }
 

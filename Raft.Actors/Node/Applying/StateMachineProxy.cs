@@ -11,20 +11,14 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.Node.Applying;
 
 /// <summary>
-/// The node's proxy for the state machine actor. It sends entries, queries and snapshots to the actor, and tracks what has
-/// been dispatched, applied and loaded. A server without a state keeps its log and its vote, but cannot serve clients.
+/// Sends committed entries and snapshots to the state machine's actor, and tracks what it has applied and loaded (lastApplied in
+/// figure 2). A server without a state keeps its log and its vote, but cannot serve clients.
 /// </summary>
 internal sealed class StateMachineProxy(
     NodeState state, NodeEffects effects, VersionSupport version, ReplicaIntegrity integrity, PayloadCodec codec)
 {
-    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
-
-    private IActorRef _actor = ActorRefs.Nobody;
     private string? _loadFailure;
     private bool _hasQueriedVersion;
-    private bool _hasBegunDataCheck;
-    private bool _isBackgroundWorkThrottled;
-    private bool _hasReportedAdmission;
     private TimeSpan _loadStartedAt;
 
     // The last command that this server has passed on for a response.
@@ -33,29 +27,15 @@ internal sealed class StateMachineProxy(
     // The last index of the log with which the node started.
     private long _replayEnd;
 
-    // When the state machine last reported progress, or began the work that its next entries wait for.
-    private TimeSpan _progressAt;
-
     // A snapshot that is not loaded yet, because the state machine does not support its version.
     private (StoredSnapshot Snapshot, bool LibraryOnly)? _withheld;
 
+    public StateMachineProfile Profile { get; private set; } = new(codec);
+
+    public SharedWithNode Shared { get; } = new();
+
     /// <summary>The server's capabilities, and whether its state machine supports the group's command version.</summary>
     public VersionSupport Version => version;
-
-    /// <summary>Tracks whether the replica's state is damaged or has diverged.</summary>
-    public ReplicaIntegrity Integrity => integrity;
-
-    /// <summary>Tracks whether this server's release can use the data.</summary>
-    public ReleaseReadiness Release { get; } = new();
-
-    /// <summary>The layer that evaluates commands; null unless <see cref="HasTransactions"/>.</summary>
-    public IReplicaLayerFactory? Layer { get; set; }
-
-    /// <summary>Serializes commands and queries.</summary>
-    public PayloadCodec Codec => codec;
-
-    /// <summary>Whether the state machine has reported that it keeps its state on disk.</summary>
-    public bool IsDurable { get; private set; }
 
     /// <summary>False while the state machine is waiting for its state from a snapshot.</summary>
     public bool HasState { get; private set; } = true;
@@ -63,50 +43,20 @@ internal sealed class StateMachineProxy(
     /// <summary>The snapshot that the state machine is loading; null if there is none.</summary>
     public StoredSnapshot? Loading { get; private set; }
 
+    /// <summary>The state machine's latest report of its progress.</summary>
+    public AppliedUpTo Applied { get; private set; } = new(0, null);
+
     /// <summary>The index of the last entry that the state machine has applied.</summary>
-    public long LastApplied { get; private set; }
+    public long LastApplied => Applied.Index;
 
-    /// <summary>The manual restore in progress as of <see cref="LastApplied"/>; null if there is none.</summary>
-    public RestoreStatus? ManualRestore { get; private set; }
-
-    /// <inheritdoc cref="AppliedUpTo.IsStaging"/>
-    public bool IsStaging { get; private set; }
-
-    /// <inheritdoc cref="AppliedUpTo.ApplyTime"/>
-    public TimeSpan ApplyTime { get; private set; }
+    /// <summary>When the state machine last reported progress, or began the work that its next entries wait for.</summary>
+    public TimeSpan ProgressAt { get; private set; }
 
     /// <summary>Decides when the commands since the newest snapshot would take too long to replay.</summary>
     public ReplayBudget Replay { get; } = new();
 
     /// <summary>The index by which the last large upload was completed or discarded; 0 if there was none.</summary>
     public long LargeUploadEndedAt { get; private set; }
-
-    /// <summary>
-    /// A function that returns the reason why a server must not be removed as of <see cref="LastApplied"/>, or null if it may
-    /// be. The property is null if the state machine does not restrict removals.
-    /// </summary>
-    public Func<ServerId, string?>? RemovalCheck { get; private set; }
-
-    /// <summary>Selects the commands that may use the disk reserve; null if the state machine has no such rule.</summary>
-    public IDiskReserveRule? DiskReserveRule { get; set; }
-
-    /// <summary>Decides which commands only an operator may send; null if there are none.</summary>
-    public IOperatorRule? OperatorRule { get; set; }
-
-    /// <summary>Refuses the commands that the state machine has no handler for; null if it takes any.</summary>
-    public ICommandFilter? CommandFilter { get; set; }
-
-    /// <summary>Whether the leader evaluates commands, and appends their outcomes.</summary>
-    public bool HasTransactions { get; set; }
-
-    public RequestContract? Contract { get; set; }
-
-    /// <summary>Whether a restart runs the logged commands again, and the settings let the result be checked.</summary>
-    public bool ReplaysCommands
-    {
-        get => field && state.Settings.AreChecksEnabled && state.Settings.Snapshots.RestoreOnStart;
-        set;
-    }
 
     /// <summary>Whether clients have seen results of this state since the last consistency check.</summary>
     public bool HasUncheckedResponses => _lastRespondedCommand > (integrity.LastCheck?.Index ?? 0);
@@ -167,7 +117,7 @@ internal sealed class StateMachineProxy(
                 return $"it is still loading its state from the snapshot at index {snapshot.Index}";
             }
 
-            if (IsDurable)
+            if (Profile.IsDurable)
             {
                 return "its on-disk state does not match its log; it waits for the leader's state";
             }
@@ -177,165 +127,51 @@ internal sealed class StateMachineProxy(
         }
     }
 
-    /// <summary>The marker that the state machine actor sets while it handles a message.</summary>
-    public BusyMarker Busy { get; } = new();
-
-    /// <summary>The queries that the state machine has yet to start.</summary>
-    public QueryBacklog Queries { get; } = new();
-
-    /// <summary>The wall time for handlers and timers, which the leader role keeps up to date.</summary>
-    public GroupClock GroupClock { get; } = new();
-
-    public DeliveryLease DeliveryLease { get; } = new();
-
-    /// <summary>Describes a state machine that has work to do, but makes no progress; otherwise null.</summary>
-    public string? StallReason
-    {
-        get
-        {
-            if (BlockedFor is not { } stalled || stalled <= StallTimeout)
-            {
-                return null;
-            }
-
-            return $"its state machine has been blocked for {(long)stalled.TotalSeconds} s after entry {LastApplied}, by a "
-                + "command, a query or the disk. If that does not end, restart the server";
-        }
-    }
-
     /// <summary>Measures whether this replica keeps up with the others.</summary>
     public ApplyLag Lag { get; } = new(state);
-
-    /// <summary>How long this server needs for its work.</summary>
-    public Pace Pace => new(state.WriteTime, Busy.Commands.GetSustained(state.Now));
 
     /// <summary>Whether committed entries of the log with which the node started have yet to be applied.</summary>
     public bool IsReplaying => LastApplied < Math.Min(_replayEnd, state.CommitIndex) || LastApplied < ReplayCheck.Expected?.Index;
 
-    /// <summary>The time for which the current query has been running; null while none runs.</summary>
-    public TimeSpan? QueryDuration => state.Now - Busy.QuerySince;
-
-    /// <summary>The time since the state machine last made progress; null while it has nothing to do.</summary>
-    private TimeSpan? BlockedFor => state.Now - (LastApplied < LastDispatched ? _progressAt : Busy.Since);
-
-    /// <summary>
-    /// Returns whether the state machine has been blocked for longer than a limit by something that does not block the other
-    /// replicas: a query, or a command that one of them has applied. Loading a snapshot may take any time.
-    /// </summary>
-    public bool IsBlockedAlone(TimeSpan limit) =>
-        QueryDuration > limit || (HasState && StoppedAt is null && Lag.IsBehind && BlockedFor > limit);
-
-    /// <summary>Compares this replica's progress with the applied index of another.</summary>
-    public void CompareWith(long appliedByOther)
-    {
-        // A slow handler keeps committed entries waiting, but it would do so on any leader.
-        if (Busy.IsEvaluating)
-        {
-            Lag.Compare(appliedByOther, appliedByOther);
-            return;
-        }
-
-        // Replicas report only whole batches, and form different ones. n1 applies the slow entries 1 to 20 together, and n2 has
-        // finished 1 to 5. Then n1 may be just as far.
-        var batchEnd = Busy.BatchEnd;
-        Lag.Compare(appliedByOther < batchEnd ? batchEnd : LastApplied, appliedByOther);
-    }
-
     /// <summary>Records that the node has read its log.</summary>
     public void OnRecovered() => _replayEnd = state.Log.LastIndex;
 
-    /// <summary>Attaches the state machine actor that the node has started.</summary>
-    public void Start(IActorRef actor) => _actor = actor;
+    /// <summary>Records what the new state machine has reported about itself.</summary>
+    public void OnCreated(StateMachineCreated created, IReplicaLayerFactory? layer)
+    {
+        var settings = state.Settings;
+        ReplayCheck.LastStop = created.LastStop;
+        Profile = Profile with
+        {
+            Contract = created.Contract,
+            OperatorRule = created.OperatorRule,
+            CommandFilter = created.CommandFilter,
+            HasTransactions = created.HasTransactions,
+            Layer = created.HasTransactions ? layer : null,
+            ReplaysCommands = created.ReplaysCommands && settings.AreChecksEnabled && settings.Snapshots.RestoreOnStart,
+        };
+    }
+
+    public void OnDiskReserveRuleFound(DiskReserveRuleFound found) => Profile = Profile with { DiskReserveRule = found.Rule };
 
     /// <summary>Records that the state machine has opened its on-disk state.</summary>
     public void OnOpened(StateOpened opened)
     {
-        IsDurable = true;
+        Profile = Profile with { IsDurable = true };
         effects.Logger.Info("{Server} opened its on-disk state at index {Index}", state.Name, opened.Index);
-    }
-
-    /// <summary>Returns whether an actor is the state machine actor.</summary>
-    public bool Is(IActorRef actor) => actor.Equals(_actor);
-
-    /// <summary>Sends a message to the state machine actor.</summary>
-    public void Tell(object message) => effects.Tell(_actor, message);
-
-    /// <summary>Runs a query after all dispatched entries have been applied.</summary>
-    public void Serve(PendingRead read) => Run([ClientQuery.Of(read)]);
-
-    /// <summary>
-    /// Runs a bounded-staleness read. Returns false, and does nothing, if this server's staleness is unknown or exceeds the
-    /// bound.
-    /// </summary>
-    public bool TryServeBounded(PendingRead read, TimeSpan? staleness)
-    {
-        if (staleness is not { } knownStaleness || knownStaleness > read.MaxStaleness)
-        {
-            return false;
-        }
-
-        Run([ClientQuery.Of(read, knownStaleness)]);
-        return true;
-    }
-
-    /// <summary>
-    /// Serves reads that the leader has confirmed and whose entries have been dispatched. Their queries are sent to the state
-    /// machine in one batch.
-    /// </summary>
-    /// <param name="confirmed">The confirmed reads.</param>
-    /// <param name="staleness">An upper bound on this server's staleness; null if unknown.</param>
-    public void Serve(IReadOnlyList<PendingRead> confirmed, TimeSpan? staleness)
-    {
-        var queries = ImmutableArray.CreateBuilder<ClientQuery>(confirmed.Count);
-        foreach (var read in confirmed)
-        {
-            switch (read)
-            {
-                case { ReadIndexRequest: { } request }:
-                    effects.Tell(
-                        read.Client,
-                        new ReadIndexResponse(state.HeaderTo(request.Header.From), request.Sequence, state.CommitIndex));
-                    break;
-                case { IsWatchStart: true }:
-                    queries.Add(ClientQuery.Of(read));
-                    break;
-                case { Query: null }:
-                    effects.Tell(read.Client, new LeaderVerified(state.Term, state.CommitIndex));
-                    break;
-                case { MaxStaleness: null }:
-                    queries.Add(ClientQuery.Of(read));
-                    break;
-                case { MaxStaleness: { } bound }:
-                    if (!TryServeBounded(read, staleness))
-                    {
-                        effects.Tell(read.Client, new TooStale(staleness, bound));
-                    }
-
-                    break;
-            }
-        }
-
-        if (queries.Count > 0)
-        {
-            Run(queries.DrainToImmutable());
-        }
     }
 
     /// <summary>Records the state machine's progress.</summary>
     public void OnApplied(AppliedUpTo applied)
     {
-        if (applied.Restore is null && ManualRestore?.BytesReceived >= state.Settings.Snapshots.ThresholdBytes)
+        if (applied.Restore is null && Applied.Restore?.BytesReceived >= state.Settings.Snapshots.ThresholdBytes)
         {
             LargeUploadEndedAt = applied.Index;
         }
 
-        _progressAt = state.Now;
-        LastApplied = applied.Index;
+        ProgressAt = state.Now;
+        Applied = applied;
         Lag.OnApplied(applied.Index);
-        ManualRestore = applied.Restore;
-        IsStaging = applied.IsStaging;
-        ApplyTime = applied.ApplyTime;
-        RemovalCheck = applied.RemovalCheck;
         state.Metrics.LastApplied = applied.Index;
         state.Configurations.CompactTo(applied.Index);
     }
@@ -351,19 +187,19 @@ internal sealed class StateMachineProxy(
         {
             if (LastApplied >= LastDispatched)
             {
-                _progressAt = Busy.Since ?? state.Now;
+                ProgressAt = Shared.Busy.Since ?? state.Now;
             }
 
             var skips = state.Log.Skips;
             var limit = version.ApplyLimit(skips.GetApplyLimit(state.CommitIndex));
             LastDispatched = Math.Max(LastDispatched, limit);
-            if (ReplaysCommands)
+            if (Profile.ReplaysCommands)
             {
                 NoteResponses(replies);
                 ReplayCheck.OnDispatching(limit, hasCaughtUp: Lag.IsMeasured || state.Role == RaftRole.Leader);
             }
 
-            Tell(new ApplyCommitted(state.Log.View, limit, replies)
+            effects.TellStateMachine(new ApplyCommitted(state.Log.View, limit, replies)
             {
                 Skips = skips.Committed(state.CommitIndex),
                 Group = state.Identity.Group,
@@ -394,7 +230,7 @@ internal sealed class StateMachineProxy(
         ReplayCheck.Restart(snapshot.Index);
         if (version.Supports(snapshot))
         {
-            Tell(new LoadState(snapshot, libraryOnly));
+            effects.TellStateMachine(new LoadState(snapshot, libraryOnly));
         }
         else
         {
@@ -423,7 +259,7 @@ internal sealed class StateMachineProxy(
         Loading = null;
         HasState = true;
         LastDispatched = Math.Max(LastDispatched, snapshot.Index);
-        Replay.OnLoaded(ApplyTime, state.Now - _loadStartedAt);
+        Replay.OnLoaded(Applied.ApplyTime, state.Now - _loadStartedAt);
         OnApplied(progress with { Index = Math.Max(LastApplied, snapshot.Index) });
 
         // Dispatch the entries committed during the load, unless a snapshot from the leader is replacing the log and will
@@ -457,28 +293,6 @@ internal sealed class StateMachineProxy(
     }
 
     /// <summary>
-    /// Marks the local state as a copy of the leader's, so that it cannot outvote other replicas in a consistency check. The
-    /// marker is stored before the leader's state is installed.
-    /// </summary>
-    public void MarkAsCopy()
-    {
-        var wasCopy = integrity.History.IsCopy;
-        integrity.OnCopying();
-        StoreCopyMark(wasCopy);
-    }
-
-    /// <summary>
-    /// Records the applied result of a consistency check. If the check confirmed a state that was copied from a leader, the
-    /// copy marker is cleared.
-    /// </summary>
-    public void OnCheckConcluded(ConsistencyCheck check)
-    {
-        var wasCopy = integrity.History.IsCopy;
-        integrity.OnConcluded(check);
-        StoreCopyMark(wasCopy);
-    }
-
-    /// <summary>
     /// Records that the state machine has stopped using its state, which is damaged or has diverged, until the leader's state
     /// replaces it.
     /// </summary>
@@ -491,49 +305,12 @@ internal sealed class StateMachineProxy(
     /// <summary>Records that there is no state, and nothing local to rebuild it from.</summary>
     public void MarkStateMissing() => HasState = false;
 
-    /// <summary>Begins the data check of a typed state machine, when the state has caught up.</summary>
-    public void CheckDataIfCaughtUp()
-    {
-        if (_hasBegunDataCheck || !HasTransactions || !HasState || IsReplaying)
-        {
-            return;
-        }
-
-        // A new leader does not know yet what is committed, so a follower that has caught up with it may still lack all data.
-        var hasEarlierTerms = state.Log.TermAt(LastApplied) == state.Term;
-        if (hasEarlierTerms && (state.Role == RaftRole.Leader || Lag.IsMeasured))
-        {
-            _hasBegunDataCheck = true;
-            Tell(new BeginDataCheck());
-        }
-    }
-
-    /// <summary>Lets a typed state machine record that its build has served, once that is so.</summary>
-    public void ReportAdmissionIfDue()
-    {
-        if (!_hasReportedAdmission && HasTransactions && Release.IsAdmitted)
-        {
-            _hasReportedAdmission = true;
-            Tell(new ReleaseAdmitted());
-        }
-    }
-
-    /// <inheritdoc cref="ThrottleBackgroundWork"/>
-    public void SetBackgroundWorkThrottled(bool isThrottled)
-    {
-        if (isThrottled != _isBackgroundWorkThrottled)
-        {
-            _isBackgroundWorkThrottled = isThrottled;
-            Tell(new ThrottleBackgroundWork(isThrottled));
-        }
-    }
-
     /// <summary>Queries the state machine's version once, if it is not known to support the group's version.</summary>
     public void QueryVersionIfUnsupported()
     {
         if (version.IsUnsupported && !_hasQueriedVersion)
         {
-            Tell(GetSupportedVersion.Instance);
+            effects.TellStateMachine(GetSupportedVersion.Instance);
         }
 
         _hasQueriedVersion = version.IsUnsupported;
@@ -590,42 +367,5 @@ internal sealed class StateMachineProxy(
                 _lastRespondedCommand = reply.Index;
             }
         }
-    }
-
-    private void StoreCopyMark(bool wasCopy)
-    {
-        if (integrity.History.IsCopy != wasCopy)
-        {
-            Tell(new CopyMarked(integrity.History.IsCopy));
-        }
-    }
-
-    private void Run(ImmutableArray<ClientQuery> queries)
-    {
-        var admitted = queries.RemoveAll(query => !TryAdmit(query));
-        if (!admitted.IsEmpty)
-        {
-            Tell(new RunQueries(admitted, state.Identity.Group) { Log = state.Log.View });
-        }
-    }
-
-    private bool TryAdmit(ClientQuery query)
-    {
-        var limits = state.Settings.Admission;
-        var size = RequestRules.SizeOf(query.Query);
-        if (size > limits.MaxCommandBytes)
-        {
-            effects.Tell(query.Client, new TooLarge(size, limits.MaxCommandBytes));
-            return false;
-        }
-
-        if (!limits.HasRoomForRead(Queries.Count, size))
-        {
-            effects.Tell(query.Client, new Overloaded(Queries.Count, PendingRead.RetryAfter));
-            return false;
-        }
-
-        Queries.Add();
-        return true;
     }
 }

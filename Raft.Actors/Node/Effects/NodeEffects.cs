@@ -23,6 +23,9 @@ internal abstract class NodeEffects(NodeState state)
     /// <summary>The node's supervisor.</summary>
     public abstract IActorRef Supervisor { get; }
 
+    /// <summary>The state machine's actor, which the node sets when it starts.</summary>
+    public IActorRef StateMachine { get; set; } = ActorRefs.Nobody;
+
     /// <summary>The process's coalesced heartbeat actor; null if the group never quiesces.</summary>
     public abstract IActorRef? HeartbeatCoalescer { get; }
 
@@ -52,6 +55,9 @@ internal abstract class NodeEffects(NodeState state)
 
     /// <summary>Sends a message with the node as its sender.</summary>
     public void Tell(IActorRef receiver, object message) => receiver.Tell(message, Self);
+
+    /// <summary>Sends a message to the state machine's actor.</summary>
+    public void TellStateMachine(object message) => Tell(StateMachine, message);
 
     /// <summary>Sends a message to a peer with the node as its sender.</summary>
     public void Tell(Server receiver, IPeerMessage message) => Tell(Resolve(receiver), message);

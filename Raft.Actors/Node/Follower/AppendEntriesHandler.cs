@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Follower;
 /// is durable. Requests that wait for the same write share one response, so a stalled disk does not accumulate responses.
 /// </summary>
 internal sealed class AppendEntriesHandler(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus health, RetainedSnapshots retained,
     SnapshotCoordinator snapshots, FollowerQuiescence quiescence, Func<int> countUnreachablePeers)
 {
     private PendingAcknowledgement? _latestAcknowledgement;
@@ -196,9 +196,9 @@ internal sealed class AppendEntriesHandler(
             state.Leader.LeaseGrantedAt = state.Now;
         }
 
-        machine.CompareWith(heartbeat.LeaderApplied);
-        machine.Release.CompareWith(heartbeat.FewestFindings);
-        machine.Integrity.TrustedLeaderTerm = heartbeat.IsLeaderUntrusted ? 0 : state.Term;
+        health.StateMachine.CompareWith(heartbeat.LeaderApplied);
+        health.Release.CompareWith(heartbeat.FewestFindings);
+        health.Integrity.TrustedLeaderTerm = heartbeat.IsLeaderUntrusted ? 0 : state.Term;
         if (state.HardState.DurableTerm == state.Term)
         {
             RespondToHeartbeat(effects.Sender, heartbeat);
@@ -228,20 +228,20 @@ internal sealed class AppendEntriesHandler(
     private void RespondToHeartbeat(IActorRef leader, Heartbeat heartbeat)
     {
         var capabilities = machine.Version.Capabilities;
-        var report = heartbeat.KnownReport is null ? null : machine.Integrity.Report;
+        var report = heartbeat.KnownReport is null ? null : health.Integrity.Report;
         effects.Tell(leader, new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence)
         {
             CapabilitiesDigest = capabilities.Digest,
             Capabilities = heartbeat.KnownCapabilities == capabilities.Digest ? null : capabilities,
-            NotServing = serving.NotServingReason,
+            NotServing = health.NotServingReason,
             State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0)
             {
-                Lagging = serving.LagReason ?? machine.StallReason,
-                Release = machine.Release.Fitness,
+                Lagging = health.LagReason ?? health.StateMachine.StallReason,
+                Release = health.Release.Fitness,
                 LeaderPriority = state.Settings.LeaderPriority,
                 UnreachablePeers = countUnreachablePeers(),
                 WallClock = state.WallClock().ToUnixTimeMilliseconds(),
-                Pace = machine.Pace,
+                Pace = health.StateMachine.Pace,
             },
             CanQuiesce = quiescence.CanQuiesce,
             ReportRevision = report?.Revision,

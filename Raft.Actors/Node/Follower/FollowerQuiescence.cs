@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Follower;
 /// which wakes the leader.
 /// </summary>
 internal sealed class FollowerQuiescence(
-    NodeState state, NodeEffects effects, ServingStatus serving, SnapshotCoordinator snapshots)
+    NodeState state, NodeEffects effects, ServingStatus health, SnapshotCoordinator snapshots)
 {
     private ulong? _token;
 
@@ -21,8 +21,8 @@ internal sealed class FollowerQuiescence(
     /// can request that only in a response. Nor can it while its disk is low, because it must report when that ends.
     /// </summary>
     public bool CanQuiesce =>
-        effects.HeartbeatCoalescer is not null && serving.NotServingReason is null && !snapshots.NeedsLeaderSnapshot
-        && state.Disk.Shortage is null && serving.LagReason is null && serving.IsReleaseSettled;
+        effects.HeartbeatCoalescer is not null && health.NotServingReason is null && !snapshots.NeedsLeaderSnapshot
+        && state.Disk.Shortage is null && health.LagReason is null && health.Release.IsSettled;
 
     /// <summary>Enters quiescence at the request of the current leader.</summary>
     public void Quiesce(ulong token)

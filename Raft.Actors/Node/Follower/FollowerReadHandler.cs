@@ -11,7 +11,8 @@ namespace Raft.Actors.Node.Follower;
 /// enough.
 /// </summary>
 internal sealed class FollowerReadHandler(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus serving, long firstSequence)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus health, QueryDispatcher queries,
+    long firstSequence)
 {
     // Sequence numbers start at a random value, so that a read index response cannot be forged.
     private readonly FollowerReads<PendingRead> _reads = new(firstSequence);
@@ -49,23 +50,23 @@ internal sealed class FollowerReadHandler(
     /// <summary>Handles a read whose consistency level does not require the leader to serve it.</summary>
     public void OnRead(Read read)
     {
-        if (serving.NotServingReason is { } reason)
+        if (health.NotServingReason is { } reason)
         {
             // Reject immediately: recovering the state has no time bound, and another server can serve the read.
             effects.Reply(new Unavailable(reason));
             return;
         }
 
-        if (machine.IsBlockedAlone(state.Settings.MaxLag))
+        if (health.StateMachine.IsBlockedAlone(state.Settings.MaxLag))
         {
-            effects.Reply(new Unavailable(serving.LagReason ?? "its state machine was blocked"));
+            effects.Reply(new Unavailable(health.LagReason ?? "its state machine was blocked"));
             return;
         }
 
         switch (read.Consistency)
         {
             case ReadConsistency.Stale:
-                machine.Serve(NewRead(read));
+                queries.Serve(NewRead(read));
                 break;
             case ReadConsistency.Bounded:
                 OnBoundedRead(NewRead(read));
@@ -83,7 +84,7 @@ internal sealed class FollowerReadHandler(
     /// </summary>
     public void OnWatchFromNow(PendingRead read)
     {
-        if (serving.NotServingReason is { } reason)
+        if (health.NotServingReason is { } reason)
         {
             effects.Tell(read.Client, new Unavailable(reason));
         }
@@ -98,7 +99,7 @@ internal sealed class FollowerReadHandler(
     private void OnBoundedRead(PendingRead read)
     {
         var bound = read.MaxStaleness!.Value;
-        if (machine.TryServeBounded(read, Staleness))
+        if (queries.TryServeBounded(read, Staleness))
         {
             if (Staleness > bound / 2)
             {
@@ -178,7 +179,7 @@ internal sealed class FollowerReadHandler(
 
         if (!machine.IsBlockedBySkip && _reads.TakeCommitted(state.CommitIndex) is { Count: > 0 } committed)
         {
-            machine.Serve(committed, Staleness);
+            queries.Serve(committed, Staleness);
         }
 
         RequestReadIndexIfDue();

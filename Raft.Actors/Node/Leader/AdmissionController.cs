@@ -34,7 +34,7 @@ internal sealed class AdmissionController(
             return;
         }
 
-        var data = RequestSchema.RemoveFrom(machine.Codec.Encode(apply.Command));
+        var data = RequestSchema.RemoveFrom(machine.Profile.Codec.Encode(apply.Command));
         var size = (long)data.Length + apply.Extensions.Length;
         if (data.Format == PayloadFormat.Null)
         {
@@ -44,7 +44,7 @@ internal sealed class AdmissionController(
         {
             Refuse(effects.Sender, new TooLarge(size, GetSizeLimit(apply, data)));
         }
-        else if (apply.IsRestricted && machine.OperatorRule?.RequiresOperator(data.Bytes.Span, apply.Extensions.Span) == true)
+        else if (apply.IsRestricted && machine.Profile.OperatorRule?.RequiresOperator(data.Bytes.Span, apply.Extensions.Span) == true)
         {
             const string Reason = "this command requires the role operate; see raft.tls.roles on the servers";
             Refuse(effects.Sender, new InvalidRequest(Reason));
@@ -53,7 +53,7 @@ internal sealed class AdmissionController(
         {
             Refuse(effects.Sender, new InvalidRequest(error));
         }
-        else if (machine.CommandFilter?.GetRejection(apply.Decoded?.Value ?? data.Bytes, apply.Extensions.Span) is { } unhandled)
+        else if (machine.Profile.CommandFilter?.GetRejection(apply.Decoded?.Value ?? data.Bytes, apply.Extensions.Span) is { } unhandled)
         {
             Refuse(effects.Sender, new InvalidRequest(unhandled));
         }
@@ -154,7 +154,7 @@ internal sealed class AdmissionController(
         }
 
         // A skip is for a state machine that has stopped, and a check may have to repair one, so neither can wait for it.
-        if (machine.HasTransactions && proposal.Kind is not (EntryKind.SkipEntry or EntryKind.StartCheck))
+        if (machine.Profile.HasTransactions && proposal.Kind is not (EntryKind.SkipEntry or EntryKind.StartCheck))
         {
             evaluation.Add(proposal);
         }
@@ -198,7 +198,7 @@ internal sealed class AdmissionController(
 
         if (evaluated.MustDrain)
         {
-            machine.Tell(new DrainUpTo(evaluated.Round, state.Log.LastIndex));
+            effects.TellStateMachine(new DrainUpTo(evaluated.Round, state.Log.LastIndex));
         }
     }
 
@@ -209,7 +209,7 @@ internal sealed class AdmissionController(
     public void ProbeIfEvaluationStalls()
     {
         var isStalled = state.Now - proposals.EvaluatingSince > state.Settings.MaxLag / 10;
-        if (isStalled && !machine.Busy.IsEvaluating && machine.LastApplied == state.Log.LastIndex)
+        if (isStalled && !machine.Shared.Busy.IsEvaluating && machine.LastApplied == state.Log.LastIndex)
         {
             state.Append(NewEntry(EntryKind.Barrier, EncodedPayload.None));
         }
@@ -221,7 +221,7 @@ internal sealed class AdmissionController(
     private Overloaded CreateOverloaded() => new(proposals.InFlight, proposals.RetryAfter(state.Now));
 
     private string? GetKeyRejection(Apply apply, EncodedPayload data) =>
-        apply.IdempotencyKey is null || (machine.HasTransactions && data.IsObject)
+        apply.IdempotencyKey is null || (machine.Profile.HasTransactions && data.IsObject)
             ? apply.IdempotencyKeyError
             : "only the commands of a TypedStateMachine<TState> can have an idempotency key; put an ID into the command instead";
 
@@ -229,7 +229,7 @@ internal sealed class AdmissionController(
     private long GetSizeLimit(Apply apply, EncodedPayload data)
     {
         var limits = state.Settings.Admission;
-        return machine.HasTransactions && data.Format == PayloadFormat.Bytes && !apply.IsRestricted
+        return machine.Profile.HasTransactions && data.Format == PayloadFormat.Bytes && !apply.IsRestricted
             ? Math.Clamp(2L * state.Settings.Transactions.MaxBytes, limits.MaxCommandBytes, limits.MaxBytesInFlight)
             : limits.MaxCommandBytes;
     }
@@ -295,7 +295,7 @@ internal sealed class AdmissionController(
         Propose(new Proposal(kind, EncodedPayload.None, default, effects.Sender) { Session = session }, enqueueTimeout: null);
 
     private bool CanValidateTypes(Proposal proposal) =>
-        !proposal.Data.IsObject || machine.HasTransactions || leadership.HasQuorumResponded;
+        !proposal.Data.IsObject || machine.Profile.HasTransactions || leadership.HasQuorumResponded;
 
     /// <summary>Sets the timer for the earliest deadline of the waiting proposals.</summary>
     private void ScheduleDeadline(TimeSpan deadline)

@@ -27,7 +27,7 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
     public string? GetRejection(Proposal proposal)
     {
         // Only the leader decodes the command of a transaction.
-        if (machine.HasTransactions)
+        if (machine.Profile.HasTransactions)
         {
             return null;
         }
@@ -38,7 +38,7 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
             return null;
         }
 
-        var payloadTypes = machine.Codec.TypesIn(proposal.Data);
+        var payloadTypes = machine.Profile.Codec.TypesIn(proposal.Data);
         if (FirstUnsupported(payloadTypes, machine.Version.Capabilities) is { } unsupported)
         {
             return $"server {state.Self}, the leader, does not support '{unsupported}'";
@@ -137,5 +137,5 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
     }
 
     private string? FirstUnsupportedIn(LogEntry entry, Capabilities capabilities) =>
-        entry.Kind == EntryKind.Command ? FirstUnsupported(machine.Codec.TypesIn(entry.Data), capabilities) : null;
+        entry.Kind == EntryKind.Command ? FirstUnsupported(machine.Profile.Codec.TypesIn(entry.Data), capabilities) : null;
 }

@@ -10,7 +10,8 @@ namespace Raft.Actors.Node.Leader;
 /// supports a higher one (docs/internals/architecture.md, Command versions). Nonvoters are included, because they apply the
 /// same commands.
 /// </summary>
-internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, StateMachineProxy machine, Followers followers)
+internal sealed class CommandVersionGate(
+    NodeState state, NodeEffects effects, StateMachineProxy machine, ReleaseReadiness release, Followers followers)
 {
     /// <summary>Whether every member supports a higher version, which has not been appended yet.</summary>
     public bool IsRaiseDue => FindCommonVersion() > state.Configuration.StateMachineVersion;
@@ -26,7 +27,7 @@ internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, S
     public Configuration? NextConfiguration()
     {
         var configuration = state.Configuration;
-        var next = Math.Min(ConfirmedVersion, machine.Layer?.ApprovedVersion ?? int.MaxValue);
+        var next = Math.Min(ConfirmedVersion, machine.Profile.Layer?.ApprovedVersion ?? int.MaxValue);
         if (next <= configuration.StateMachineVersion)
         {
             return null;
@@ -61,7 +62,7 @@ internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, S
                 + "check that server's readiness";
         }
 
-        if (ConfirmedVersion >= required && machine.Layer?.ApprovedVersion < required)
+        if (ConfirmedVersion >= required && machine.Profile.Layer?.ApprovedVersion < required)
         {
             return $"the command requires state machine version {required}, but the partition stays at "
                 + $"{configuration.StateMachineVersion} until all others have passed the data check too; see 'raftctl status'";
@@ -93,7 +94,7 @@ internal sealed class CommandVersionGate(NodeState state, NodeEffects effects, S
         state.Configuration.Servers.FirstOrDefault(server => FitnessOf(server.Id)?.IsConfirmedIn(state.Term) == false);
 
     private ReleaseFitness? FitnessOf(ServerId server) =>
-        server == state.Self ? machine.Release.Fitness : followers.Find(server)?.State?.Release;
+        server == state.Self ? release.Fitness : followers.Find(server)?.State?.Release;
 
     /// <summary>
     /// Returns the version that a member's state machine supports, or null if it has not announced one recently.

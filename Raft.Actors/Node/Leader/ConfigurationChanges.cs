@@ -16,7 +16,7 @@ namespace Raft.Actors.Node.Leader;
 internal sealed class ConfigurationChanges(
     NodeState state, NodeEffects effects, LeaderState leadership, Followers followers,
     LeadershipTransferTracker leadershipTransfer, AdmissionController admission, CommandTypeValidator types,
-    StateMachineProxy machine)
+    StateMachineProxy machine, ReplicaIntegrity integrity)
 {
     private PendingChange? _change;
 
@@ -364,7 +364,7 @@ internal sealed class ConfigurationChanges(
             return null;
         }
 
-        if (machine.RemovalCheck is { } check && machine.LastApplied >= leadership.Commitment.StartIndex)
+        if (machine.Applied.RemovalCheck is { } check && machine.LastApplied >= leadership.Commitment.StartIndex)
         {
             return check(request.Server);
         }
@@ -381,7 +381,6 @@ internal sealed class ConfigurationChanges(
     /// <summary>Returns a rejection reason if the change would take away the voter from which the others are repaired.</summary>
     private string? CheckLastState(MembershipRequest request, Configuration next)
     {
-        var integrity = machine.Integrity;
         if (request.Force || !RemovesVoter(request, next))
         {
             return null;
@@ -406,7 +405,7 @@ internal sealed class ConfigurationChanges(
         IsHealthy(voter)
         && (followers.Find(voter) is not { } follower
             || followers.MatchIndexOf(follower) >= state.CommitIndex
-            || !machine.Integrity.IsDisputedBy(voter, followers.JournalOf(follower)));
+            || !integrity.IsDisputedBy(voter, followers.JournalOf(follower)));
 
     /// <summary>
     /// Returns whether a voter responds to heartbeats with the journal recorded in the configuration. The leader always

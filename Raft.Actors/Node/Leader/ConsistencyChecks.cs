@@ -16,8 +16,9 @@ namespace Raft.Actors.Node.Leader;
 /// their state in favour of the other's.
 /// </summary>
 internal sealed class ConsistencyChecks(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
-    LeadershipTransferTracker leadershipTransfer, AdmissionController admission, SnapshotCoordinator snapshots)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, ReplicaIntegrity integrity, LeaderState leadership,
+    Followers followers, LeadershipTransferTracker leadershipTransfer, AdmissionController admission,
+    SnapshotCoordinator snapshots)
 {
     // The pause after a consistency check is at least this many times the check's duration, whatever the check interval.
     private const int PausePerDuration = 20;
@@ -26,7 +27,6 @@ internal sealed class ConsistencyChecks(
     // long as its own hashing took if that is longer.
     private const int MinWaitInElectionTimeouts = 10;
 
-    private readonly ReplicaIntegrity _local = machine.Integrity;
 
     // The incarnations of the replicas that were serving when the last consistency check started. A replica that was too slow
     // for that check waits for the next regular one.
@@ -45,7 +45,8 @@ internal sealed class ConsistencyChecks(
     /// arrive with heartbeat responses.
     /// </summary>
     public bool IsRunning =>
-        _startedIndex > machine.LastApplied || _local.Check?.Index > Math.Max(_concludedIndex, _local.LastCheck?.Index ?? 0);
+        _startedIndex > machine.LastApplied
+        || integrity.Check?.Index > Math.Max(_concludedIndex, integrity.LastCheck?.Index ?? 0);
 
     /// <summary>
     /// Whether this leader has applied the consistency check results of earlier terms, and may append an entry.
@@ -61,7 +62,7 @@ internal sealed class ConsistencyChecks(
         .Where(follower => follower.NotServing is null && followers.HasRecentContact(follower.Server.Id))
         .Select(static follower => follower.Report)
         .OfType<ReplicaReport>()
-        .Append(_local.Report);
+        .Append(integrity.Report);
 
     /// <summary>
     /// Validates an operator's request for a consistency check, and proposes the entry that starts the check.
@@ -86,7 +87,7 @@ internal sealed class ConsistencyChecks(
                 return;
             }
 
-            _local.OnChosenAsSource();
+            integrity.OnChosenAsSource();
         }
 
         var start = IntegrityFormat.Encode(new CheckStart(Scrubs: true, request.Source));
@@ -105,7 +106,7 @@ internal sealed class ConsistencyChecks(
             return $"the source {request.Source} is not a voter ({state.Configuration}), so it could not lead the repair";
         }
 
-        if (!request.Source.IsNone && _local.LastCheck?.Outcome != CheckOutcome.NoMajority)
+        if (!request.Source.IsNone && integrity.LastCheck?.Outcome != CheckOutcome.NoMajority)
         {
             return "a source is chosen only after a check that found no majority; verify without a source first";
         }
@@ -150,16 +151,16 @@ internal sealed class ConsistencyChecks(
             return;
         }
 
-        if (_local.IsHashable is true)
+        if (integrity.IsHashable is true)
         {
             Start();
         }
-        else if (_local.IsHashable is null && snapshots.Pending is null)
+        else if (integrity.IsHashable is null && snapshots.Pending is null)
         {
             _isProbing = true;
-            machine.Tell(ProbeHashing.Instance);
+            effects.TellStateMachine(ProbeHashing.Instance);
         }
-        else if (_local.IsHashable is null)
+        else if (integrity.IsHashable is null)
         {
             // Wait for the pending snapshot: a state machine that has not opted in to hashing may not expect two open
             // snapshots.
@@ -185,13 +186,13 @@ internal sealed class ConsistencyChecks(
     /// Returns whether the last consistency check outvoted a server's state hash, so that its state counts as diverged.
     /// </summary>
     public bool WasOutvoted(ServerId server) =>
-        _local.LastCheck?.Replicas.Any(replica => replica.ServerId == server && replica.Outcome == ReplicaOutcome.Outvoted)
+        integrity.LastCheck?.Replicas.Any(replica => replica.ServerId == server && replica.Outcome == ReplicaOutcome.Outvoted)
             == true;
 
     private TimeSpan? NextDueAt()
     {
         var isAlone = state.Configuration.Servers.Length < 2;
-        if (_local.IsHashable is false || (isAlone && !machine.ReplaysCommands) || LastCommand() == 0)
+        if (integrity.IsHashable is false || (isAlone && !machine.Profile.ReplaysCommands) || LastCommand() == 0)
         {
             return null;
         }
@@ -206,13 +207,13 @@ internal sealed class ConsistencyChecks(
             earliest = Max(earliest, leadership.StartedAt + settings.CheckInterval);
         }
 
-        if (_local.LastCheckAt is not { } last || waiting.Exists(report => !_incarnationsAtStart.Contains(report.Incarnation)))
+        if (integrity.LastCheckAt is not { } last || waiting.Exists(report => !_incarnationsAtStart.Contains(report.Incarnation)))
         {
             return earliest;
         }
 
-        var regular = last + Max(settings.CheckInterval, PausePerDuration * (_local.Check?.Duration ?? TimeSpan.Zero));
-        return waiting.Count > 0 || _lastCommand > _local.LastCheck!.Index ? Max(earliest, regular) : null;
+        var regular = last + Max(settings.CheckInterval, PausePerDuration * (integrity.Check?.Duration ?? TimeSpan.Zero));
+        return waiting.Count > 0 || _lastCommand > integrity.LastCheck!.Index ? Max(earliest, regular) : null;
     }
 
     /// <summary>Returns the index of the last entry that may have changed the state; 0 if there is none.</summary>
@@ -243,7 +244,7 @@ internal sealed class ConsistencyChecks(
         _startedIndex = state.Log.LastIndex;
         _incarnationsAtStart =
         [
-            _local.Report.Incarnation,
+            integrity.Report.Incarnation,
             .. followers.Members.Where(static follower => follower.NotServing is null)
                 .Select(static follower => follower.Report?.Incarnation ?? 0),
         ];
@@ -251,7 +252,7 @@ internal sealed class ConsistencyChecks(
 
     private void ConcludeIfComplete()
     {
-        if (_startedIndex > machine.LastApplied || _local.Check is not { EndedAt: { } endedAt } check)
+        if (_startedIndex > machine.LastApplied || integrity.Check is not { EndedAt: { } endedAt } check)
         {
             return;
         }
@@ -265,7 +266,7 @@ internal sealed class ConsistencyChecks(
 
         CheckedMember[] members =
         [
-            MemberOf(state.Self, state.Identity.Journal, _local.Report, check.Index),
+            MemberOf(state.Self, state.Identity.Journal, integrity.Report, check.Index),
             .. followers.Members.Select(one => MemberOf(one.Server.Id, followers.JournalOf(one), one.Report, check.Index)),
         ];
         var result = CheckRules.Decide(
@@ -273,8 +274,8 @@ internal sealed class ConsistencyChecks(
             [.. members.OrderBy(static member => member.Check.ServerId.Value, StringComparer.Ordinal)],
             state.Configuration.Voters.Length,
             CanLeadRepair(check.Source) ? check.Source : default,
-            _local.Dispute,
-            _local.ConfirmedBuild);
+            integrity.Dispute,
+            integrity.ConfirmedBuild);
         state.Append(admission.NewEntry(EntryKind.CheckResult, IntegrityFormat.Encode(result)));
         _startedIndex = state.Log.LastIndex;
         _concludedIndex = check.Index;
@@ -320,7 +321,7 @@ internal sealed class ConsistencyChecks(
     {
         // The last check result also records whether a replica's state was copied from another replica, in case that replica
         // failed to store its own marker.
-        var previousResult = _local.LastCheck?.Replicas.FirstOrDefault(replica => replica.ServerId == server);
+        var previousResult = integrity.LastCheck?.Replicas.FirstOrDefault(replica => replica.ServerId == server);
         var hasReported = HasReported(report, index);
         var outcome = hasReported ? ReplicaOutcome.NotHashable : ReplicaOutcome.NoHash;
         var hash = hasReported ? report!.Hash : null;

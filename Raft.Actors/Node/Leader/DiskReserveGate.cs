@@ -37,7 +37,7 @@ internal sealed class DiskReserveGate(NodeState state, StateMachineProxy machine
     {
         try
         {
-            return new DiskReserveAccess(machine.DiskReserveRule?.MayUseDiskReserve(command, extensions) == true);
+            return new DiskReserveAccess(machine.Profile.DiskReserveRule?.MayUseDiskReserve(command, extensions) == true);
         }
         catch (Exception exception)
         {

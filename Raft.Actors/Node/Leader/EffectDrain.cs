@@ -11,7 +11,8 @@ namespace Raft.Actors.Node.Leader;
 /// leader keeps serving meanwhile, because a handler may need it to record its result.
 /// </summary>
 internal sealed class EffectDrain(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LeadershipTransferTracker leadershipTransfer)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus health,
+    LeadershipTransferTracker leadershipTransfer)
 {
     private const int MaxHeldRequests = 16;
 
@@ -24,7 +25,7 @@ internal sealed class EffectDrain(
     /// <summary>Returns whether the leadership may end now. If not, the drain has begun.</summary>
     public bool TryFinish()
     {
-        if (!machine.HasTransactions || _finishedAt is not null)
+        if (!machine.Profile.HasTransactions || _finishedAt is not null)
         {
             return true;
         }
@@ -32,7 +33,7 @@ internal sealed class EffectDrain(
         if (_current is null)
         {
             _current = new DrainEffects(state.Term, state.Now);
-            machine.Tell(_current);
+            effects.TellStateMachine(_current);
         }
 
         return false;
@@ -65,8 +66,9 @@ internal sealed class EffectDrain(
             return;
         }
 
-        var timeout = machine.Layer!.GetDrainTimeout(state.Settings);
-        if (_finishedAt is null && (state.Now - _current.StartedAt >= timeout || machine.IsBlockedAlone(state.Settings.MaxLag)))
+        var timeout = machine.Profile.Layer!.GetDrainTimeout(state.Settings);
+        var isBlocked = health.StateMachine.IsBlockedAlone(state.Settings.MaxLag);
+        if (_finishedAt is null && (state.Now - _current.StartedAt >= timeout || isBlocked))
         {
             effects.Logger.Warning(
                 "{Server} stopped waiting for its outbox handlers (raft.outbox.drain-timeout); their messages may be repeated",
@@ -78,7 +80,7 @@ internal sealed class EffectDrain(
             // The request was refused, or the transfer has failed.
             _current = null;
             _finishedAt = null;
-            machine.Tell(new ResumeEffects());
+            effects.TellStateMachine(new ResumeEffects());
         }
     }
 

@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Applying;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 
@@ -8,7 +8,7 @@ namespace Raft.Actors.Node.Leader;
 /// Passes the admitted proposals of a typed state machine to its evaluator. All kinds take this way, so that a barrier or the end
 /// of a session overtakes no command (docs/internals/architecture.md, The seam).
 /// </summary>
-internal sealed class EvaluationQueue(NodeState state, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals)
+internal sealed class EvaluationQueue(NodeState state, NodeEffects effects, LeaderState leadership, ProposalQueue proposals)
 {
     private readonly List<AdmittedProposal> _unsent = [];
     private EvaluationRound? _round;
@@ -36,7 +36,7 @@ internal sealed class EvaluationQueue(NodeState state, StateMachineProxy machine
         EndRoundIfRefused();
         if (HasUnsent)
         {
-            machine.Tell(new EvaluateProposals(_round!, [.. _unsent]));
+            effects.TellStateMachine(new EvaluateProposals(_round!, [.. _unsent]));
             _unsent.Clear();
         }
     }
@@ -54,7 +54,7 @@ internal sealed class EvaluationQueue(NodeState state, StateMachineProxy machine
         {
             _round = null;
             _unsent.Clear();
-            machine.Tell(new RoundEnded());
+            effects.TellStateMachine(new RoundEnded());
         }
     }
 }

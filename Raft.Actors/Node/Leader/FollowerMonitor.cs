@@ -13,8 +13,8 @@ namespace Raft.Actors.Node.Leader;
 /// Judges the health of a leader's followers, and reports their status to observers, metrics and operators.
 /// </summary>
 internal sealed class FollowerMonitor(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
-    ObservationPublisher observations)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, ReleaseReadiness release, LeaderState leadership,
+    Followers followers, ObservationPublisher observations)
 {
     private readonly FollowerFailureDetector _failureDetector = new();
     private readonly TimeSpan _since = state.Now;
@@ -90,9 +90,8 @@ internal sealed class FollowerMonitor(
     /// <inheritdoc cref="Heartbeat.FewestFindings"/>
     public long FindFewestFindings()
     {
-        var own = machine.Release;
-        var countsOwn = own.IsAdmitted || MayEndBetter(own.Fitness, state.Identity.Build);
-        var fewest = countsOwn ? own.Fitness?.Findings ?? 0 : long.MaxValue;
+        var countsOwn = release.IsAdmitted || MayEndBetter(release.Fitness, state.Identity.Build);
+        var fewest = countsOwn ? release.Fitness?.Findings ?? 0 : long.MaxValue;
         foreach (var follower in followers.Members)
         {
             if (IsResponding(follower) && MayEndBetter(follower.State?.Release, follower.Report?.Build))
@@ -121,7 +120,7 @@ internal sealed class FollowerMonitor(
             return true;
         }
 
-        var hasEndedHere = build == state.Identity.Build && machine.Release.Fitness is { IsChecking: false };
+        var hasEndedHere = build == state.Identity.Build && release.Fitness is { IsChecking: false };
         return !hasEndedHere && !HasEndedOnFollower(build);
     }
 

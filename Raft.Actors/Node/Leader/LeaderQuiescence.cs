@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Leader;
 /// the leader lease or confirms a read.
 /// </summary>
 internal sealed class LeaderQuiescence(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
+    NodeState state, NodeEffects effects, ServingStatus health, LeaderState leadership, Followers followers,
     LeadershipTransferTracker leadershipTransfer, ConfigurationChanges changes, LeaderReads reads, FollowerMonitor monitor,
     ConsistencyChecks checks, ProposalQueue proposals)
 {
@@ -38,8 +38,8 @@ internal sealed class LeaderQuiescence(
     private (long LastIndex, long Reads) Work => (state.Log.LastIndex, reads.ReceivedCount);
 
     private bool IsIdle =>
-        Work == _work && machine.LastApplied == state.Log.LastIndex && machine.HasState && state.Journal.IsEmpty
-        && reads.Count == 0 && !leadershipTransfer.IsResultPending && machine.Integrity.IsTrusted && !checks.IsRunning
+        Work == _work && health.StateMachine.HasAppliedLog && state.Journal.IsEmpty
+        && reads.Count == 0 && !leadershipTransfer.IsResultPending && health.Integrity.IsTrusted && !checks.IsRunning
         && state.Disk.Shortage is null && proposals.InFlight == 0;
 
     /// <summary>Quiesces if the group has been idle for long enough. Called on each leader tick.</summary>

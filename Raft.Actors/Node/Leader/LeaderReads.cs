@@ -11,7 +11,7 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class LeaderReads(
     NodeState state, NodeEffects effects, LeaderState leadership, Followers followers,
-    LeadershipTransferTracker leadershipTransfer, StateMachineProxy machine)
+    LeadershipTransferTracker leadershipTransfer, QueryDispatcher queries)
 {
     private readonly ReadIndexQueue<PendingRead> _waiting = new(state.Self);
 
@@ -60,9 +60,9 @@ internal sealed class LeaderReads(
         ReceivedCount++;
         if (read.Consistency == ReadConsistency.Lease && HasLease)
         {
-            machine.Serve(pending);
+            queries.Serve(pending);
         }
-        else if (pending.MaxStaleness is null || !machine.TryServeBounded(pending, Staleness))
+        else if (pending.MaxStaleness is null || !queries.TryServeBounded(pending, Staleness))
         {
             EnqueueForConfirmation(pending);
         }
@@ -123,7 +123,7 @@ internal sealed class LeaderReads(
         var confirmed = _waiting.TakeConfirmed(state.Configuration.Voters);
         if (confirmed.Count > 0)
         {
-            machine.Serve(confirmed, Staleness);
+            queries.Serve(confirmed, Staleness);
         }
     }
 

@@ -24,6 +24,7 @@ internal sealed class LeaderRole
     private readonly ProposalQueue _proposals;
     private readonly LeadershipTransferTracker _leadershipTransfer;
     private readonly StateMachineProxy _machine;
+    private readonly ServingStatus _health;
     private readonly LeaderState _leadership;
     private readonly SuffrageReconciler _suffrage;
     private readonly CommandVersionGate _versionGate;
@@ -38,41 +39,46 @@ internal sealed class LeaderRole
     /// </summary>
     public LeaderRole(
         NodeState state, NodeEffects effects, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer,
-        RestoreRequests restores, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots,
-        LogCompactor compaction, ObservationPublisher observations, DateTimeOffset wallClock)
+        RestoreRequests restores, StateMachineProxy machine, ServingStatus health, RetainedSnapshots retained,
+        SnapshotCoordinator snapshots, LogCompactor compaction, ObservationPublisher observations)
     {
         _state = state;
         _effects = effects;
         _proposals = proposals;
         _leadershipTransfer = leadershipTransfer;
         _machine = machine;
-        _leadership = new LeaderState(state, wallClock);
+        _health = health;
+        _leadership = new LeaderState(state, state.WallClock());
         _forwarded = new ForwardedCommands(state.Term);
         _lastTick = state.Now;
-        Followers = new Followers(state, effects, _leadership, new(machine.Integrity.IsTrusted, machine.LastApplied));
-        Reads = new LeaderReads(state, effects, _leadership, Followers, leadershipTransfer, machine);
-        _versionGate = new CommandVersionGate(state, effects, machine, Followers);
+        var integrity = health.Integrity;
+        Followers = new Followers(state, effects, _leadership, new(integrity.IsTrusted, machine.LastApplied));
+        var queries = new QueryDispatcher(state, effects, machine.Shared.Queries);
+        Reads = new LeaderReads(state, effects, _leadership, Followers, leadershipTransfer, queries);
+        _versionGate = new CommandVersionGate(state, effects, machine, health.Release, Followers);
         var reader = new LogReader(state.Settings, effects.Self, (props, name) => effects.Spawn(props, $"{name}-{state.Term}"));
         Types = new CommandTypeValidator(state, machine, Followers, reader);
         var disks = new DiskReserveGate(state, machine, _leadership, Followers);
-        _evaluation = new EvaluationQueue(state, machine, _leadership, proposals);
+        _evaluation = new EvaluationQueue(state, effects, _leadership, proposals);
         Admission = new(state, effects, machine, _leadership, proposals, Types, _versionGate, disks, _evaluation);
-        Changes = new ConfigurationChanges(state, effects, _leadership, Followers, leadershipTransfer, Admission, Types, machine);
+        Changes = new ConfigurationChanges(
+            state, effects, _leadership, Followers, leadershipTransfer, Admission, Types, machine, integrity);
         _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);
-        Monitor = new FollowerMonitor(state, effects, machine, _leadership, Followers, observations);
-        Clocks = new ClockComparison(state, effects, Followers, machine.GroupClock);
-        Drain = new EffectDrain(state, effects, machine, leadershipTransfer);
+        Monitor = new FollowerMonitor(state, effects, machine, health.Release, _leadership, Followers, observations);
+        Clocks = new ClockComparison(state, effects, Followers, machine.Shared.GroupClock);
+        Drain = new EffectDrain(state, effects, machine, health, leadershipTransfer);
         TransferInitiator = new LeadershipTransferInitiator(
-            state, effects, machine, _leadership, Followers, Monitor, leadershipTransfer, proposals, Drain);
+            state, effects, machine, health, _leadership, Followers, Monitor, leadershipTransfer, proposals, Drain);
         var skips = new SkipRequests(state, effects, machine, _leadership, Followers, Admission);
-        Checks = new ConsistencyChecks(state, effects, machine, _leadership, Followers, leadershipTransfer, Admission, snapshots);
+        Checks = new ConsistencyChecks(
+            state, effects, machine, integrity, _leadership, Followers, leadershipTransfer, Admission, snapshots);
         _requests = new LeaderRequestRouter(
             state, effects, machine, _leadership, leadershipTransfer, Admission, Reads, restores, skips, Changes,
             TransferInitiator, Checks);
         SnapshotTransfers = new SnapshotTransfers(
-            state, effects, machine, _leadership, Followers, retained, snapshots, compaction, observations);
+            state, effects, integrity, _leadership, Followers, retained, snapshots, compaction, observations);
         Quiescence = new LeaderQuiescence(
-            state, effects, machine, _leadership, Followers, leadershipTransfer, Changes, Reads, Monitor, Checks, proposals);
+            state, effects, health, _leadership, Followers, leadershipTransfer, Changes, Reads, Monitor, Checks, proposals);
     }
 
     /// <summary>The followers and their replication state.</summary>
@@ -243,7 +249,7 @@ internal sealed class LeaderRole
         _effects.Timers.Cancel(NodeTick.Leadership);
         _effects.Timers.Cancel(NodeTick.EnqueueDeadline);
         _effects.Timers.Cancel(NodeTick.Check);
-        _machine.DeliveryLease.Revoke();
+        _machine.Shared.DeliveryLease.Revoke();
         Followers.StopAll();
         Quiescence.End();
         Drain.Finish();
@@ -267,7 +273,7 @@ internal sealed class LeaderRole
     /// </summary>
     private void LimitCommitToDurable(long durableIndex)
     {
-        if (_machine.IsDurable)
+        if (_machine.Profile.IsDurable)
         {
             _leadership.Commitment.LimitTo(durableIndex);
         }
@@ -302,10 +308,10 @@ internal sealed class LeaderRole
             case SendState send when Checks.WasOutvoted(send.Link.Follower):
                 // The follower's state has diverged, but it may have missed the consistency check result. Send the full
                 // state, because an incremental transfer would leave the diverged rows in place.
-                _machine.Tell(send with { Request = send.Request with { Mark = default } });
+                _effects.TellStateMachine(send with { Request = send.Request with { Mark = default } });
                 break;
             case SendState:
-                _machine.Tell(report);
+                _effects.TellStateMachine(report);
                 break;
             case ServerProbed probed:
                 Changes.OnServerProbed(probed);
@@ -347,7 +353,7 @@ internal sealed class LeaderRole
 
     private void RenewDeliveryLease()
     {
-        if (!_machine.HasTransactions || _leadershipTransfer.IsInProgress || _leadership.ConfirmedAt is not { } confirmedAt)
+        if (!_machine.Profile.HasTransactions || _leadershipTransfer.IsInProgress || _leadership.ConfirmedAt is not { } confirmedAt)
         {
             return;
         }
@@ -355,7 +361,7 @@ internal sealed class LeaderRole
         // A single voter gets no heartbeat responses, and nothing can replace it.
         var isAlone = _state.Configuration.QuorumSize == 1 && _state.IsVoter;
         var until = isAlone ? TimeSpan.MaxValue : confirmedAt + _state.Settings.LeaderLeaseTimeout;
-        _machine.DeliveryLease.Renew(_leadership.Term, until);
+        _machine.Shared.DeliveryLease.Renew(_leadership.Term, until);
     }
 
     private void OnLaterTermSeen(LaterTermSeen seen)
@@ -408,7 +414,7 @@ internal sealed class LeaderRole
             TransferInitiator.OnTick();
             Checks.OnTick();
             Monitor.OnTick();
-            if (!TransferInitiator.MayTransferSoon && !_versionGate.IsRaiseDue && _machine.Release.IsSettled)
+            if (!TransferInitiator.MayTransferSoon && !_versionGate.IsRaiseDue && _health.Release.IsSettled)
             {
                 Quiescence.QuiesceIfIdle();
             }
@@ -420,7 +426,7 @@ internal sealed class LeaderRole
     {
         Followers.AnnounceApplied(_machine.LastApplied);
         var furthest = Followers.Members.Max(static follower => follower.State?.LastApplied) ?? 0;
-        _machine.CompareWith(Math.Min(furthest, _state.CommitIndex));
+        _health.StateMachine.CompareWith(Math.Min(furthest, _state.CommitIndex));
     }
 
     /// <summary>Lets each member decide whether another one's release fits the data better than its own.</summary>
@@ -428,8 +434,8 @@ internal sealed class LeaderRole
     {
         var fewest = Monitor.FindFewestFindings();
         Followers.AnnounceFewestFindings(fewest);
-        _machine.Release.CompareWith(fewest);
-        _machine.SetBackgroundWorkThrottled(Monitor.IsAnyChecking);
+        _health.Release.CompareWith(fewest);
+        _health.Release.SetBackgroundWorkThrottled(Monitor.IsAnyChecking);
     }
 
     private void MaintainMembership()

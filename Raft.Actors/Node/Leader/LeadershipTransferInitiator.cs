@@ -13,8 +13,9 @@ namespace Raft.Actors.Node.Leader;
 /// much faster.
 /// </summary>
 internal sealed class LeadershipTransferInitiator(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
-    FollowerMonitor monitor, LeadershipTransferTracker leadershipTransfer, ProposalQueue proposals, EffectDrain drain)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus health, LeaderState leadership,
+    Followers followers, FollowerMonitor monitor, LeadershipTransferTracker leadershipTransfer, ProposalQueue proposals,
+    EffectDrain drain)
 {
     // A leader that is still serving waits this many election timeouts between automatic leadership transfers, because each
     // transfer blocks commands.
@@ -26,7 +27,7 @@ internal sealed class LeadershipTransferInitiator(
 
     /// <summary>Whether a later tick may start a transfer although no request arrives, so the group must not quiesce.</summary>
     public bool MayTransferSoon =>
-        drain.IsActive || machine.QueryDuration > state.Settings.HeartbeatInterval || followers.Members.Any(IsPreferred)
+        drain.IsActive || health.StateMachine.QueryDuration > state.Settings.HeartbeatInterval || followers.Members.Any(IsPreferred)
         || _slowSince is not null || followers.Members.Any(HasBetterRelease);
 
     /// <summary>Describes this leader if it has been much slower than a healthy voter for a while; otherwise null.</summary>
@@ -37,7 +38,7 @@ internal sealed class LeadershipTransferInitiator(
 
     // A command time from an earlier term may be outdated.
     private Pace OwnPace =>
-        machine.Busy.Commands.MeasuredAt > leadership.StartedAt ? machine.Pace : machine.Pace with { Command = TimeSpan.Zero };
+        machine.Shared.Busy.Commands.MeasuredAt > leadership.StartedAt ? health.StateMachine.Pace : health.StateMachine.Pace with { Command = TimeSpan.Zero };
 
     /// <summary>Handles an operator's request to transfer leadership.</summary>
     public void OnTransferRequest(TransferLeadership request)
@@ -92,7 +93,7 @@ internal sealed class LeadershipTransferInitiator(
             return $"the release of server {to} cannot read the state; see 'raftctl status', and roll it back";
         }
 
-        if (followers.Find(to)?.State is { Release.IsChecking: true, Lagging: { } lag } && machine.Release.IsSettled)
+        if (followers.Find(to)?.State is { Release.IsChecking: true, Lagging: { } lag } && health.Release.IsSettled)
         {
             return $"server {to} has not finished its data check ({lag}); wait until it is ready";
         }
@@ -108,13 +109,13 @@ internal sealed class LeadershipTransferInitiator(
     private static long FindingsOf(FollowerActors follower) => follower.State?.Release?.Findings ?? 0;
 
     // While this server still checks, a follower of the same build has only found sooner what it will find too.
-    private bool HasWorseRelease(FollowerActors follower) => FindingsOf(follower) > machine.Release.Fitness?.Findings
-        && (machine.Release.CheckingReason is null || follower.Report?.Build != state.Identity.Build);
+    private bool HasWorseRelease(FollowerActors follower) => FindingsOf(follower) > health.Release.Fitness?.Findings
+        && (health.Release.CheckingReason is null || follower.Report?.Build != state.Identity.Build);
 
     // A new build that wins an election before its check has ended cannot use its indexes yet.
     private bool HasBetterRelease(FollowerActors follower) =>
         follower.State?.Release is { IsChecking: false } release
-        && (release.Findings < machine.Release.Fitness?.Findings || machine.Release.CheckingReason is not null)
+        && (release.Findings < health.Release.Fitness?.Findings || health.Release.CheckingReason is not null)
         && IsHealthy(follower);
 
     // The first of equally good candidates wins.
@@ -148,7 +149,7 @@ internal sealed class LeadershipTransferInitiator(
         follower.HealthySince is not null && follower.State?.LeaderPriority > state.Settings.LeaderPriority
         && !IsMuchSlower(follower);
 
-    private bool IsMuchSlower(FollowerActors follower) => follower.State?.Pace.IsMuchSlowerThan(machine.Pace) == true;
+    private bool IsMuchSlower(FollowerActors follower) => follower.State?.Pace.IsMuchSlowerThan(health.StateMachine.Pace) == true;
 
     private bool IsMuchFaster(FollowerActors follower) =>
         follower.HealthySince is not null && OwnPace.IsMuchSlowerThan(follower.Pace) && !IsMuchSlower(follower)
@@ -213,7 +214,7 @@ internal sealed class LeadershipTransferInitiator(
     public void OnTick()
     {
         _hasSentSinceTick = false;
-        if (!machine.Integrity.IsTrusted && !leadershipTransfer.IsInProgress
+        if (!health.Integrity.IsTrusted && !leadershipTransfer.IsInProgress
             && SelectReplacementIfUntrusted() is { IsNone: false } serving)
         {
             Attempt(serving);
@@ -242,7 +243,7 @@ internal sealed class LeadershipTransferInitiator(
     private ServerId SelectReplacementIfUntrusted()
     {
         var replicating = followers.Members.Where(static follower => follower.Progress?.State == ProgressState.Replicate);
-        if (machine.Integrity.IsIsolated)
+        if (health.Integrity.IsIsolated)
         {
             return SelectTargetFrom(replicating);
         }
@@ -267,12 +268,12 @@ internal sealed class LeadershipTransferInitiator(
         }
 
         // A handler that hangs must fail here. After a transfer, its client's retry would hang on the next leader.
-        if (leadershipTransfer.IsInProgress || state.Now < _nextAttemptAt || machine.Busy.IsEvaluating)
+        if (leadershipTransfer.IsInProgress || state.Now < _nextAttemptAt || machine.Shared.Busy.IsEvaluating)
         {
             return;
         }
 
-        var isLagging = machine.Lag.IsBehind || machine.IsBlockedAlone(state.Settings.MaxLag);
+        var isLagging = machine.Lag.IsBehind || health.StateMachine.IsBlockedAlone(state.Settings.MaxLag);
         if (isLagging && SelectTargetFrom(followers.Members.Where(IsHealthy)) is { IsNone: false } healthy)
         {
             effects.Logger.Warning(
@@ -288,7 +289,7 @@ internal sealed class LeadershipTransferInitiator(
             follower => HasBetterRelease(follower) && state.Now - follower.HealthySince >= state.Settings.HeartbeatTimeout);
         if (SelectTargetFrom(readers) is { IsNone: false } reader)
         {
-            var conflict = machine.Release.Result?.Conflict ?? machine.Release.CheckingReason;
+            var conflict = health.Release.Result?.Conflict ?? health.Release.CheckingReason;
             effects.Logger.Warning("{Server} yielded to {Target}: {Conflict}", state.Name, reader, conflict);
             Attempt(reader);
             return;
@@ -332,9 +333,9 @@ internal sealed class LeadershipTransferInitiator(
     private void SendTimeoutNow(Server target)
     {
         leadership.OnTimeoutNowSent();
-        machine.DeliveryLease.Revoke();
+        machine.Shared.DeliveryLease.Revoke();
         var timeoutNow = new TimeoutNow(state.HeaderTo(target.Id));
-        if (!leadershipTransfer.IsShutdownRequested || !(machine.ReplaysCommands || machine.IsDurable))
+        if (!leadershipTransfer.IsShutdownRequested || !(machine.Profile.ReplaysCommands || machine.Profile.IsDurable))
         {
             effects.Tell(target, timeoutNow);
             return;

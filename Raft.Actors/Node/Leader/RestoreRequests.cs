@@ -38,7 +38,7 @@ internal sealed class RestoreRequests(
         var available = disk?.Free - (state.Disk.Space?.ReserveBytes ?? 0);
         var room = new RestoreRoom(NeededBytes: 0, available, disk?.Total ?? 0, state.Settings.Admission.MaxCommandBytes);
         var bounded = check with { Bytes = Math.Min(check.Bytes, MaxCheckedBytes) };
-        machine.Tell(new RestoreCheckRequested(bounded, room, effects.Sender));
+        effects.TellStateMachine(new RestoreCheckRequested(bounded, room, effects.Sender));
     }
 
     /// <summary>Validates and proposes one step of a restore.</summary>
@@ -48,7 +48,7 @@ internal sealed class RestoreRequests(
         var settings = state.Settings;
         switch (request)
         {
-            case BeginRestore when machine.IsDurable:
+            case BeginRestore when machine.Profile.IsDurable:
                 effects.Tell(sender, new RestoreRefused(StateReplacement.DurableStateUnsupported, RaftOutcome.NotDone));
                 break;
             case BeginRestore { Bytes: <= 0 } or RestoreBlock { Bytes.IsEmpty: true }:
@@ -80,7 +80,7 @@ internal sealed class RestoreRequests(
                 // Validation is slow, and duplicate requests share one run.
                 if (!_awaitingCheck.Exists(waiting => waiting.Request.RestoreId == complete.RestoreId))
                 {
-                    machine.Tell(new CheckReplacement(complete.RestoreId));
+                    effects.TellStateMachine(new CheckReplacement(complete.RestoreId));
                 }
 
                 _awaitingCheck.Add((complete, sender));

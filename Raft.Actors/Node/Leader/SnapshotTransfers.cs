@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Leader;
 /// entries.
 /// </summary>
 internal sealed class SnapshotTransfers(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
+    NodeState state, NodeEffects effects, ReplicaIntegrity integrity, LeaderState leadership, Followers followers,
     RetainedSnapshots retained, SnapshotCoordinator snapshots, LogCompactor compaction, ObservationPublisher observations)
 {
     /// <summary>Starts sending a snapshot to a follower that needs one, if a suitable snapshot exists.</summary>
@@ -30,7 +30,7 @@ internal sealed class SnapshotTransfers(
 
         // A leader whose state is damaged verifies what it sends, so it may still catch up a lagging follower. It does not
         // try to repair another replica, because that transfer would probably fail halfway.
-        var maySend = !machine.Integrity.IsIsolated && (machine.Integrity.IsTrusted || isolatedAt is null);
+        var maySend = !integrity.IsIsolated && (integrity.IsTrusted || isolatedAt is null);
         follower.IsSnapshotWithheld = IsWithheld(follower);
         if (isTooOld || !maySend || follower.IsSnapshotWithheld || state.Now < follower.NoTransferBefore)
         {
@@ -127,14 +127,14 @@ internal sealed class SnapshotTransfers(
     {
         // A follower that still replicates the log asks for a snapshot only if it has no usable state.
         var isWithheld = !(follower.Progress?.MatchIndex >= state.Log.BaseIndex)
-            && machine.Integrity.IsDisputedBy(follower.Server.Id, followers.JournalOf(follower));
+            && integrity.IsDisputedBy(follower.Server.Id, followers.JournalOf(follower));
         if (isWithheld && effects.ShouldLog(follower.Server.Id, nameof(IsWithheld)))
         {
             effects.Logger.Warning(
                 "{Server} withheld its snapshot from {Follower}, whose state may be the only correct one: {Dispute}",
                 state.Name,
                 follower.Server.Id,
-                machine.Integrity.Dispute!.Summary);
+                integrity.Dispute!.Summary);
         }
 
         return isWithheld;

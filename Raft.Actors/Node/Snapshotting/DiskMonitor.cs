@@ -27,7 +27,7 @@ internal sealed class DiskMonitor(
 
         state.Disk.Measure(
             now, snapshots.NextSnapshotBytes, isStoringSnapshot: snapshots.Pending is not null,
-            hasReserve: machine.IsDurable || !usesDatabase);
+            hasReserve: machine.Profile.IsDurable || !usesDatabase);
         if (state.Disk.Shortage is not { } disk)
         {
             return;
@@ -42,10 +42,10 @@ internal sealed class DiskMonitor(
                 state.Name, disk.FreeBytes, disk.ReserveBytes);
         }
 
-        if (machine.IsDurable && now >= _releaseAt)
+        if (machine.Profile.IsDurable && now >= _releaseAt)
         {
             _releaseAt = now + ReleaseInterval;
-            machine.Tell(ReleaseSpace.Instance);
+            effects.TellStateMachine(ReleaseSpace.Instance);
         }
     }
 }

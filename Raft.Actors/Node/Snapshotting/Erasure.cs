@@ -13,14 +13,8 @@ namespace Raft.Actors.Node.Snapshotting;
 /// client takes one step, so nothing needs to survive a restart: the steps simply begin again.
 /// </summary>
 internal sealed class Erasure(
-    NodeState state,
-    NodeEffects effects,
-    StateMachineProxy machine,
-    RetainedSnapshots retained,
-    SnapshotCoordinator snapshots,
-    LogCompactor compaction,
-    IReplicaFiles files,
-    Func<IActorRef?> segmentJournal)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, ReplicaIntegrity integrity, RetainedSnapshots retained,
+    SnapshotCoordinator snapshots, LogCompactor compaction, IReplicaFiles files, Func<IActorRef?> segmentJournal)
 {
     private long _stateErasedTo;
     private int _pendingSeals;
@@ -57,14 +51,14 @@ internal sealed class Erasure(
         {
             effects.Reply(new InvalidRequest("its log is never compacted, because raft.snapshots.plugin = none"));
         }
-        else if ((machine.UnavailableReason ?? machine.Integrity.Status.Problem) is { } problem)
+        else if ((machine.UnavailableReason ?? integrity.Status.Problem) is { } problem)
         {
             // The log, an older snapshot or the quarantine may be needed for the repair.
             effects.Reply(new ErasureProgress(problem));
         }
         else if (request.Index > _stateErasedTo)
         {
-            machine.Tell(new EraseState(request.Index, effects.Sender));
+            effects.TellStateMachine(new EraseState(request.Index, effects.Sender));
         }
         else
         {

@@ -12,7 +12,8 @@ namespace Raft.Actors.Node.Snapshotting;
 /// Performs log compaction (dissertation, chapter 5). Entries covered by a snapshot are removed from memory immediately, and
 /// from the journal in the background.
 /// </summary>
-internal sealed class LogCompactor(NodeState state, NodeEffects effects, RetainedSnapshots retained, StateMachineProxy machine)
+internal sealed class LogCompactor(
+    NodeState state, NodeEffects effects, RetainedSnapshots retained, StateMachineProxy machine, ReplicaIntegrity integrity)
 {
     private readonly CompactionPlanner _planner = new(state.Settings.Snapshots.MaxEventsPerDelete);
     private bool _isDeleting;
@@ -59,7 +60,7 @@ internal sealed class LogCompactor(NodeState state, NodeEffects effects, Retaine
 
         // A damaged state cannot be sent as a snapshot, so keep the log while there is room: it is the only way to catch up
         // an intact replica that is behind.
-        if (machine.Integrity.Damage is not null && !state.IsLogHalfFull)
+        if (integrity.Damage is not null && !state.IsLogHalfFull)
         {
             return;
         }

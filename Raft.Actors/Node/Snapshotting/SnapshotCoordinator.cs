@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// received at a time.
 /// </summary>
 internal sealed class SnapshotCoordinator(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, RetainedSnapshots retained,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, ReplicaIntegrity integrity, RetainedSnapshots retained,
     ObservationPublisher observations, EarlySnapshotLimiter? limiter = null)
 {
     private const string UpToDate = "nothing is new since the last one";
@@ -49,21 +49,21 @@ internal sealed class SnapshotCoordinator(
     public bool IsBackingOff => _policy.IsBackingOff(state.Now);
 
     /// <summary>Whether only a snapshot from the leader can restore this server's state.</summary>
-    public bool NeedsLeaderSnapshot => !machine.CanCatchUpFromLog && Pending is null && !machine.Integrity.DefersRepair;
+    public bool NeedsLeaderSnapshot => !machine.CanCatchUpFromLog && Pending is null && !integrity.DefersRepair;
 
     /// <summary>
     /// The estimated size of the next snapshot: the newest one, plus the commands since. A checkpoint takes no space.
     /// </summary>
-    public long NextSnapshotBytes => machine.IsDurable || !state.Settings.Snapshots.IsEnabled
+    public long NextSnapshotBytes => machine.Profile.IsDurable || !state.Settings.Snapshots.IsEnabled
         ? 0
         : (retained.Newest?.Content.Bytes ?? 0) + _policy.BytesSinceSnapshot;
 
     // No hash is agreed during a dispute, and a restart would recompute this side of it, perhaps with the other side's build.
-    private bool IsDisputedStateUnsaved => machine.Integrity.Dispute is { } dispute && WouldReplayCommandUpTo(dispute.Index);
+    private bool IsDisputedStateUnsaved => integrity.Dispute is { } dispute && WouldReplayCommandUpTo(dispute.Index);
 
     // A state on disk replays only what it has not committed itself.
     private bool IsReplayTooLong =>
-        !machine.IsDurable && machine.Replay.IsDue(machine.ApplyTime, state.Settings.Snapshots.ThresholdApplyTime, state.Now);
+        !machine.Profile.IsDurable && machine.Replay.IsDue(machine.Applied.ApplyTime, state.Settings.Snapshots.ThresholdApplyTime, state.Now);
 
     /// <summary>Starts the snapshot policy and its timer after recovery.</summary>
     public void Start()
@@ -82,7 +82,7 @@ internal sealed class SnapshotCoordinator(
                 OnViewTaken(view);
                 return true;
             case SnapshotStored { Snapshot: var stored } when IsBeingTaken(stored) && Checkpoint.Is(stored.Content):
-                machine.Tell(new SyncCheckpoint(stored));
+                effects.TellStateMachine(new SyncCheckpoint(stored));
                 return true;
             case SnapshotStored stored:
                 CompleteIfBeingTaken(stored.Snapshot);
@@ -165,8 +165,8 @@ internal sealed class SnapshotCoordinator(
         var settings = state.Settings.Snapshots;
         var isQuick = machine.Replay.LoadTime <= timeout / 3 && NextSnapshotBytes <= settings.ThresholdBytes
             && !machine.IsReplaying && !machine.Lag.IsBehind && !state.IsJournalStalled && state.Disk.Shortage is null;
-        if (!isQuick || machine.IsDurable || IsBackingOff
-            || !(avoidsReplay || machine.Replay.IsDueAtStop(machine.ApplyTime, settings.ThresholdApplyTime)))
+        if (!isQuick || machine.Profile.IsDurable || IsBackingOff
+            || !(avoidsReplay || machine.Replay.IsDueAtStop(machine.Applied.ApplyTime, settings.ThresholdApplyTime)))
         {
             return false;
         }
@@ -179,7 +179,7 @@ internal sealed class SnapshotCoordinator(
     public bool WouldReplayCommandUpTo(long last)
     {
         var first = Math.Max(retained.NewestIndex, state.Log.BaseIndex) + 1;
-        for (var index = first; machine.ReplaysCommands && index <= Math.Min(last, state.Log.LastIndex); index++)
+        for (var index = first; machine.Profile.ReplaysCommands && index <= Math.Min(last, state.Log.LastIndex); index++)
         {
             if (state.Log.SlotAt(index).Kind is EntryKind.Command or EntryKind.CompleteRestore)
             {
@@ -190,7 +190,7 @@ internal sealed class SnapshotCoordinator(
         return false;
     }
 
-    private bool IsDueByPolicy() => machine.IsStaging
+    private bool IsDueByPolicy() => machine.Applied.IsStaging
         ? _policy.IsDueWhileStaging(state.Now, state.ExemptLogBytes)
         : _policy.IsDue(machine.LastApplied, state.Now, retained.Newest?.Content.Bytes ?? 0, machine.Replay.LoadTime);
 
@@ -328,7 +328,7 @@ internal sealed class SnapshotCoordinator(
             if (Pending?.Number == number)
             {
                 observations.PublishSnapshotProgress(SnapshotActivity.Taking, default, 0, 0, 0);
-                machine.Tell(new TakeView(number));
+                effects.TellStateMachine(new TakeView(number));
             }
         });
     }
@@ -358,7 +358,7 @@ internal sealed class SnapshotCoordinator(
             return;
         }
 
-        _view = (state.Now, machine.ApplyTime);
+        _view = (state.Now, machine.Applied.ApplyTime);
         var (index, configuration) = state.Configurations.At(view.Index);
         effects.Logger.Debug("{Server} started writing a snapshot at index {Index}", state.Name, view.Index);
         effects.Tell(retained.Snapshotter, new WriteSnapshot(view, configuration, index));
@@ -458,7 +458,7 @@ internal sealed class SnapshotCoordinator(
     {
         if (Pending is { IsReceived: true } received)
         {
-            machine.Tell(new AbandonSnapshot(received.Number));
+            effects.TellStateMachine(new AbandonSnapshot(received.Number));
         }
 
         Pending = null;

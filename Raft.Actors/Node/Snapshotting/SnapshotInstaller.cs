@@ -17,8 +17,8 @@ namespace Raft.Actors.Node.Snapshotting;
 /// changes before that event.
 /// </summary>
 internal sealed class SnapshotInstaller(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, StateMachineFaultHandler faults, RetainedSnapshots retained,
-    SnapshotCoordinator snapshots, LocalMembership membership, ObservationPublisher observations)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, ReplicaIntegrity integrity, StateMachineFaultHandler faults,
+    RetainedSnapshots retained, SnapshotCoordinator snapshots, LocalMembership membership, ObservationPublisher observations)
 {
     // The latest chunk of the snapshot being received. The final response is sent to its sender.
     private (InstallSnapshot Chunk, IActorRef Sender, TimeSpan At) _latest;
@@ -53,7 +53,7 @@ internal sealed class SnapshotInstaller(
         }
         else if (FindDiskShortage(install.Content) is { } shortage)
         {
-            machine.Integrity.OnRepairBlocked(shortage);
+            integrity.OnRepairBlocked(shortage);
             Refuse(install, effects.Sender, shortage);
         }
         else
@@ -106,7 +106,7 @@ internal sealed class SnapshotInstaller(
             return "it is older than the start of the log, which would leave a gap";
         }
 
-        if (content.Index < machine.Integrity.Isolation?.Index)
+        if (content.Index < integrity.Isolation?.Index)
         {
             return "it is older than the state that it would repair";
         }
@@ -201,7 +201,7 @@ internal sealed class SnapshotInstaller(
     {
         if (IsReceiving(stored.Snapshot) && machine.Version.Supports(stored.Snapshot))
         {
-            machine.Tell(stored);
+            effects.TellStateMachine(stored);
         }
     }
 
@@ -211,10 +211,10 @@ internal sealed class SnapshotInstaller(
     /// </summary>
     public void OnStored(StoredSnapshot snapshot)
     {
-        machine.MarkAsCopy();
+        integrity.MarkAsCopy();
         if (Checkpoint.Is(snapshot.Content))
         {
-            machine.Tell(new ReachCheckpoint(snapshot, state.HeaderTo(_latest.Chunk.Header.From), _latest.Sender));
+            effects.TellStateMachine(new ReachCheckpoint(snapshot, state.HeaderTo(_latest.Chunk.Header.From), _latest.Sender));
         }
         else
         {
@@ -231,7 +231,7 @@ internal sealed class SnapshotInstaller(
             && (leader.From, leader.Term) == (chunk.Header.From, chunk.Header.Term))
         {
             _latest.At = state.Now;
-            machine.Tell(chunk);
+            effects.TellStateMachine(chunk);
         }
     }
 
@@ -277,7 +277,7 @@ internal sealed class SnapshotInstaller(
 
         observations.PublishSnapshotProgress(SnapshotActivity.Installed, message.Header.From, index, bytes, bytes);
         state.CommitSnapshot(snapshot);
-        machine.MarkAsCopy();
+        integrity.MarkAsCopy();
         membership.RecordMembership(snapshot.Content.Configuration);
         if (machine.StoppedAt is { } fault)
         {

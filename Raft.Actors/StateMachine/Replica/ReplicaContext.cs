@@ -23,25 +23,16 @@ namespace Raft.Actors.StateMachine.Replica;
 /// <param name="Resources">The disk and the memory for manual restores.</param>
 /// <param name="Space">Limits the disk space of repairs and state transfers.</param>
 /// <param name="Changes">The feed in which the state machine publishes its changes, or null.</param>
-/// <param name="Busy">Lets the node notice that the actor is blocked.</param>
+/// <param name="Shared">The mutable objects that the actor shares with the node.</param>
 /// <param name="Layer">Creates the layer above the replica, or is null.</param>
 /// <param name="ApplyClock">The clock that times commands; null for the scheduler's.</param>
 internal record ReplicaEnvironment(
     Func<IStateMachine> Factory, PayloadCodec Codec, RaftSettings Settings, SnapshotSource Snapshots, Func<string> Directory,
     FailedEntries? Failed, ServerMetrics Metrics, IReplicaFiles Files, string? FixedBuild, RestoreResources Resources,
-    RepairSpace Space, ChangeFeed? Changes, BusyMarker Busy, IReplicaLayerFactory? Layer, Func<TimeSpan>? ApplyClock)
+    RepairSpace Space, ChangeFeed? Changes, SharedWithNode Shared, IReplicaLayerFactory? Layer, Func<TimeSpan>? ApplyClock)
 {
     /// <summary>Runs the handlers of commands, and times them.</summary>
     public HandlerRunner RunHandlers { get; init; } = HandlerThread.RunInline;
-
-    /// <summary>The wall time that the servers agree on, while this one leads.</summary>
-    public GroupClock GroupClock { get; init; } = new();
-
-    /// <summary>Limits the time in which deliveries may begin.</summary>
-    public DeliveryLease DeliveryLease { get; init; } = new();
-
-    /// <summary>The queries that the node has sent.</summary>
-    public QueryBacklog Queries { get; init; } = new();
 
     /// <summary>The size of the largest entry that can be replicated, in bytes.</summary>
     public long MaxEntryBytes { get; init; } = long.MaxValue;
@@ -60,6 +51,14 @@ internal sealed record ReplicaContext : ReplicaEnvironment
         Decoder = new PayloadDecoder(Codec, (int)Math.Min(Settings.Admission.MaxResponseBytes, MaxEntryBytes));
         Random = new Random(Snapshots.Seed);
     }
+
+    public BusyMarker Busy => Shared.Busy;
+
+    public QueryBacklog Queries => Shared.Queries;
+
+    public GroupClock GroupClock => Shared.GroupClock;
+
+    public DeliveryLease DeliveryLease => Shared.DeliveryLease;
 
     public IActorContext Actor { get; }
 

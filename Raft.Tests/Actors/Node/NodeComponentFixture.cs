@@ -33,15 +33,15 @@ internal sealed class NodeComponentFixture
         };
         Effects = new RecordingEffects(State);
         Observations = new ObservationPublisher(State, Effects);
-        var integrity = new ReplicaIntegrity(State, Effects, IntegrityHistory.Empty);
+        Integrity = new ReplicaIntegrity(State, Effects, IntegrityHistory.Empty);
         Machine = new StateMachineProxy(
-            State, Effects, new VersionSupport(State, codec.GetCapabilities("test")), integrity, codec);
+            State, Effects, new VersionSupport(State, codec.GetCapabilities("test")), Integrity, codec);
         Bootstrapper = new GroupBootstrapper(State, Effects);
-        Serving = new ServingStatus(State, Bootstrapper, Machine);
+        Serving = new ServingStatus(State, Bootstrapper, Machine, Integrity, new ReleaseReadiness(State, Effects, Machine));
         Retained = new RetainedSnapshots(State, Effects);
-        Snapshots = new SnapshotCoordinator(State, Effects, Machine, Retained, Observations);
-        Compactor = new LogCompactor(State, Effects, Retained, Machine);
-        Machine.Start(Effects.Address("machine"));
+        Snapshots = new SnapshotCoordinator(State, Effects, Machine, Integrity, Retained, Observations);
+        Compactor = new LogCompactor(State, Effects, Retained, Machine, Integrity);
+        Effects.StateMachine = Effects.Address("machine");
         Retained.Start(Effects.Address("store"));
         if (!isEmpty)
         {
@@ -65,6 +65,8 @@ internal sealed class NodeComponentFixture
     public ObservationPublisher Observations { get; }
 
     public StateMachineProxy Machine { get; }
+
+    public ReplicaIntegrity Integrity { get; }
 
     public GroupBootstrapper Bootstrapper { get; }
 
@@ -90,7 +92,7 @@ internal sealed class NodeComponentFixture
         };
 
     public StateMachineFaultHandler CreateFaultHandler(FailedEntries? before = null) =>
-        new(State, Effects, Machine, new NodeTermination(Effects), before);
+        new(State, Effects, Machine, Integrity, new NodeTermination(Effects), before);
 
     /// <summary>Makes all pending journal events durable, and returns them.</summary>
     public ImmutableArray<IJournalEvent> FlushJournal()

@@ -12,7 +12,7 @@ internal sealed partial record Mutation
         ForProduct("slow disks: a cluster's elections do not wait for writes", "Node/Elections/Campaign.cs",
             AwaitedWrite, PlainTimeout),
         new("slow disks: failed elections do not back off", "Node/Elections/Campaign.cs", "failedElections > 0", "false"),
-        ForProduct("slow disks: not reported", "Node/NodeStatusReporter.cs", "serving.SlowDiskReason ?? ", string.Empty),
+        ForProduct("slow disks: not reported", "Node/NodeStatusReporter.cs", "health.SlowDiskReason ?? ", string.Empty),
         ForProduct("slow disks: a slow leader stays", "Node/Leader/LeadershipTransferInitiator.cs",
             "TransferToFasterIfDue();", string.Empty),
     ];

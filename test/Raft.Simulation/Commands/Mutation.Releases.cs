@@ -13,7 +13,7 @@ internal sealed partial record Mutation
             "Stamp is { IsVerified: true } && Stamp.Build == Build;", "Stamp is { IsVerified: true };", "release"),
         ForTyped("release: another build's writes are trusted", DataCheck,
             "var isOwn = stamp?.Build == Build;", "var isOwn = stamp is not null;", "release"),
-        ForTyped("release: a follower checks before it has the data", "Node/Applying/StateMachineProxy.cs",
+        ForTyped("release: a follower checks before it has the data", Readiness,
             "if (hasEarlierTerms &&", "if ((hasEarlierTerms || state.Role != RaftRole.Leader) &&"),
         ForTyped("release: a repaired row keeps its finding", DataCheck,
             "Findings.Set(row.KeySpan, verdict);", "if (verdict.Finding is not null) { Findings.Set(row.KeySpan, verdict); }"),

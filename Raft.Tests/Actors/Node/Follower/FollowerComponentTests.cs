@@ -1,3 +1,4 @@
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Follower;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
@@ -19,7 +20,8 @@ public sealed class FollowerComponentTests
         _appendHandler = new AppendEntriesHandler(
             State, Effects, _fixture.Machine, _fixture.Serving, _fixture.Retained, _fixture.Snapshots, quiescence,
             static () => 0);
-        _readHandler = new FollowerReadHandler(State, Effects, _fixture.Machine, _fixture.Serving, firstSequence: 100);
+        var queries = new QueryDispatcher(State, Effects, _fixture.Machine.Shared.Queries);
+        _readHandler = new FollowerReadHandler(State, Effects, _fixture.Machine, _fixture.Serving, queries, firstSequence: 100);
     }
 
     private NodeState State => _fixture.State;

@@ -26,8 +26,8 @@ public sealed class LeaderComponentTests
         _transfer = new LeadershipTransferTracker(State, Effects);
         _restores = new RestoreRequests(State, Effects, _fixture.Machine, _fixture.Snapshots, _transfer);
         _leader = new LeaderRole(
-            State, Effects, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Retained, _fixture.Snapshots,
-            _fixture.Compactor, _fixture.Observations, DateTimeOffset.UnixEpoch);
+            State, Effects, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Serving, _fixture.Retained,
+            _fixture.Snapshots, _fixture.Compactor, _fixture.Observations);
         _leader.Start([]);
         AcknowledgeHeartbeat(Server2);
         AcknowledgeHeartbeat(Server3);

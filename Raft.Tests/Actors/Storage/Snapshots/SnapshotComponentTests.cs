@@ -18,8 +18,8 @@ public sealed class SnapshotComponentTests
     public SnapshotComponentTests()
     {
         _installer = new SnapshotInstaller(
-            State, Effects, _fixture.Machine, _fixture.CreateFaultHandler(), _fixture.Retained, _fixture.Snapshots,
-            new LocalMembership(State, Effects), _fixture.Observations);
+            State, Effects, _fixture.Machine, _fixture.Integrity, _fixture.CreateFaultHandler(), _fixture.Retained,
+            _fixture.Snapshots, new LocalMembership(State, Effects), _fixture.Observations);
         _cleaner = new SnapshotCleaner(State, Effects, _fixture.Retained, _fixture.Snapshots);
     }
 
