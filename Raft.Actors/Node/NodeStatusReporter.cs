@@ -10,8 +10,6 @@ internal sealed class NodeStatusReporter(
     NodeState state, StateMachineProxy machine, ServingStatus health, RetainedSnapshots retained, ProposalQueue proposals,
     PeerLinks links)
 {
-    public IntegrityStatus Integrity => health.Integrity.Status;
-
     private Capabilities LocalCapabilities => machine.Version.Capabilities;
 
     /// <summary>Builds the server's status.</summary>
@@ -69,7 +67,7 @@ internal sealed class NodeStatusReporter(
             IsQuiescent = leader?.Quiescence.IsQuiescent ?? state.Leader.IsQuiescent,
             IsDiskFull = state.Disk.Shortage is not null,
             Build = state.Identity.Build,
-            Integrity = Integrity,
+            Integrity = health.Integrity.Status,
         };
     }
 

@@ -76,7 +76,7 @@ internal sealed partial class RaftNode
     private void OnTimeoutNow(TimeoutNow message)
     {
         if (message.Header.Term == _state.Term && message.Header.From == _state.Leader.Id && _state.Role == RaftRole.Follower
-            && _state.IsVoter && IsEligibleToLead)
+            && _state.IsVoter && _health.Eligibility.MayCampaign)
         {
             _logger.Info(
                 "{Server} started an election: {Leader} is transferring leadership to it",

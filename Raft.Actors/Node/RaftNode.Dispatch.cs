@@ -102,8 +102,7 @@ internal sealed partial class RaftNode
     /// <summary>Offers a message to the components that are active in every role.</summary>
     private bool DispatchToComponents(object message) =>
         _snapshots.Handle(message) || _bootstrapper.Handle(message) || _followerReads.Handle(message)
-        || _forwarder.Handle(message) || HandleIntegrityMessage(message) || _storageRepair.Handle(message)
-        || _erasure.Handle(message);
+        || _forwarder.Handle(message) || HandleStateMachineReport(message) || _safeguards.Handle(message, _leader);
 
     /// <summary>Handles the messages that are treated the same way in every role.</summary>
     private bool HandleCommon(object message)
@@ -165,24 +164,6 @@ internal sealed partial class RaftNode
             case AppliedUpTo applied:
                 _machine.OnApplied(applied);
                 return true;
-            case StateMachineFault fault:
-                OnFault(fault);
-                return true;
-            case DiskReserveRuleFound found:
-                _machine.OnDiskReserveRuleFound(found);
-                return true;
-            case DataChecked result:
-                _health.Release.OnChecked(result);
-                return true;
-            case VersionSupported supported:
-                _machine.OnVersionReported(supported.Version);
-                return true;
-            case Terminated terminated when terminated.ActorRef.Equals(_effects.StateMachine):
-                _faults.RestartNode("its state machine actor was stopped");
-                return true;
-            case JournalQuarantined:
-                _health.Integrity.OnJournalQuarantined();
-                return true;
             case SettingsChanged changed:
                 OnSettingsChanged(changed.Settings);
                 return true;
@@ -194,9 +175,6 @@ internal sealed partial class RaftNode
             case IRaftRequest request:
                 OnRequest(request);
                 return true;
-            case ReplacementChecked result:
-                _restores.OnReplacementChecked(result, _leader?.Admission);
-                return true;
             case ChunksStored stored:
                 _snapshotInstaller.OnChunksStored(stored);
                 return true;
@@ -206,24 +184,11 @@ internal sealed partial class RaftNode
             case CheckpointReached reached when _snapshotInstaller.IsReceiving(reached.Checkpoint):
                 _snapshotInstaller.Install(reached.Checkpoint);
                 return true;
-            case StateOpened opened:
-                _machine.OnOpened(opened);
-                return true;
-            case StateInvalidated invalidated:
-                OnStateInvalidated(invalidated);
-                return true;
             case DeleteMessagesSuccess deleted:
                 _compaction.OnDeleted(deleted);
                 return true;
             case DeleteMessagesFailure failed:
                 _compaction.OnDeleteFailed(failed);
-                return true;
-            case StateLoadFailed failed:
-                _snapshotSelector.OnLoadFailed(failed);
-                return true;
-            case StateLoaded loaded:
-                _machine.OnLoaded(loaded.Snapshot, loaded.Progress);
-                PublishIntegrity();
                 return true;
             default:
                 return false;

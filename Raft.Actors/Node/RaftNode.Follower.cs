@@ -1,5 +1,7 @@
 using Akka.Event;
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Transport.Peers;
@@ -13,12 +15,6 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed partial class RaftNode
 {
-    // A leader that was lost within this many heartbeat timeouts indicates overload, which more elections would prolong.
-    private const int StableLeaderTimeouts = 2;
-
-    // A server with leader priority 0 leaves the others this many election timeouts to elect one of them.
-    private const int LastResortTimeouts = 3;
-
     private void BecomeFollower(ServerId leader, string? leaderAddress = null)
     {
         EndLeadership();
@@ -62,44 +58,21 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>
-    /// Whether this server may start an election. It needs a working journal and a usable state machine; otherwise it could
-    /// not win, or could not serve clients. It must not have missed a forced recovery.
-    /// </summary>
-    private bool IsEligibleToLead =>
-        (_machine.HasState || MayLeadToTransfer) && !_machine.Version.IsUnsupported && !_state.IsJournalStalled
-        && !IsAwaitingStateMachine && !_state.HasMissedRecovery;
-
-    /// <summary>
-    /// Whether this server may become leader although its state is out of service (damaged or diverged). It may have the
-    /// longest log among the live voters, in which case no other server can win. It then leads only to bring another voter up
-    /// to date and transfer leadership.
-    /// </summary>
-    private bool MayLeadToTransfer =>
-        _health.Integrity.Isolation is not null && _machine.Loading is null && _snapshots.Pending is not { IsStored: true };
-
-    /// <summary>Whether this server leads only if no other can, and the others may still elect one of them.</summary>
-    private bool IsWaitingForOthers => (_state.Settings.LeaderPriority == 0 || _health.Release.IsRefused)
-        && _state.Configuration.Voters.Length > 1
-        && _state.Leader.TimeWithoutLeader(_state.Now) < LastResortTimeouts * _state.Settings.ElectionTimeout;
-
     /// <summary>Starts an election immediately if this server is the only voter, or has just bootstrapped the group.</summary>
     private void CampaignIfUnopposed()
     {
         var isUnopposed = _state.Configuration.Voters.Length == 1 || _bootstrapper.TakeFirstCampaign();
         if (!_campaign.HasStarted && _state.Leader.LastContact is null && isUnopposed
-            && IsParticipating && _state.IsVoter && IsEligibleToLead && !MayHaveLeaseFromBeforeRestart)
+            && IsParticipating && _state.IsVoter && _health.Eligibility.MayCampaign && !MayHaveLeaseFromBeforeRestart)
         {
             OnElectionTimeout();
         }
     }
 
-    /// <summary>Handles an election timeout: an eligible voter starts a pre-vote or an election.</summary>
-    /// <param name="hasPermit">Whether the rate limit for elections has already allowed this one.</param>
-    /// <param name="isNeeded">Whether another candidate has turned out to lack entries that this server has.</param>
-    private void OnElectionTimeout(bool hasPermit = false, bool isNeeded = false)
+    /// <summary>Starts an election, with a pre-vote first unless that is switched off.</summary>
+    private void OnElectionTimeout(ElectionTrigger trigger = ElectionTrigger.Timeout)
     {
-        var hadStableLeader = _state.Leader.Tenure > StableLeaderTimeouts * _state.Settings.HeartbeatTimeout;
+        var tenure = _state.Leader.Tenure;
         if (!_state.Leader.Id.IsNone)
         {
             _logger.Info("{Server} lost contact with leader {Leader}", PersistenceId, _state.Leader.Id);
@@ -110,13 +83,16 @@ internal sealed partial class RaftNode
         if (_membership.ShouldShutDown)
         {
             ShutDownAfterRemoval();
+            return;
         }
-        else if (!_state.Configurations.MayCampaign(_state.Self, _state.Identity.Journal)
-            || !IsEligibleToLead
-            || (IsWaitingForOthers && !isNeeded)
-            || _faults.TryDeferElection()
-            || (!hasPermit && !hadStableLeader && IsElectionThrottled()))
+
+        var decision = _campaignPolicy.Decide(trigger, tenure);
+        if (decision != CampaignDecision.Campaign)
         {
+            _logger.Debug(
+                "{Server} started no election: {Reason} (impairments: {Impairments})",
+                PersistenceId, decision, _health.Eligibility.Impairments);
+
             // Becoming a follower also ends any earlier campaign, even if responses to it are still arriving.
             BecomeFollower(default);
         }
@@ -157,37 +133,12 @@ internal sealed partial class RaftNode
         }
 
         _state.Leader.IsSuspected = true;
-        if (hint.Attempt >= _campaign.Rank && !IsElectionThrottled())
+        if (hint.Attempt >= _campaign.Rank && _campaignPolicy.TryAcquirePermit())
         {
             _logger.Info(
                 "{Server} failed to reconnect to leader {Leader}, and campaigned at once", PersistenceId, _state.Leader.Id);
-            OnElectionTimeout(hasPermit: true);
+            OnElectionTimeout(ElectionTrigger.LeaderUnreachable);
         }
-    }
-
-    /// <summary>
-    /// Returns whether an election must wait for the rate limit that the process's groups share, which applies at startup and
-    /// on retries and hints. The first timeout after a stable leader is never delayed, and neither is a sole voter, whose
-    /// election puts no load on other processes.
-    /// </summary>
-    private bool IsElectionThrottled()
-    {
-        if (_state.Configuration.Voters.Length <= 1
-            || _environment.Elections is not { } limiter
-            || limiter.TryAcquire(_state.Now, _campaign.TimerLag))
-        {
-            return false;
-        }
-
-        if (limiter.ShouldLog(_state.Now))
-        {
-            _logger.Info(
-                "{Server} postponed an election because the groups of this process reached their election rate limit; its "
-                    + "timer was {LagMilliseconds} ms late (docs/operations/troubleshooting.md, Log messages)",
-                PersistenceId, (long)_campaign.TimerLag.TotalMilliseconds);
-        }
-
-        return true;
     }
 
     private void OnAppendEntries(AppendEntries append)
@@ -277,7 +228,7 @@ internal sealed partial class RaftNode
         }
 
         _state.Leader.RecordContact(_state.Now);
-        _faults.OnLeaderContact();
+        _campaignPolicy.OnLeaderContact();
         _campaign.ResetElectionTimer();
         _state.Identity.Join(leader.Identity!.Group);
         return true;

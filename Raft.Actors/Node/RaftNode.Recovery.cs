@@ -46,7 +46,7 @@ internal sealed partial class RaftNode
         }
 
         Context.Parent.Tell(NodeRecovered.Instance, Self);
-        PublishIntegrity();
+        _safeguards.PublishIntegrity(_leader);
         BecomeFollower(default);
         if (_bootstrapper.IsEmpty && _state.Settings.InitialConfiguration.IsVoter(_state.Self))
         {

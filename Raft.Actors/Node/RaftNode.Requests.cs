@@ -134,37 +134,6 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>
-    /// Handles a state machine fault. If the node keeps running without a usable state, it rejects the waiting requests,
-    /// because the outage may last indefinitely.
-    /// </summary>
-    private void OnFault(StateMachineFault fault)
-    {
-        _faults.OnFault(fault);
-        if (_machine.FaultDescription is { } description)
-        {
-            RefuseWaiting(new Unavailable(description));
-            PublishIntegrity();
-        }
-    }
-
-    /// <summary>
-    /// Stops using an on-disk state that does not match the log. Only a leader can supply a new state, so this server steps
-    /// down.
-    /// </summary>
-    private void OnStateInvalidated(StateInvalidated invalidated)
-    {
-        _logger.Error(
-            "{Server} stopped using its on-disk state and waits for the leader's: {Reason}. Keep the files: after a forced "
-                + "recovery they may be the last copy (docs/guide/low-level-state-machines.md, Failures)",
-            PersistenceId, invalidated.Reason);
-        _machine.MarkStateMissing();
-        if (_state.Role != RaftRole.Follower)
-        {
-            StepDownTo(_state.Term);
-        }
-    }
-
     private RaftStatus Status() => _reports.Status(_leader) with
     {
         OwnQueryWait = _state.Now - _machine.Shared.Queries.FindOldest(_effects.Sender),

@@ -36,12 +36,42 @@ internal sealed partial class RaftNode
 
     private void Settle()
     {
-        // 1. Commit. This comes first: a leader that steps down still responds to the commands it has committed, and the
-        // state machine must receive entries before any query that has to see them.
+        // A leader that steps down still responds to the commands that it has committed, and the state machine must receive
+        // entries before any query that has to see them. So committing comes first.
+        if (!TryCommitAndApply())
+        {
+            return;
+        }
+
+        // No later step sees a leader that has stepped down.
+        ChangeRole();
+        if (IsParticipating)
+        {
+            // Compaction makes room for new entries.
+            AbandonObsoleteSnapshots();
+            _safeguards.CheckStorage(_leader);
+            CompactAndSnapshot();
+            _leader?.AppendWaiting();
+            ServeReads();
+            _safeguards.CheckStateMachine();
+        }
+
+        // Any earlier step may have created work.
+        WakeFromQuiescence();
+        _forwarder.ResendIfLeaderChanged();
+        RequestFlushIfDue();
+        StopIfDrained();
+        AssertInvariants();
+    }
+
+    /// <summary>Figure 2, all servers: entries up to the commit index are applied, in order.</summary>
+    /// <returns>False if the entries forced the node to restart.</returns>
+    private bool TryCommitAndApply()
+    {
         _leader?.CommitIfDue();
         if (_state.TryTakeCommitted(out var previousCommitIndex) && !TryDispatchCommitted(previousCommitIndex))
         {
-            return;
+            return false;
         }
 
         if (_proposals.HasInFlightUpTo(_machine.LastResponded))
@@ -49,52 +79,43 @@ internal sealed partial class RaftNode
             _proposals.OnApplied(_machine.LastResponded, _state.Now);
         }
 
-        // 2. Role changes. No later step sees a leader that has stepped down.
+        return true;
+    }
+
+    private void ChangeRole()
+    {
         StepDownIfRequested();
         _leadershipTransfer.CompleteIfSucceeded();
         StopIfTransferEnded();
         _bootstrapper.CompleteIfBootstrapped();
         CampaignIfUnopposed();
-        if (IsParticipating)
-        {
-            // 3. Snapshots. These come before admission, because log compaction makes room for new entries.
-            var followers = _leader?.Followers.Members ?? [];
-            _disk.MeasureIfDue();
-            _snapshotInstaller.AbandonIfStale();
-            _leader?.SnapshotTransfers.RestartIfOutdated();
-            RepairStorageIfDue();
-            _compaction.CompactIfDue(followers);
-            _eviction.EvictIfDue(followers);
-            _snapshotCleaner.SweepIfDue(followers);
-            _snapshots.TakeIfDue();
+    }
 
-            // 4. New entries. TimeoutNow is sent last, because the transfer target needs all of them.
-            _leader?.Admission.AcceptWaiting();
-            _leader?.Changes.ResumeIfQuorumChecked();
-            _leader?.Changes.PromoteIfCaughtUp();
-            _leader?.TransferInitiator.SendTimeoutNowIfReady();
+    private void AbandonObsoleteSnapshots()
+    {
+        _snapshotInstaller.AbandonIfStale();
+        _leader?.SnapshotTransfers.RestartIfOutdated();
+    }
 
-            // 5. Reads.
-            _leader?.Reads.ServeConfirmed();
-            _followerReads.ProcessWaiting();
+    private void CompactAndSnapshot()
+    {
+        var followers = _leader?.Followers.Members ?? [];
+        _compaction.CompactIfDue(followers);
+        _eviction.EvictIfDue(followers);
+        _snapshotCleaner.SweepIfDue(followers);
+        _snapshots.TakeIfDue();
+    }
 
-            // 6. The state machine. Rebuilding its state may restart the node.
-            _machine.QueryVersionIfUnsupported();
-            _health.Release.BeginCheckIfCaughtUp();
-            _health.Release.ReportAdmissionIfDue();
-            IsolateIfDamaged();
-            _faults.RebuildIfSkipped();
-        }
+    private void ServeReads()
+    {
+        _leader?.Reads.ServeConfirmed();
+        _followerReads.ProcessWaiting();
+    }
 
-        // 7. Wake from quiescence. Any earlier step may have created work.
+    private void WakeFromQuiescence()
+    {
         _leader?.Quiescence.WakeIfNeeded();
         ResumeTimerIfWoken();
-
-        // 8. Write, send, or stop.
-        _forwarder.ResendIfLeaderChanged();
-        RequestFlushIfDue();
-        StopIfDrained();
-        AssertInvariants();
     }
 
     private void AssertInvariants()

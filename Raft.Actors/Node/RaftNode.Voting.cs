@@ -37,9 +37,10 @@ internal sealed partial class RaftNode
         {
             BecomeFollower(default);
         }
-        else if (refusal == LogIsBehind && request.LastLogIndex > 0 && _state.Role == RaftRole.Follower && IsWaitingForOthers)
+        else if (refusal == LogIsBehind && request.LastLogIndex > 0 && _state.Role == RaftRole.Follower
+            && _campaignPolicy.IsWaitingForOthers)
         {
-            OnElectionTimeout(isNeeded: true);
+            OnElectionTimeout(ElectionTrigger.RivalIsBehind);
         }
     }
 

@@ -50,7 +50,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly SnapshotCleaner _snapshotCleaner;
     private readonly StorageRepair _storageRepair;
     private readonly Erasure _erasure;
-    private readonly DiskMonitor _disk;
+    private readonly Safeguards _safeguards;
     private readonly LeadershipTransferTracker _leadershipTransfer;
     private readonly RestoreRequests _restores;
     private readonly FollowerReadHandler _followerReads;
@@ -59,6 +59,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly AppendEntriesHandler _appendHandler;
     private readonly GroupBootstrapper _bootstrapper;
     private readonly Campaign _campaign;
+    private readonly CampaignPolicy _campaignPolicy;
     private readonly PeerLinks _links;
     private readonly JournalRecovery _recovery;
     private readonly LocalMembership _membership;
@@ -88,9 +89,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _observations = new ObservationPublisher(state, effects);
         var version = new VersionSupport(state, environment.Codec.GetCapabilities(environment.Software));
         var integrity = new ReplicaIntegrity(state, effects, environment.IntegrityHistory);
-        _reportedIntegrity = new IntegrityChanged(integrity.History, integrity.IsolationReason);
         _machine = new StateMachineProxy(state, effects, version, integrity, environment.Codec);
-        _faults = new StateMachineFaultHandler(state, effects, _machine, integrity, _termination, environment.PreviousFailure);
+        _faults = new StateMachineFaultHandler(state, effects, _machine, _termination, environment.PreviousFailure);
         _leadershipTransfer = new LeadershipTransferTracker(state, effects);
         _membership = new LocalMembership(state, effects);
         _retainedSnapshots = new RetainedSnapshots(state, effects);
@@ -107,15 +107,18 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _erasure = new Erasure(
             state, effects, _machine, integrity, _retainedSnapshots, _snapshots, _compaction, environment.Files,
             () => SegmentJournals.Of(Context.System).GetValueOrDefault(PersistenceId));
-        _disk = new DiskMonitor(state, effects, _machine, _snapshots, environment.UsesDatabase);
+        var disk = new DiskMonitor(state, effects, _machine, _snapshots, environment.UsesDatabase);
         _bootstrapper = new GroupBootstrapper(state, effects);
         _forwarder = new RequestForwarder(state, effects);
-        _health = new ServingStatus(state, _bootstrapper, _machine, integrity, new ReleaseReadiness(state, effects, _machine));
+        var release = new ReleaseReadiness(state, effects, _machine);
+        _health = new ServingStatus(state, _bootstrapper, _machine, integrity, release, _snapshots);
+        _safeguards = new Safeguards(state, effects, _machine, _health, _faults, disk, _storageRepair, _erasure);
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
         var queries = new QueryDispatcher(state, effects, _machine.Shared.Queries);
         _followerReads = new FollowerReadHandler(state, effects, _machine, _health, queries, firstSequence);
-        _quiescence = new FollowerQuiescence(state, effects, _health, _snapshots);
+        _quiescence = new FollowerQuiescence(state, effects, _health);
         _campaign = new Campaign(state, effects);
+        _campaignPolicy = new CampaignPolicy(state, effects, _health, _campaign, environment.Elections);
         _links = new PeerLinks(state, _campaign);
         _appendHandler = new AppendEntriesHandler(
             state, effects, _machine, _health, _retainedSnapshots, _snapshots, _quiescence,

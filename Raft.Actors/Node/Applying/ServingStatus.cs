@@ -1,14 +1,16 @@
 using Raft.Actors.Node.Identity;
+using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Applying;
 
 /// <summary>
-/// Determines whether this server can serve clients from its own state. Used by the status, heartbeat responses and reads.
+/// Judges this server: combines what the safeguards have found into its <see cref="Eligibility"/>, and describes it for the
+/// status, heartbeat responses and refusals. It changes nothing.
 /// </summary>
 internal sealed class ServingStatus(
     NodeState state, GroupBootstrapper bootstrapper, StateMachineProxy machine, ReplicaIntegrity integrity,
-    ReleaseReadiness release)
+    ReleaseReadiness release, SnapshotCoordinator snapshots)
 {
     private const string MissedRecovery = "its group was recovered by force, and it waits to be added and to get the new log "
         + "(docs/operations/troubleshooting.md, Two histories)";
@@ -19,14 +21,39 @@ internal sealed class ServingStatus(
 
     public StateMachineMonitor StateMachine { get; } = new(state, machine);
 
-    /// <summary>The most serious reason why the server cannot serve; null if it can.</summary>
-    public string? NotServingReason =>
-        state.Safety.NotServing
-        ?? (state.HasMissedRecovery ? MissedRecovery : null)
-        ?? bootstrapper.PendingReason
-        ?? machine.UnavailableReason
-        ?? (machine.IsBlockedBySkip ? "it waits to learn whether an unapplied entry is skipped" : null)
-        ?? machine.ReplayCheck.UncheckedReason;
+    /// <summary>What this server may do now.</summary>
+    public Eligibility Eligibility => new(
+        When(state.Safety.NotServing is not null, Impairments.SafetyBroken)
+        | When(state.HasMissedRecovery, Impairments.MissedRecovery)
+        | When(bootstrapper.PendingReason is not null, Impairments.Bootstrapping)
+        | When(machine.Version.IsUnsupported, Impairments.UnsupportedVersion)
+        | When(machine.StoppedAt is not null, Impairments.StateMachineStopped)
+        | When(integrity.IsIsolated, Impairments.StateIsolated)
+        | When(!machine.HasState && !IsAwaitingRepair, Impairments.AwaitingState)
+        | When(machine.IsBlockedBySkip, Impairments.PendingSkip)
+        | When(machine.ReplayCheck.UncheckedReason is not null, Impairments.UncheckedReplay)
+        | When(state.Identity.Build is null, Impairments.StateMachineStarting)
+        | When(state.IsJournalStalled, Impairments.JournalStalled)
+        | When(integrity.Damage is not null, Impairments.StateDamaged)
+        | When(release.IsRefused, Impairments.ReleaseRefused)
+        | When(state.Settings.LeaderPriority == 0, Impairments.LowestPriority));
+
+    /// <summary>The most serious reason why the server may not serve; null if it may.</summary>
+    public string? NotServingReason => Eligibility switch
+    {
+        { MayServe: true } => null,
+        var now when now.Has(Impairments.SafetyBroken) => state.Safety.NotServing,
+        var now when now.Has(Impairments.MissedRecovery) => MissedRecovery,
+        var now when now.Has(Impairments.Bootstrapping) => bootstrapper.PendingReason,
+        _ when machine.UnavailableReason is { } unavailable => unavailable,
+        var now when now.Has(Impairments.PendingSkip) => "it waits to learn whether an unapplied entry is skipped",
+        _ => machine.ReplayCheck.UncheckedReason,
+    };
+
+    /// <summary>Whether the server has nothing to report or to request, so that it can do without heartbeats.</summary>
+    public bool MayQuiesce =>
+        Eligibility.MayServe && !snapshots.NeedsLeaderSnapshot && state.Disk.Shortage is null && LagReason is null
+        && release.IsSettled;
 
     /// <summary>Describes a journal whose writes are slow; otherwise null.</summary>
     public string? SlowDiskReason
@@ -79,4 +106,10 @@ internal sealed class ServingStatus(
             return state.Leader.Id.IsNone ? null : release.CheckingReason;
         }
     }
+
+    /// <summary>Whether the state is out of service, and no snapshot that replaces it has been stored yet.</summary>
+    private bool IsAwaitingRepair =>
+        integrity.Isolation is not null && machine.Loading is null && snapshots.Pending is not { IsStored: true };
+
+    private static Impairments When(bool applies, Impairments impairment) => applies ? impairment : Impairments.None;
 }

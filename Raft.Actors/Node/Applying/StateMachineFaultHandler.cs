@@ -14,11 +14,8 @@ namespace Raft.Actors.Node.Applying;
 /// stopped at it rebuilds its state without it (<see cref="SkippedEntries"/>).
 /// </summary>
 internal sealed class StateMachineFaultHandler(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ReplicaIntegrity integrity, NodeTermination termination,
-    FailedEntries? previousFailure)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, NodeTermination termination, FailedEntries? previousFailure)
 {
-    // Whether the last election timeout was skipped in favour of servers that have a state. Reset on leader contact.
-    private bool _hasDeferredElection;
     private bool _isRebuilding;
 
     private int NextOccurrence => (previousFailure?.Occurrences ?? 1) + 1;
@@ -103,19 +100,6 @@ internal sealed class StateMachineFaultHandler(
                 IsIntentional = true,
             },
             new Unavailable(reason));
-    }
-
-    /// <summary>Records contact with a leader.</summary>
-    public void OnLeaderContact() => _hasDeferredElection = false;
-
-    /// <summary>
-    /// Returns whether to skip this election timeout in favour of servers that have a trusted state. It never skips two in a
-    /// row.
-    /// </summary>
-    public bool TryDeferElection()
-    {
-        _hasDeferredElection = (machine.StoppedAt is not null || !integrity.IsTrusted) && !_hasDeferredElection;
-        return _hasDeferredElection;
     }
 
     /// <summary>

@@ -1,6 +1,5 @@
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication.Quiescence;
 
@@ -11,8 +10,7 @@ namespace Raft.Actors.Node.Follower;
 /// process cover the group. It sends nothing when it wakes: its process drops the group from its own coalesced heartbeats,
 /// which wakes the leader.
 /// </summary>
-internal sealed class FollowerQuiescence(
-    NodeState state, NodeEffects effects, ServingStatus health, SnapshotCoordinator snapshots)
+internal sealed class FollowerQuiescence(NodeState state, NodeEffects effects, ServingStatus health)
 {
     private ulong? _token;
 
@@ -20,9 +18,7 @@ internal sealed class FollowerQuiescence(
     /// Whether this server can quiesce. It cannot while it needs something from the leader, such as a snapshot, because it
     /// can request that only in a response. Nor can it while its disk is low, because it must report when that ends.
     /// </summary>
-    public bool CanQuiesce =>
-        effects.HeartbeatCoalescer is not null && health.NotServingReason is null && !snapshots.NeedsLeaderSnapshot
-        && state.Disk.Shortage is null && health.LagReason is null && health.Release.IsSettled;
+    public bool CanQuiesce => effects.HeartbeatCoalescer is not null && health.MayQuiesce;
 
     /// <summary>Enters quiescence at the request of the current leader.</summary>
     public void Quiesce(ulong token)

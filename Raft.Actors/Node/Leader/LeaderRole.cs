@@ -204,6 +204,15 @@ internal sealed class LeaderRole
         _evaluation.Send();
     }
 
+    /// <summary>Appends what has been waiting for its turn. TimeoutNow comes last, because its target needs it all.</summary>
+    public void AppendWaiting()
+    {
+        Admission.AcceptWaiting();
+        Changes.ResumeIfQuorumChecked();
+        Changes.PromoteIfCaughtUp();
+        TransferInitiator.SendTimeoutNowIfReady();
+    }
+
     /// <summary>Commits the entries stored by a majority (figure 3.1, leaders, last rule).</summary>
     public void CommitIfDue() => _state.CommitUpTo(_leadership.Commitment.CommitIndex);
 

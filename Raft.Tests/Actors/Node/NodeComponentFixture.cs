@@ -37,9 +37,10 @@ internal sealed class NodeComponentFixture
         Machine = new StateMachineProxy(
             State, Effects, new VersionSupport(State, codec.GetCapabilities("test")), Integrity, codec);
         Bootstrapper = new GroupBootstrapper(State, Effects);
-        Serving = new ServingStatus(State, Bootstrapper, Machine, Integrity, new ReleaseReadiness(State, Effects, Machine));
         Retained = new RetainedSnapshots(State, Effects);
         Snapshots = new SnapshotCoordinator(State, Effects, Machine, Integrity, Retained, Observations);
+        var release = new ReleaseReadiness(State, Effects, Machine);
+        Serving = new ServingStatus(State, Bootstrapper, Machine, Integrity, release, Snapshots);
         Compactor = new LogCompactor(State, Effects, Retained, Machine, Integrity);
         Effects.StateMachine = Effects.Address("machine");
         Retained.Start(Effects.Address("store"));
@@ -92,7 +93,7 @@ internal sealed class NodeComponentFixture
         };
 
     public StateMachineFaultHandler CreateFaultHandler(FailedEntries? before = null) =>
-        new(State, Effects, Machine, Integrity, new NodeTermination(Effects), before);
+        new(State, Effects, Machine, new NodeTermination(Effects), before);
 
     /// <summary>Makes all pending journal events durable, and returns them.</summary>
     public ImmutableArray<IJournalEvent> FlushJournal()

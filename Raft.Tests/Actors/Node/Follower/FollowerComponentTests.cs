@@ -16,7 +16,7 @@ public sealed class FollowerComponentTests
     public FollowerComponentTests()
     {
         State.Leader.Set(Server2);
-        var quiescence = new FollowerQuiescence(State, Effects, _fixture.Serving, _fixture.Snapshots);
+        var quiescence = new FollowerQuiescence(State, Effects, _fixture.Serving);
         _appendHandler = new AppendEntriesHandler(
             State, Effects, _fixture.Machine, _fixture.Serving, _fixture.Retained, _fixture.Snapshots, quiescence,
             static () => 0);

@@ -1,0 +1,110 @@
+using Akka.Event;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Actors.Node;
+
+/// <summary>The reports of the state machine's actor. The node keeps its log and its vote, whatever happens there.</summary>
+internal sealed partial class RaftNode
+{
+    private bool HandleStateMachineReport(object message)
+    {
+        switch (message)
+        {
+            case StateMachineCreated created:
+                OnStateMachineCreated(created);
+                return true;
+            case VersionSupported supported:
+                _machine.OnVersionReported(supported.Version);
+                return true;
+            case DiskReserveRuleFound found:
+                _machine.OnDiskReserveRuleFound(found);
+                return true;
+            case StateOpened opened:
+                _machine.OnOpened(opened);
+                return true;
+            case StateLoaded loaded:
+                _machine.OnLoaded(loaded.Snapshot, loaded.Progress);
+                _safeguards.PublishIntegrity(_leader);
+                return true;
+            case StateLoadFailed failed:
+                _snapshotSelector.OnLoadFailed(failed);
+                return true;
+            case ReplacementChecked result:
+                _restores.OnReplacementChecked(result, _leader?.Admission);
+                return true;
+            case StateMachineFault fault:
+                OnFault(fault);
+                return true;
+            case StateIsolated isolated:
+                OnIsolated(isolated);
+                return true;
+            case StateInvalidated invalidated:
+                OnStateInvalidated(invalidated);
+                return true;
+            case Terminated terminated when terminated.ActorRef.Equals(_effects.StateMachine):
+                _faults.RestartNode("its state machine actor was stopped");
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    private void OnStateMachineCreated(StateMachineCreated created)
+    {
+        _state.Identity.OnStateMachineCreated(created.Build);
+        _machine.OnCreated(created, _environment.Layer);
+        if (created.HasTransactions)
+        {
+            _health.Release.RequireCheck();
+        }
+
+        _safeguards.PublishIntegrity(_leader);
+    }
+
+    /// <summary>
+    /// Ends the work that needs the state, which is damaged or has diverged. The server then asks the leader for a snapshot, as
+    /// any server without a state does.
+    /// </summary>
+    private void OnIsolated(StateIsolated isolated)
+    {
+        _safeguards.OnIsolated(isolated);
+        _snapshots.Abandon("the state is isolated");
+        _leader?.SnapshotTransfers.AbortAll();
+        _leader?.Checks.OnProbed(new HashingProbed(null));
+        RefuseWaiting(new Unavailable(_health.Integrity.IsolationReason!));
+        _safeguards.ClearOutvotedMarkIfObsolete(isolated);
+        _safeguards.PublishIntegrity(_leader);
+    }
+
+    /// <summary>
+    /// Handles a state machine fault. If the node keeps running without a usable state, it rejects the waiting requests,
+    /// because the outage may last indefinitely.
+    /// </summary>
+    private void OnFault(StateMachineFault fault)
+    {
+        _faults.OnFault(fault);
+        if (_machine.FaultDescription is { } description)
+        {
+            RefuseWaiting(new Unavailable(description));
+            _safeguards.PublishIntegrity(_leader);
+        }
+    }
+
+    /// <summary>
+    /// Stops using an on-disk state that does not match the log. Only a leader can supply a new state, so this server steps
+    /// down.
+    /// </summary>
+    private void OnStateInvalidated(StateInvalidated invalidated)
+    {
+        _logger.Error(
+            "{Server} stopped using its on-disk state and waits for the leader's: {Reason}. Keep the files: after a forced "
+                + "recovery they may be the last copy (docs/guide/low-level-state-machines.md, Failures)",
+            PersistenceId, invalidated.Reason);
+        _machine.MarkStateMissing();
+        if (_state.Role != RaftRole.Follower)
+        {
+            StepDownTo(_state.Term);
+        }
+    }
+}
