@@ -3,11 +3,18 @@ using Raft.Actors.Node.Effects;
 
 namespace Raft.Actors.Node;
 
-/// <summary>The candidate role: votes for itself and requests votes from the other voters (figure 3.1, candidates).</summary>
+/// <summary>
+/// The candidate (figure 2, candidates). It votes for itself, and requests the votes of the other voters. Its election ends when
+/// it has a majority, when another leader appears, or when it times out. hashicorp/raft: <c>runCandidate</c>.
+/// </summary>
 internal sealed partial class RaftNode
 {
     private bool _isTransferElection;
 
+    /// <summary>
+    /// Starts an election: increments the term, votes for itself, resets the election timer, and sends RequestVote.
+    /// hashicorp/raft: <c>electSelf</c>.
+    /// </summary>
     private void BecomeCandidate(bool leadershipTransfer)
     {
         _isTransferElection = leadershipTransfer;
@@ -16,7 +23,8 @@ internal sealed partial class RaftNode
         _campaign.Start(_state.Configuration.Voters);
         _campaign.StartElectionTimer(_state.Settings.ElectionTimeout);
         _campaign.AwaitElection();
-        BecomeRole(RaftRole.Candidate, Candidate);
+        SetRole(RaftRole.Candidate);
+        Become(Validated(Candidate));
 
         // The term and the vote must be durable before the server counts its own vote or requests the other servers' votes.
         var term = _state.Term;
@@ -29,31 +37,50 @@ internal sealed partial class RaftNode
         });
     }
 
-    private void RequestVotes(bool leadershipTransfer)
-    {
-        _logger.Debug("{Server} requested votes for term {Term}", PersistenceId, _state.Term);
-        _campaign.Broadcast(
-            "votes", to => new RequestVote(_state.HeaderTo(to), _state.Log.LastIndex, _state.Log.LastTerm, leadershipTransfer));
-        if (_campaign.RecordOwnVote())
-        {
-            BecomeLeader();
-        }
-    }
-
-    private bool Candidate(object message)
+    private void Candidate(object message)
     {
         switch (message)
         {
             case VoteResponse response:
                 OnVoteResponse(response);
-                return true;
+                break;
+
+            // Another server has won. Unless its term is stale, this one becomes its follower (TryFollow).
+            case var _ when IsFromLeader(message):
+                Follower(message);
+                break;
+
+            // The votes were split or lost, so a new election starts. A pre-vote first checks that it is worth a new term.
             case NodeTick.Election:
-                // An election timeout means that the votes were split or lost. A pre-vote then checks whether another attempt
-                // is worth a new term.
                 OnElectionTick();
-                return true;
+                break;
+
+            case RequestVote request:
+                OnRequestVote(request);
+                break;
+            case RequestPreVote request:
+                OnRequestPreVote(request);
+                break;
+            case IRaftRequest request:
+                OnRequest(request);
+                break;
             default:
-                return false;
+                HandleInAnyRole(message);
+                break;
+        }
+    }
+
+    private void RequestVotes(bool leadershipTransfer)
+    {
+        _logger.Debug("{Server} requested votes for term {Term}", PersistenceId, _state.Term);
+        _campaign.Broadcast(
+            "votes", to => new RequestVote(_state.HeaderTo(to), _state.Log.LastIndex, _state.Log.LastTerm, leadershipTransfer));
+
+        // A sole voter is its own majority.
+        _campaign.RecordOwnVote();
+        if (_campaign.HasMajority)
+        {
+            BecomeLeader();
         }
     }
 
@@ -62,26 +89,17 @@ internal sealed partial class RaftNode
         if (response.Header.Term > _state.Term)
         {
             StepDownTo(response.Header.Term);
+            return;
         }
-        else if (response.Header.Term == _state.Term && _campaign.RecordVote(response.Header, response.Granted))
+
+        if (response.Header.Term == _state.Term)
+        {
+            _campaign.RecordVote(response.Header, response.Granted);
+        }
+
+        if (_campaign.HasMajority)
         {
             BecomeLeader();
-        }
-    }
-
-    /// <summary>
-    /// Starts an election at the leader's request (leadership transfer). It skips the pre-vote, which servers in contact with
-    /// the leader would reject.
-    /// </summary>
-    private void OnTimeoutNow(TimeoutNow message)
-    {
-        if (message.Header.Term == _state.Term && message.Header.From == _state.Leader.Id && _state.Role == RaftRole.Follower
-            && _state.IsVoter && _health.Eligibility.MayCampaign)
-        {
-            _logger.Info(
-                "{Server} started an election: {Leader} is transferring leadership to it",
-                PersistenceId, message.Header.From.Value);
-            BecomeCandidate(leadershipTransfer: true);
         }
     }
 }

@@ -10,8 +10,8 @@ using Raft.Actors.Transport.Peers;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// Message dispatch: a message is offered to the current role, then to the handlers common to all roles, then to the node's
-/// components.
+/// The way of a message to the current role, and from there to the components that work in every role. None of Raft's rules is
+/// here: they are in the roles' files.
 /// </summary>
 internal sealed partial class RaftNode
 {
@@ -21,14 +21,10 @@ internal sealed partial class RaftNode
     /// </summary>
     private bool IsAwaitingStateMachine => _state.Identity.Build is null;
 
-    /// <summary>
-    /// Switches to a role. Messages that the role's behaviour does not handle fall through to the common handlers.
-    /// </summary>
-    private void BecomeRole(RaftRole role, Func<object, bool> behaviour)
+    private void SetRole(RaftRole role)
     {
         _state.Role = role;
         _campaign.End();
-        Become(message => Handle(message, behaviour));
     }
 
     /// <summary>Stops participating in the group. From now on, only the given behaviour handles messages.</summary>
@@ -39,25 +35,16 @@ internal sealed partial class RaftNode
         Become(behaviour);
     }
 
-    private void Handle(object message, Func<object, bool> behaviour)
+    /// <summary>Wraps a role, so that it gets only well-formed messages from servers of its own group.</summary>
+    private UntypedReceive Validated(UntypedReceive role) => message => ValidateAndDeliver(message, role);
+
+    private void ValidateAndDeliver(object message, UntypedReceive role)
     {
         var wasSolicited = false;
         if (message is ResponseReceived received)
         {
             message = received.Response;
             wasSolicited = true;
-        }
-
-        if (message is RecoveryDiscovered discovered)
-        {
-            // The node would adopt this term, and no peer filter has checked it.
-            var invalidTerm = TermLimits.GetInvalidReason(discovered.Recoveries.Term, _state.Term, hasEntries: true);
-            if (!IsAwaitingStateMachine && invalidTerm is null)
-            {
-                OnRecoveryDiscovered(discovered);
-            }
-
-            return;
         }
 
         var peerMessage = message as IPeerMessage;
@@ -73,11 +60,7 @@ internal sealed partial class RaftNode
 
         try
         {
-            // The handlers are ordered by message frequency.
-            if (!behaviour(message) && !HandleCommon(message) && !DispatchToComponents(message) && !IsStale(message))
-            {
-                Unhandled(message);
-            }
+            role(message);
         }
         catch (SafetyBrokenException violation)
         {
@@ -92,106 +75,65 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>
-    /// Returns whether an unhandled message belongs to an election or a leadership that has ended, and can be ignored.
-    /// </summary>
-    private static bool IsStale(object message) => message
-        is PreVoteResponse or VoteResponse or RequestReadIndex or NodeTick or IFollowerReport or LaterTermSeen or CommandDue
-        or ProposalsEvaluated or DrainEffects;
-
-    /// <summary>Offers a message to the components that are active in every role.</summary>
-    private bool DispatchToComponents(object message) =>
-        _snapshots.Handle(message) || _bootstrapper.Handle(message) || _followerReads.Handle(message)
-        || _forwarder.Handle(message) || HandleStateMachineReport(message) || _safeguards.Handle(message, _leader);
-
-    /// <summary>Handles the messages that are treated the same way in every role.</summary>
-    private bool HandleCommon(object message)
+    /// <summary>Handles a message for which the current role has no rule. The most frequent ones come first.</summary>
+    private void HandleInAnyRole(object message)
     {
         switch (message)
         {
             case NodeTick.Flush:
                 OnFlush();
-                return true;
-            case RequestPreVote request:
-                OnRequestPreVote(request);
-                return true;
-            case RequestVote request:
-                OnRequestVote(request);
-                return true;
-            case AppendEntries append:
-                OnAppendEntries(append);
-                return true;
-            case Heartbeat heartbeat:
-                OnHeartbeat(heartbeat);
-                return true;
-            case Quiesce quiesce:
-                OnQuiesce(quiesce);
-                return true;
-            case QuiescenceExpired ended:
-                _quiescence.OnExpired(ended);
-                return true;
-            case PeerUnreachable hint:
-                _forwarder.OnPeerUnreachable(hint.Address);
-                OnPeerUnreachable(hint);
-                return true;
-            case ConnectionReset:
-                _forwarder.OnConnectionReset();
-                _followerReads.OnRequestLost();
-                return true;
-            case EntriesRead read:
-                read.Reader.OnRead(read);
-                return true;
-            case EntryUnreadable unreadable:
-                OnEntryUnreadable(unreadable);
-                return true;
-            case TimeoutNow when _leadershipTransfer.IsShutdownRequested:
-                return true;
-            case TimeoutNow timeout:
-                OnTimeoutNow(timeout);
-                return true;
-            case NodeTick.Transfer:
-                _leadershipTransfer.OnTick();
-                return true;
-            case NodeTick.Retry:
-                _faults.OnRetry();
-                return true;
-            case InstallSnapshot install:
-                OnInstallSnapshot(install);
-                return true;
-            case StateChunk chunk:
-                _snapshotInstaller.OnStateChunk(chunk);
-                return true;
+                break;
             case AppliedUpTo applied:
                 _machine.OnApplied(applied);
-                return true;
-            case SettingsChanged changed:
-                OnSettingsChanged(changed.Settings);
-                return true;
+                break;
+            case EntriesRead read:
+                read.Reader.OnRead(read);
+                break;
+            case EntryUnreadable unreadable:
+                OnEntryUnreadable(unreadable);
+                break;
             case ForwardedRequest forwarded:
                 // A request is forwarded at most once: a node that is not the leader rejects it, whatever its forwarding
                 // setting.
                 Refuse(forwarded.Request);
-                return true;
-            case IRaftRequest request:
-                OnRequest(request);
-                return true;
-            case ChunksStored stored:
-                _snapshotInstaller.OnChunksStored(stored);
-                return true;
-            case SnapshotStored stored when _snapshotInstaller.IsReceiving(stored.Snapshot):
-                _snapshotInstaller.OnStored(stored.Snapshot);
-                return true;
-            case CheckpointReached reached when _snapshotInstaller.IsReceiving(reached.Checkpoint):
-                _snapshotInstaller.Install(reached.Checkpoint);
-                return true;
-            case DeleteMessagesSuccess deleted:
-                _compaction.OnDeleted(deleted);
-                return true;
-            case DeleteMessagesFailure failed:
-                _compaction.OnDeleteFailed(failed);
-                return true;
-            default:
-                return false;
+                break;
+            case QuiescenceExpired ended:
+                _quiescence.OnExpired(ended);
+                break;
+            case PeerUnreachable hint:
+                _forwarder.OnPeerUnreachable(hint.Address);
+                OnPeerUnreachable(hint);
+                break;
+            case ConnectionReset:
+                _forwarder.OnConnectionReset();
+                _followerReads.OnRequestLost();
+                break;
+            case RecoveryDiscovered discovered:
+                OnRecoveryDiscovered(discovered);
+                break;
+            case NodeTick.Transfer:
+                _leadershipTransfer.OnTick();
+                break;
+            case NodeTick.Retry:
+                _faults.OnRetry();
+                break;
+            case SettingsChanged changed:
+                OnSettingsChanged(changed.Settings);
+                break;
+            case var _ when !DispatchToComponents(message) && !IsForAnotherRole(message):
+                Unhandled(message);
+                break;
         }
     }
+
+    /// <summary>Offers a message to each component. The installer claims the snapshots that come from the leader.</summary>
+    private bool DispatchToComponents(object message) =>
+        _followerReads.Handle(message) || _forwarder.Handle(message) || _snapshotInstaller.Handle(message)
+        || _snapshots.Handle(message) || _compaction.Handle(message) || _bootstrapper.Handle(message)
+        || HandleStateMachineReport(message) || _safeguards.Handle(message, _leader);
+
+    /// <summary>Returns whether a message belongs to an election or a leadership that has ended, and can be ignored.</summary>
+    private static bool IsForAnotherRole(object message) => message
+        is PreVoteResponse or VoteResponse or TimeoutNow or RequestReadIndex or NodeTick or IFollowerReport or LaterTermSeen
+        or CommandDue or ProposalsEvaluated or DrainEffects;
 }

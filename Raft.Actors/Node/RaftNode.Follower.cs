@@ -2,16 +2,14 @@ using Akka.Event;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Elections;
-using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// The follower role: responds to leaders and candidates, and starts an election when the election timeout elapses (figure
-/// 3.1, followers). Messages from a leader are handled the same way in every role, because any server that receives one from
-/// a valid leader becomes its follower.
+/// The follower (figure 2, followers). It responds to leaders and candidates. If it hears from no leader and grants no vote for
+/// an election timeout, it starts an election. hashicorp/raft: <c>runFollower</c>.
 /// </summary>
 internal sealed partial class RaftNode
 {
@@ -21,12 +19,150 @@ internal sealed partial class RaftNode
 
         _state.Leader.Set(leader, leaderAddress);
         _campaign.StartElectionTimer(_state.Settings.HeartbeatTimeout);
-        BecomeRole(RaftRole.Follower, Follower);
+        SetRole(RaftRole.Follower);
+        Become(Validated(Follower));
         _followerReads.OnRequestLost();
     }
 
+    private void Follower(object message)
+    {
+        switch (message)
+        {
+            // From the leader.
+            case AppendEntries request:
+                OnAppendEntries(request);
+                break;
+            case Heartbeat heartbeat:
+                OnHeartbeat(heartbeat);
+                break;
+            case InstallSnapshot request:
+                OnInstallSnapshot(request);
+                break;
+            case Quiesce request:
+                OnQuiesce(request);
+                break;
+            case TimeoutNow request:
+                OnTimeoutNow(request);
+                break;
+
+            // From a candidate (RaftNode.Voting.cs).
+            case RequestVote request:
+                OnRequestVote(request);
+                break;
+            case RequestPreVote request:
+                OnRequestPreVote(request);
+                break;
+
+            case NodeTick.Election:
+                OnElectionTick();
+                break;
+
+            // From a client. Its commands are forwarded to the leader, or refused with the leader's address.
+            case IRaftRequest request:
+                OnRequest(request);
+                break;
+
+            // A follower sends pre-votes only to test its links.
+            case PreVoteResponse probed:
+                _links.OnResponse(probed.Header.From);
+                break;
+            default:
+                HandleInAnyRole(message);
+                break;
+        }
+    }
+
+    /// <summary>Returns whether only a leader sends a message. The other roles pass these to <see cref="Follower"/>.</summary>
+    private static bool IsFromLeader(object message) => message is AppendEntries or Heartbeat or InstallSnapshot or Quiesce;
+
+    /// <summary>Receives entries (figure 2, AppendEntries). hashicorp/raft: <c>appendEntries</c>.</summary>
+    private void OnAppendEntries(AppendEntries request)
+    {
+        // Rule 1: reject a stale term. The response carries this server's term, which makes the sender step down.
+        if (!TryFollow(request.Header))
+        {
+            _appendHandler.Reject(request, LogMatch.Mismatch(0, 0));
+            return;
+        }
+
+        // Rules 2 to 5: match the log, truncate conflicts, append, and advance the commit index.
+        _appendHandler.OnAppendEntries(request);
+    }
+
+    /// <summary>Receives a heartbeat. In the paper, that is an AppendEntries without entries.</summary>
+    private void OnHeartbeat(Heartbeat heartbeat)
+    {
+        if (!TryFollow(heartbeat.Header))
+        {
+            _effects.Reply(new HeartbeatResponse(_state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence));
+            return;
+        }
+
+        _quiescence.Wake();
+        _links.ProbeIfDue();
+        _heartbeatHandler.OnHeartbeat(heartbeat);
+    }
+
+    /// <summary>Receives a chunk of the leader's snapshot (figure 13). hashicorp/raft: <c>installSnapshot</c>.</summary>
+    private void OnInstallSnapshot(InstallSnapshot request)
+    {
+        // Rule 1: reject a stale term.
+        if (!TryFollow(request.Header))
+        {
+            _snapshotInstaller.Refuse(request, Sender);
+            return;
+        }
+
+        _snapshotInstaller.OnInstallSnapshot(request);
+    }
+
+    private void OnQuiesce(Quiesce request)
+    {
+        if (TryFollow(request.Header))
+        {
+            _quiescence.Quiesce(request.Token);
+        }
+    }
+
     /// <summary>
-    /// Steps down to follower with no known leader, in the current term or a later one (figure 3.1, all servers).
+    /// Accepts the sender as the leader of its term, and resets the election timer. A candidate, or the leader of an earlier
+    /// term, becomes its follower (figure 2, all servers and candidates). Returns false if the sender's term is stale.
+    /// </summary>
+    private bool TryFollow(PeerHeader leader)
+    {
+        if (leader.Term < _state.Term)
+        {
+            return false;
+        }
+
+        var isLaterTerm = leader.Term > _state.Term;
+        if (isLaterTerm)
+        {
+            _state.SetTermAndVote(leader.Term, votedFor: default);
+        }
+
+        _state.Leader.CheckElectionSafety(leader.Term, leader.From);
+        _state.Leader.RecordTermLeader(leader.Term, leader.From);
+        // Do this in every new term: the previous term's leader may lead this term too, but from a new address (simulation
+        // seed 440000809).
+        if (isLaterTerm || _state.Role != RaftRole.Follower || _state.Leader.Id != leader.From)
+        {
+            _logger.Info("{Server} became a follower of {Leader} in term {Term}", PersistenceId, leader.From, leader.Term);
+            BecomeFollower(leader.From, Sender.Path.Address is { HasGlobalScope: true } address ? address.ToString() : null);
+            _links.OnLeaderChanged();
+            PeerWatch.Of(Context.System).Watch(Self, _state.Leader.ObservedAddress ?? _state.LeaderAddress);
+        }
+
+        _state.Leader.RecordContact(_state.Now);
+        _campaignPolicy.OnLeaderContact();
+        _campaign.ResetElectionTimer();
+        _state.Identity.Join(leader.Identity!.Group);
+        return true;
+    }
+
+    /// <summary>
+    /// Becomes a follower that knows no leader. A server that sees a later term in any request or response adopts it and does
+    /// this (figure 2, all servers).
     /// </summary>
     private void StepDownTo(long term)
     {
@@ -43,33 +179,18 @@ internal sealed partial class RaftNode
         }
     }
 
-    private bool Follower(object message)
+    private void OnElectionTick()
     {
-        switch (message)
-        {
-            case NodeTick.Election:
-                OnElectionTick();
-                return true;
-            case PreVoteResponse probed:
-                _links.OnResponse(probed.Header.From);
-                return true;
-            default:
-                return false;
-        }
-    }
-
-    /// <summary>Starts an election immediately if this server is the only voter, or has just bootstrapped the group.</summary>
-    private void CampaignIfUnopposed()
-    {
-        var isUnopposed = _state.Configuration.Voters.Length == 1 || _bootstrapper.TakeFirstCampaign();
-        if (!_campaign.HasStarted && _state.Leader.LastContact is null && isUnopposed
-            && IsParticipating && _state.IsVoter && _health.Eligibility.MayCampaign && !MayHaveLeaseFromBeforeRestart)
+        // While the follower is quiescent, ticks are ignored. The timer is restarted when it wakes.
+        if (!_state.Leader.IsQuiescent && _campaign.HasElectionTimedOut())
         {
             OnElectionTimeout();
         }
     }
 
-    /// <summary>Starts an election, with a pre-vote first unless that is switched off.</summary>
+    /// <summary>
+    /// Starts an election (figure 2, followers and candidates), with a pre-vote first unless that is switched off.
+    /// </summary>
     private void OnElectionTimeout(ElectionTrigger trigger = ElectionTrigger.Timeout)
     {
         var tenure = _state.Leader.Tenure;
@@ -109,128 +230,18 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Ends leader stickiness and starts the pre-vote early, because the leader's process seems to be gone. If only n2's link to
-    /// the leader n1 is broken, n3 has no such hint and refuses its pre-vote, so n1 stays the leader.
+    /// Starts an election at the leader's request (leadership transfer, dissertation 3.10). It skips the pre-vote, which servers
+    /// in contact with the leader would reject. hashicorp/raft: <c>timeoutNow</c>.
     /// </summary>
-    private void OnPeerUnreachable(PeerUnreachable hint)
+    private void OnTimeoutNow(TimeoutNow request)
     {
-        if (_state.Role == RaftRole.PreCandidate)
-        {
-            // The others may have refused only because their own hints had not arrived yet.
-            BecomePreCandidate();
-            return;
-        }
-
-        if (_state.Role != RaftRole.Follower || hint.Address != _state.LeaderAddress || !_state.Settings.PreVote)
-        {
-            return;
-        }
-
-        // The hint may be false, and a live leader serves reads until its lease ends.
-        if (MayHaveLeaseFromBeforeRestart || _state.Now - _state.Leader.LeaseGrantedAt < _state.Settings.HeartbeatTimeout)
-        {
-            return;
-        }
-
-        _state.Leader.IsSuspected = true;
-        if (hint.Attempt >= _campaign.Rank && _campaignPolicy.TryAcquirePermit())
+        var isFromOwnLeader = request.Header.Term == _state.Term && request.Header.From == _state.Leader.Id;
+        if (isFromOwnLeader && _state.IsVoter && _health.Eligibility.MayCampaign && !_leadershipTransfer.IsShutdownRequested)
         {
             _logger.Info(
-                "{Server} failed to reconnect to leader {Leader}, and campaigned at once", PersistenceId, _state.Leader.Id);
-            OnElectionTimeout(ElectionTrigger.LeaderUnreachable);
+                "{Server} started an election: {Leader} is transferring leadership to it",
+                PersistenceId, request.Header.From.Value);
+            BecomeCandidate(leadershipTransfer: true);
         }
-    }
-
-    private void OnAppendEntries(AppendEntries append)
-    {
-        if (TryFollow(append.Header))
-        {
-            _appendHandler.OnAppendEntries(append);
-        }
-        else
-        {
-            // Rule 1 of AppendEntries (figure 3.1): reject a stale term. The response carries this server's term, which makes
-            // the sender step down.
-            _appendHandler.Reject(append, LogMatch.Mismatch(0, 0));
-        }
-    }
-
-    /// <summary>
-    /// Handles a chunk of the leader's snapshot. <see cref="SnapshotInstaller"/> implements the remaining steps.
-    /// </summary>
-    private void OnInstallSnapshot(InstallSnapshot install)
-    {
-        if (!TryFollow(install.Header))
-        {
-            _snapshotInstaller.Refuse(install, Sender);
-            return;
-        }
-
-        _snapshotInstaller.OnInstallSnapshot(install);
-    }
-
-    private void OnHeartbeat(Heartbeat heartbeat)
-    {
-        if (!TryFollow(heartbeat.Header))
-        {
-            _effects.Reply(new HeartbeatResponse(_state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence));
-            return;
-        }
-
-        _quiescence.Wake();
-        _links.ProbeIfDue();
-        _appendHandler.OnHeartbeat(heartbeat);
-    }
-
-    private void OnQuiesce(Quiesce quiesce)
-    {
-        if (TryFollow(quiesce.Header))
-        {
-            _quiescence.Quiesce(quiesce.Token);
-        }
-    }
-
-    /// <summary>Resumes the election timer when quiescence has ended.</summary>
-    private void ResumeTimerIfWoken()
-    {
-        if (_quiescence.TryEnd() && _state.Role == RaftRole.Follower && IsParticipating && !_state.Leader.Id.IsNone)
-        {
-            _campaign.ResumeElectionTimer(_state.Leader.LastContact!.Value);
-        }
-    }
-
-    /// <summary>
-    /// Accepts the sender as the leader of its term, whatever this server's role was. Returns false if that term is stale.
-    /// </summary>
-    private bool TryFollow(PeerHeader leader)
-    {
-        if (leader.Term < _state.Term)
-        {
-            return false;
-        }
-
-        var isLaterTerm = leader.Term > _state.Term;
-        if (isLaterTerm)
-        {
-            _state.SetTermAndVote(leader.Term, votedFor: default);
-        }
-
-        _state.Leader.CheckElectionSafety(leader.Term, leader.From);
-        _state.Leader.RecordTermLeader(leader.Term, leader.From);
-        // Do this in every new term: the previous term's leader may lead this term too, but from a new address (simulation
-        // seed 440000809).
-        if (isLaterTerm || _state.Role != RaftRole.Follower || _state.Leader.Id != leader.From)
-        {
-            _logger.Info("{Server} became a follower of {Leader} in term {Term}", PersistenceId, leader.From, leader.Term);
-            BecomeFollower(leader.From, Sender.Path.Address is { HasGlobalScope: true } address ? address.ToString() : null);
-            _links.OnLeaderChanged();
-            PeerWatch.Of(Context.System).Watch(Self, _state.Leader.ObservedAddress ?? _state.LeaderAddress);
-        }
-
-        _state.Leader.RecordContact(_state.Now);
-        _campaignPolicy.OnLeaderContact();
-        _campaign.ResetElectionTimer();
-        _state.Identity.Join(leader.Identity!.Group);
-        return true;
     }
 }

@@ -1,10 +1,21 @@
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader;
+using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node;
 
-/// <summary>Transitions into and out of the leader role, which <see cref="LeaderRole"/> implements.</summary>
+/// <summary>
+/// The leader (figure 2, leaders). <see cref="LeaderRole"/> holds its state for one term. hashicorp/raft: <c>runLeader</c> and
+/// <c>leaderLoop</c>.
+/// </summary>
+/// <remarks>
+/// The leader starts two actors per follower, which carry out the rules that concern that follower alone. Its
+/// <see cref="HeartbeatActor"/> sends a heartbeat at once, and then periodically. Its <see cref="ReplicatorActor"/> sends
+/// AppendEntries from nextIndex on. It advances nextIndex and matchIndex after a success, and goes back after a mismatch. Both
+/// receive the follower's responses, and report to the node.
+/// </remarks>
 internal sealed partial class RaftNode
 {
     private void BecomeLeader()
@@ -16,11 +27,70 @@ internal sealed partial class RaftNode
         _leader = new LeaderRole(
             _state, _effects, _proposals, _leadershipTransfer, _restores, _machine, _health, _retainedSnapshots, _snapshots,
             _compaction, _observations);
-        BecomeRole(RaftRole.Leader, _leader.Handle);
+        SetRole(RaftRole.Leader);
+        Become(Validated(Leader));
         _effects.TellStateMachine(new LeadershipChanged(_state.Term, _isTransferElection));
         _leader.Start(_followerReads.TakeAll());
     }
 
+    private void Leader(object message)
+    {
+        var leader = _leader!;
+        switch (message)
+        {
+            // A client's command is appended to the log. The state machine's actor responds once it has applied the entry.
+            case IRaftRequest request:
+                if (!leader.TryHandle(request))
+                {
+                    OnRequest(request);
+                }
+
+                break;
+
+            // This report comes from a child of an earlier term.
+            case IFollowerReport report when report.Term != _state.Term:
+                break;
+
+            // A follower's matchIndex has changed. An entry of this term commits once a majority has it.
+            case FollowerProgress progress:
+                leader.OnFollowerProgress(progress);
+                break;
+            case HeartbeatAcknowledged acknowledged:
+                leader.OnHeartbeatAcknowledged(acknowledged);
+                break;
+
+            // A follower's nextIndex lies before the start of the log, so it needs InstallSnapshot.
+            case SnapshotNeeded needed:
+                leader.SnapshotTransfers.OnSnapshotNeeded(needed);
+                break;
+
+            // A response had a later term, so the leader steps down. It also does if no majority responds any more.
+            case LaterTermSeen seen:
+                leader.OnLaterTermSeen(seen);
+                break;
+            case NodeTick.Leadership:
+                leader.OnTick();
+                break;
+
+            // If the other leader has a later term, this one becomes its follower (TryFollow). An earlier term is rejected.
+            case var _ when IsFromLeader(message):
+                Follower(message);
+                break;
+
+            // A leader refuses its vote, except in the election of a leadership transfer (RaftNode.Voting.cs).
+            case RequestVote request:
+                OnRequestVote(request);
+                break;
+            case RequestPreVote request:
+                OnRequestPreVote(request);
+                break;
+            case var _ when !leader.DispatchToComponents(message):
+                HandleInAnyRole(message);
+                break;
+        }
+    }
+
+    /// <summary>Steps down after the message that called for it, so that the entries it committed are still dispatched.</summary>
     private void StepDownIfRequested()
     {
         if (_leader?.StepDownTerm is not { } term)

@@ -4,8 +4,9 @@ using Raft.Actors.Node.Effects;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// The pre-candidate role: runs a pre-vote before incrementing the term (dissertation 9.6), so that a partitioned or lagging
-/// server does not disrupt the group.
+/// The pre-candidate (dissertation 9.6), which figure 2 does not have. It asks whether it would win, before it increments its
+/// term. Otherwise a server that returns from a network partition would depose a healthy leader with its higher term. A
+/// pre-vote changes no term and no vote. hashicorp/raft: <c>preElectSelf</c>, within <c>runCandidate</c>.
 /// </summary>
 internal sealed partial class RaftNode
 {
@@ -13,8 +14,10 @@ internal sealed partial class RaftNode
     {
         _campaign.Start(_state.Configuration.Voters);
         _campaign.StartElectionTimer(_state.Settings.ElectionTimeout);
-        BecomeRole(RaftRole.PreCandidate, PreCandidate);
-        if (_campaign.RecordOwnVote())
+        SetRole(RaftRole.PreCandidate);
+        Become(Validated(PreCandidate));
+        _campaign.RecordOwnVote();
+        if (_campaign.HasMajority)
         {
             BecomeCandidate(leadershipTransfer: false);
             return;
@@ -26,18 +29,36 @@ internal sealed partial class RaftNode
             to => new RequestPreVote(_state.HeaderTo(to, _state.Term + 1), _state.Log.LastIndex, _state.Log.LastTerm));
     }
 
-    private bool PreCandidate(object message)
+    private void PreCandidate(object message)
     {
         switch (message)
         {
             case PreVoteResponse response:
                 OnPreVoteResponse(response);
-                return true;
+                break;
+
+            // There is a leader after all. Unless its term is stale, this server becomes its follower (TryFollow).
+            case var _ when IsFromLeader(message):
+                Follower(message);
+                break;
+
+            // No majority has agreed, so the pre-vote starts again.
             case NodeTick.Election:
                 OnElectionTick();
-                return true;
+                break;
+
+            case RequestVote request:
+                OnRequestVote(request);
+                break;
+            case RequestPreVote request:
+                OnRequestPreVote(request);
+                break;
+            case IRaftRequest request:
+                OnRequest(request);
+                break;
             default:
-                return false;
+                HandleInAnyRole(message);
+                break;
         }
     }
 
@@ -46,15 +67,18 @@ internal sealed partial class RaftNode
         if (response.Header.Term > _state.Term && !response.Granted)
         {
             StepDownTo(response.Header.Term);
+            return;
         }
-        else if (response.CampaignTerm == _state.Term + 1)
+
+        if (response.CampaignTerm == _state.Term + 1)
         {
-            // If a majority rejects the pre-vote, the timer keeps running: another server may become the leader in the
-            // meantime.
-            if (_campaign.RecordVote(response.Header, response.Granted))
-            {
-                BecomeCandidate(leadershipTransfer: false);
-            }
+            _campaign.RecordVote(response.Header, response.Granted);
+        }
+
+        // If a majority rejects the pre-vote, the timer keeps running: another server may become the leader in the meantime.
+        if (_campaign.HasMajority)
+        {
+            BecomeCandidate(leadershipTransfer: false);
         }
     }
 }

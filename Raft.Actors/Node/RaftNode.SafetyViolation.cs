@@ -38,7 +38,13 @@ internal sealed partial class RaftNode
 
     private void OnRecoveryDiscovered(RecoveryDiscovered discovered)
     {
+        // The node would adopt this term, and no peer filter has checked it.
         var (server, group, recoveries) = discovered;
+        if (IsAwaitingStateMachine || TermLimits.GetInvalidReason(recoveries.Term, _state.Term, hasEntries: true) is not null)
+        {
+            return;
+        }
+
         if (!TryExcludeAbandoned(server, group, recoveries) && group == _state.Identity.Group && recoveries.Term > _state.Term)
         {
             // This log has nothing to lose yet, but it may be an idle map whose partitions still accept writes.

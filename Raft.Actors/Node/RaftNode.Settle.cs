@@ -115,7 +115,10 @@ internal sealed partial class RaftNode
     private void WakeFromQuiescence()
     {
         _leader?.Quiescence.WakeIfNeeded();
-        ResumeTimerIfWoken();
+        if (_quiescence.TryEnd() && _state.Role == RaftRole.Follower && IsParticipating && !_state.Leader.Id.IsNone)
+        {
+            _campaign.ResumeElectionTimer(_state.Leader.LastContact!.Value);
+        }
     }
 
     private void AssertInvariants()

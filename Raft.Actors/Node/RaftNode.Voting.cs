@@ -1,12 +1,22 @@
+using System.Diagnostics;
 using Akka.Event;
 using Raft.Actors.Node.Elections;
 
 namespace Raft.Actors.Node;
 
-/// <summary>The receiver side of RequestVote (figure 3.1) and of the pre-vote, which is the same in every role.</summary>
+/// <summary>The voter: the receiver side of RequestVote (figure 2) and of the pre-vote, which is the same in every role.</summary>
 internal sealed partial class RaftNode
 {
-    private const string LogIsBehind = "its log is behind";
+    private enum VoteRefusal
+    {
+        StaleTerm,
+        LeaderIsAlive,
+        LeaseFromBeforeRestart,
+        JournalStalled,
+        NotAVoter,
+        AlreadyVoted,
+        LogIsBehind,
+    }
 
     /// <summary>
     /// Whether a leader lease granted just before this server restarted may still be running. Acknowledging a heartbeat
@@ -16,34 +26,7 @@ internal sealed partial class RaftNode
     private bool MayHaveLeaseFromBeforeRestart =>
         _state.Settings.Reads.Lease && _state.Leader.StartedWithin(_state.Now, _state.Settings.HeartbeatTimeout);
 
-    private void OnRequestPreVote(RequestPreVote request)
-    {
-        var candidate = request.Header.From;
-        _bootstrapper.OnCandidateSeen(request.Header);
-        var refusal = FindReasonToIgnore(request.Header, request.LastLogTerm, request.LastLogIndex, isTransfer: false)
-            ?? FindReasonToRefuse(request.Header, request.LastLogTerm, request.LastLogIndex);
-
-        // A request with an empty log only probes the link (PeerLinks), and is no sign of trouble.
-        if (request.LastLogIndex > 0)
-        {
-            LogRefusal("pre-vote", request.Header, refusal);
-        }
-
-        var granted = refusal is null;
-        _effects.Reply(new PreVoteResponse(_state.HeaderTo(candidate), request.Header.Term, granted));
-        if (granted && _state.Role == RaftRole.PreCandidate
-            && VotingRule.ShouldYield(
-                _state.Self, _state.Log.LastTerm, _state.Log.LastIndex, candidate, request.LastLogTerm, request.LastLogIndex))
-        {
-            BecomeFollower(default);
-        }
-        else if (refusal == LogIsBehind && request.LastLogIndex > 0 && _state.Role == RaftRole.Follower
-            && _campaignPolicy.IsWaitingForOthers)
-        {
-            OnElectionTimeout(ElectionTrigger.RivalIsBehind);
-        }
-    }
-
+    /// <summary>Grants or refuses a vote. hashicorp/raft: <c>requestVote</c>.</summary>
     private void OnRequestVote(RequestVote request)
     {
         var candidate = request.Header.From;
@@ -63,7 +46,7 @@ internal sealed partial class RaftNode
         if (FindReasonToRefuse(request.Header, request.LastLogTerm, request.LastLogIndex) is { } refused)
         {
             RefuseVote(request.Header, refused);
-            if (refused == LogIsBehind)
+            if (refused == VoteRefusal.LogIsBehind)
             {
                 // This server may be the only one that can win, so it must campaign before that candidate does again.
                 _campaign.ResetElectionTimer();
@@ -77,39 +60,72 @@ internal sealed partial class RaftNode
             _state.SetTermAndVote(_state.Term, candidate);
         }
 
-        // Granting a vote resets the election timer, which gives the candidate time to win (dissertation 3.4).
+        // Granting a vote resets the election timer, which gives the candidate time to win (figure 2, followers).
         _campaign.AwaitElection();
+
+        // A vote that was lost in a crash could be given again, so it is durable before the candidate learns of it.
         var header = _state.HeaderTo(candidate);
         var sender = Sender;
         _state.Journal.WhenDurable(() => sender.Tell(new VoteResponse(header, Granted: true), Self));
     }
 
+    /// <summary>Says whether this server would grant its vote, but promises none. hashicorp/raft: <c>requestPreVote</c>.</summary>
+    private void OnRequestPreVote(RequestPreVote request)
+    {
+        var candidate = request.Header.From;
+        _bootstrapper.OnCandidateSeen(request.Header);
+        var refusal = FindReasonToIgnore(request.Header, request.LastLogTerm, request.LastLogIndex, isTransfer: false)
+            ?? FindReasonToRefuse(request.Header, request.LastLogTerm, request.LastLogIndex);
+
+        // A request with an empty log only probes the link (PeerLinks), and is no sign of trouble.
+        var isProbe = request.LastLogIndex <= 0;
+        if (refusal is { } reason && !isProbe)
+        {
+            LogRefusal("pre-vote", request.Header, reason);
+        }
+
+        var granted = refusal is null;
+        _effects.Reply(new PreVoteResponse(_state.HeaderTo(candidate), request.Header.Term, granted));
+        if (granted && _state.Role == RaftRole.PreCandidate
+            && VotingRule.ShouldYield(
+                _state.Self, _state.Log.LastTerm, _state.Log.LastIndex, candidate, request.LastLogTerm, request.LastLogIndex))
+        {
+            BecomeFollower(default);
+        }
+        else if (refusal == VoteRefusal.LogIsBehind && !isProbe && _state.Role == RaftRole.Follower
+            && _campaignPolicy.IsWaitingForOthers)
+        {
+            OnElectionTimeout(ElectionTrigger.RivalIsBehind);
+        }
+    }
+
     /// <summary>
     /// Returns why a candidate gets no vote, and this server does not even adopt its term; null if neither applies.
     /// </summary>
-    private string? FindReasonToIgnore(PeerHeader candidate, long lastLogTerm, long lastLogIndex, bool isTransfer)
+    private VoteRefusal? FindReasonToIgnore(PeerHeader candidate, long lastLogTerm, long lastLogIndex, bool isTransfer)
     {
+        // Rule 1 of RequestVote. The other reasons here go beyond figure 2.
         if (candidate.Term < _state.Term)
         {
-            return "its term is stale";
+            return VoteRefusal.StaleTerm;
         }
 
         // n1 leads n2, and n3 returns from a network partition with a higher term. If n2 adopted that term, it would depose a
         // healthy leader (dissertation 4.2.3). In a leadership transfer, the leader itself has asked for the election.
         if (_state.HasLiveLeader && !isTransfer)
         {
-            return "the leader is alive";
+            return VoteRefusal.LeaderIsAlive;
         }
 
         if (MayHaveLeaseFromBeforeRestart && !isTransfer)
         {
-            return "a leader lease from before this server's restart may still be valid";
+            return VoteRefusal.LeaseFromBeforeRestart;
         }
 
         // Every candidate's term would queue up for writing, and the vote could not be granted anyway.
         if (_state.IsJournalStalled)
         {
-            return "this server's journal is stalled";
+            return VoteRefusal.JournalStalled;
         }
 
         // n1 promotes n3, and crashes before n2 has that entry. n3 needs the vote of n2, which still lists it as a nonvoter. So a
@@ -117,53 +133,56 @@ internal sealed partial class RaftNode
         var isAhead = !VotingRule.IsUpToDate(_state.Log.LastTerm, _state.Log.LastIndex, lastLogTerm, lastLogIndex);
         if (!_state.Configuration.IsVoter(candidate.From) && !isAhead)
         {
-            return "it is not a voter";
+            return VoteRefusal.NotAVoter;
         }
 
         return null;
     }
 
     /// <summary>
-    /// Returns why a legitimate candidate gets no vote, or null if it gets one. A server with an empty log may have lost its
-    /// entries; the candidate decides whether that vote counts.
+    /// Applies rule 2 of RequestVote: a server has one vote per term, and gives it only to a candidate whose log is at least as
+    /// up to date as its own. Returns null if the candidate gets the vote.
     /// </summary>
-    private string? FindReasonToRefuse(PeerHeader candidate, long lastLogTerm, long lastLogIndex)
+    /// <remarks>A server with an empty log may have lost its entries. The candidate decides whether that vote counts.</remarks>
+    private VoteRefusal? FindReasonToRefuse(PeerHeader candidate, long lastLogTerm, long lastLogIndex)
     {
         if (!VotingRule.IsVoteAvailable(candidate.Term, _state.Term, _state.VotedFor, candidate.From))
         {
-            return "this server has voted for another candidate";
+            return VoteRefusal.AlreadyVoted;
         }
 
         if (!VotingRule.IsUpToDate(lastLogTerm, lastLogIndex, _state.Log.LastTerm, _state.Log.LastIndex))
         {
-            return LogIsBehind;
+            return VoteRefusal.LogIsBehind;
         }
 
         return null;
     }
 
-    private void RefuseVote(PeerHeader candidate, string reason)
+    private void RefuseVote(PeerHeader candidate, VoteRefusal refusal)
     {
-        LogRefusal("vote", candidate, reason);
+        LogRefusal("vote", candidate, refusal);
         _effects.Reply(new VoteResponse(_state.HeaderTo(candidate.From), Granted: false));
     }
 
-    private void LogRefusal(string kind, PeerHeader candidate, string? reason)
+    private void LogRefusal(string kind, PeerHeader candidate, VoteRefusal refusal)
     {
-        if (reason is not null && _effects.ShouldLog(candidate.From, reason))
+        var reason = refusal switch
         {
-            _effects.Logger.Info(
+            VoteRefusal.StaleTerm => "its term is stale",
+            VoteRefusal.LeaderIsAlive => "the leader is alive",
+            VoteRefusal.LeaseFromBeforeRestart => "a leader lease from before this server's restart may still be valid",
+            VoteRefusal.JournalStalled => "this server's journal is stalled",
+            VoteRefusal.NotAVoter => "it is not a voter",
+            VoteRefusal.AlreadyVoted => "this server has voted for another candidate",
+            VoteRefusal.LogIsBehind => "its log is behind",
+            _ => throw new UnreachableException(),
+        };
+        if (_effects.ShouldLog(candidate.From, reason))
+        {
+            _logger.Info(
                 "{Server} refused its {Kind} to {Candidate} in term {Term}: {Reason}",
                 PersistenceId, kind, candidate.From, candidate.Term, reason);
-        }
-    }
-
-    private void OnElectionTick()
-    {
-        // While the follower is quiescent, ticks are ignored. The timer is restarted when it wakes.
-        if (!_state.Leader.IsQuiescent && _campaign.HasElectionTimedOut())
-        {
-            OnElectionTimeout();
         }
     }
 }

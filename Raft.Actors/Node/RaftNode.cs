@@ -19,10 +19,19 @@ using Raft.Settings;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// The actor that implements one server of a Raft group. It dispatches each message to the current role or to a component,
-/// then runs the follow-up steps (RaftNode.Settle.cs). <see cref="NodeState"/> holds the state of figure 3.1.
+/// The actor that implements one server of a Raft group. This file only connects its parts.
 /// </summary>
 /// <remarks>
+/// "Figure 2" is the summary in Ongaro and Ousterhout's paper, which is figure 3.1 of the dissertation. Its boxes are here:
+/// <list type="table">
+/// <item><term>State</term><description><see cref="NodeState"/>, which also says where the rest is</description></item>
+/// <item><term>AppendEntries</term><description>RaftNode.Follower.cs, and AppendEntriesHandler.cs</description></item>
+/// <item><term>RequestVote</term><description>RaftNode.Voting.cs</description></item>
+/// <item><term>All servers</term><description>RaftNode.Settle.cs applies entries; <see cref="StepDownTo"/></description></item>
+/// <item><term>Followers</term><description>RaftNode.Follower.cs</description></item>
+/// <item><term>Candidates</term><description>RaftNode.PreCandidate.cs, then RaftNode.Candidate.cs</description></item>
+/// <item><term>Leaders</term><description>RaftNode.Leader.cs</description></item>
+/// </list>
 /// The node is deterministic: it uses no async code, no locks, only the scheduler's clock and only seeded randomness. A
 /// message that asserts durability is never sent before the journal has acknowledged the write (<see cref="JournalQueue"/>).
 /// </remarks>
@@ -57,6 +66,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly RequestForwarder _forwarder;
     private readonly FollowerQuiescence _quiescence;
     private readonly AppendEntriesHandler _appendHandler;
+    private readonly HeartbeatHandler _heartbeatHandler;
     private readonly GroupBootstrapper _bootstrapper;
     private readonly Campaign _campaign;
     private readonly CampaignPolicy _campaignPolicy;
@@ -120,9 +130,9 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _campaign = new Campaign(state, effects);
         _campaignPolicy = new CampaignPolicy(state, effects, _health, _campaign, environment.Elections);
         _links = new PeerLinks(state, _campaign);
-        _appendHandler = new AppendEntriesHandler(
-            state, effects, _machine, _health, _retainedSnapshots, _snapshots, _quiescence,
-            () => _links.FindSilent().Unreachable.Length);
+        _appendHandler = new AppendEntriesHandler(state, effects, _machine, _retainedSnapshots, _snapshots);
+        _heartbeatHandler = new HeartbeatHandler(
+            state, effects, _machine, _health, _quiescence, () => _links.FindSilent().Unreachable.Length);
         _recovery = new JournalRecovery(state, effects, _retainedSnapshots, _compaction);
         _peerValidator = new PeerValidator(state, effects);
         _reports = new NodeStatusReporter(state, _machine, _health, _retainedSnapshots, _proposals, _links);

@@ -1,7 +1,7 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// The InstallSnapshot RPC (dissertation, figure 5.3): one chunk of the leader's snapshot, for a follower that needs entries
+/// The InstallSnapshot RPC (figure 13): one chunk of the leader's snapshot, for a follower that needs entries
 /// which the leader has compacted.
 /// </summary>
 /// <param name="Header">The header, with the leader's term.</param>

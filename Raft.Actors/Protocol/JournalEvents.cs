@@ -6,7 +6,7 @@ namespace Raft.Actors.Protocol;
 /// </summary>
 internal interface IJournalEvent;
 
-/// <summary>Records a new term or a vote: Raft's persistent state apart from the log (dissertation, figure 3.1).</summary>
+/// <summary>Records a new term or a vote: Raft's persistent state apart from the log (figure 2).</summary>
 /// <param name="Term">The node's current term.</param>
 /// <param name="VotedFor">The candidate that the node voted for in that term; none if it has not voted.</param>
 internal sealed record HardStateChanged(long Term, ServerId VotedFor) : IJournalEvent;

@@ -60,7 +60,7 @@ internal enum EntryKind : byte
 }
 
 /// <summary>
-/// An entry of the replicated log (dissertation, figure 3.1). It is immutable, so the log, the replicators and the journal
+/// An entry of the replicated log (figure 2). It is immutable, so the log, the replicators and the journal
 /// event share one instance.
 /// </summary>
 /// <param name="Index">The entry's log index, starting at 1.</param>

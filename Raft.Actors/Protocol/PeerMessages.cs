@@ -86,7 +86,7 @@ internal sealed record RequestPreVote(PeerHeader Header, long LastLogIndex, long
 /// <param name="Granted">Whether the responder would vote for the requester.</param>
 internal sealed record PreVoteResponse(PeerHeader Header, long CampaignTerm, bool Granted) : IPeerResponse;
 
-/// <summary>The RequestVote RPC (dissertation, figure 3.1).</summary>
+/// <summary>The RequestVote RPC (figure 2).</summary>
 /// <param name="Header">The header, with the candidate's term.</param>
 /// <param name="LastLogIndex">The index of the candidate's last entry.</param>
 /// <param name="LastLogTerm">The term of the candidate's last entry.</param>
@@ -103,7 +103,7 @@ internal sealed record RequestVote(PeerHeader Header, long LastLogIndex, long La
 internal sealed record VoteResponse(PeerHeader Header, bool Granted) : IPeerResponse;
 
 /// <summary>
-/// The AppendEntries RPC (dissertation, figure 3.1). Without entries, it propagates the commit index or probes the follower's
+/// The AppendEntries RPC (figure 2). Without entries, it propagates the commit index or probes the follower's
 /// log.
 /// </summary>
 /// <param name="Header">The header, with the leader's term.</param>

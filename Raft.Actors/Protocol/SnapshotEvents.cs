@@ -12,7 +12,7 @@ internal sealed record SnapshotBegun(long Number) : IJournalEvent;
 /// </summary>
 /// <param name="Snapshots">The retained snapshots, starting with the one just completed.</param>
 /// <param name="DiscardsLog">
-/// Whether the whole log was discarded because it did not match a snapshot from the leader (dissertation, figure 5.3, rule
+/// Whether the whole log was discarded because it did not match a snapshot from the leader (figure 13, rule
 /// 7). Otherwise the log is unchanged.
 /// </param>
 /// <param name="Term">The node's current term.</param>

@@ -1,7 +1,7 @@
 namespace Raft.Actors.Replication;
 
 /// <summary>
-/// Tracks each voter's match index on the leader and derives the commit index (dissertation, figure 3.1, last rule for
+/// Tracks each voter's match index on the leader and derives the commit index (figure 2, last rule for
 /// leaders). An entry is committed once it is durable on a majority of voters <b>and</b> that majority has reached the first
 /// entry of the leader's term. Entries from earlier terms commit only together with that entry (3.6.2; hashicorp/raft's
 /// startIndex).

@@ -4,7 +4,7 @@ using Raft.Actors.Storage.Log;
 namespace Raft.Actors.Replication;
 
 /// <summary>
-/// Validates an AppendEntries message independently of the local log (dissertation, figure 3.1). A message that no correct
+/// Validates an AppendEntries message independently of the local log (figure 2). A message that no correct
 /// leader could have sent must not be appended.
 /// </summary>
 internal static class EntryRules

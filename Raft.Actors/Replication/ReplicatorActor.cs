@@ -10,7 +10,7 @@ using Raft.Settings;
 namespace Raft.Actors.Replication;
 
 /// <summary>
-/// Replicates the leader's log to one follower (dissertation, figure 3.1, third rule for leaders). It probes for the index at
+/// Replicates the leader's log to one follower (figure 2, third rule for leaders). It probes for the index at
 /// which the logs match, then pipelines entries without waiting for responses. It is a child of the leader's node for one
 /// term.
 /// </summary>

@@ -21,6 +21,9 @@ internal sealed class Campaign(NodeState state, NodeEffects effects)
     /// <summary>Whether the node has started an election or a pre-vote since it was last started.</summary>
     public bool HasStarted { get; private set; }
 
+    /// <summary>Whether a majority of the voters has granted its vote.</summary>
+    public bool HasMajority => _ballot.IsWon;
+
     /// <summary>The time since the election timeout elapsed. On its tick, this indicates the process's load.</summary>
     public TimeSpan TimerLag => -_timer.Remaining(state.Now);
 
@@ -52,12 +55,16 @@ internal sealed class Campaign(NodeState state, NodeEffects effects)
         }
     }
 
-    /// <summary>Records this server's own vote, and returns whether the election is won.</summary>
-    public bool RecordOwnVote() => _ballot.Record(state.Self, granted: true);
+    public void RecordOwnVote() => _ballot.Record(state.Self, granted: true);
 
-    /// <summary>Records a vote response, and returns whether the election is won.</summary>
-    public bool RecordVote(PeerHeader voter, bool granted) =>
-        JournalIdentityCheck.CountsTowardQuorum(state, effects, voter) && _ballot.Record(voter.From, granted);
+    /// <summary>Counts a response, unless the voter has lost its journal, and so may have voted twice.</summary>
+    public void RecordVote(PeerHeader voter, bool granted)
+    {
+        if (JournalIdentityCheck.CountsTowardQuorum(state, effects, voter))
+        {
+            _ballot.Record(voter.From, granted);
+        }
+    }
 
     /// <summary>Ends the campaign. Responses that arrive later are dropped.</summary>
     public void End() => _responseEndpoint.Close();

@@ -8,15 +8,13 @@ using Raft.Actors.Storage.Log;
 namespace Raft.Actors.Node.Follower;
 
 /// <summary>
-/// The receiver side of AppendEntries (figure 3.1) and of heartbeats. A response is sent only once everything that it asserts
-/// is durable. Requests that wait for the same write share one response, so a stalled disk does not accumulate responses.
+/// The receiver's rules 2 to 5 of AppendEntries (figure 2). A response is sent only once everything that it asserts is
+/// durable. Requests that wait for the same write share one response, so a stalled disk does not accumulate responses.
 /// </summary>
 internal sealed class AppendEntriesHandler(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus health, RetainedSnapshots retained,
-    SnapshotCoordinator snapshots, FollowerQuiescence quiescence, Func<int> countUnreachablePeers)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots)
 {
     private PendingAcknowledgement? _latestAcknowledgement;
-    private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;
 
     /// <summary>Handles an AppendEntries request from the current leader.</summary>
     /// <exception cref="SafetyBrokenException">The request contradicts a committed entry. The state is unchanged.</exception>
@@ -184,69 +182,4 @@ internal sealed class AppendEntriesHandler(
         new(
             state.HeaderTo(append.Header.From), sequence, success, matchIndex, conflictTerm, conflictIndex,
             snapshots.NeedsLeaderSnapshot);
-
-    /// <summary>
-    /// Responds to a heartbeat. The response never waits for entries, only for a new term to become durable. While it waits,
-    /// only the latest heartbeat is kept.
-    /// </summary>
-    public void OnHeartbeat(Heartbeat heartbeat)
-    {
-        if (heartbeat.ClaimsLease)
-        {
-            state.Leader.LeaseGrantedAt = state.Now;
-        }
-
-        health.StateMachine.CompareWith(heartbeat.LeaderApplied);
-        health.Release.CompareWith(heartbeat.FewestFindings);
-        health.Integrity.TrustedLeaderTerm = heartbeat.IsLeaderUntrusted ? 0 : state.Term;
-        if (state.HardState.DurableTerm == state.Term)
-        {
-            RespondToHeartbeat(effects.Sender, heartbeat);
-            return;
-        }
-
-        if (_heldHeartbeat is null)
-        {
-            state.Journal.WhenDurable(RespondToHeldHeartbeat);
-        }
-
-        _heldHeartbeat = (effects.Sender, heartbeat);
-    }
-
-    private void RespondToHeldHeartbeat()
-    {
-        var term = state.Term;
-        if (_heldHeartbeat is var (leader, heartbeat) && heartbeat.Header.Term == term && state.HardState.DurableTerm == term)
-        {
-            RespondToHeartbeat(leader, heartbeat);
-        }
-
-        _heldHeartbeat = null;
-    }
-
-    /// <summary>Sends this server's status. Its capabilities and its report are included only if the leader lacks them.</summary>
-    private void RespondToHeartbeat(IActorRef leader, Heartbeat heartbeat)
-    {
-        var capabilities = machine.Version.Capabilities;
-        var report = heartbeat.KnownReport is null ? null : health.Integrity.Report;
-        effects.Tell(leader, new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence)
-        {
-            CapabilitiesDigest = capabilities.Digest,
-            Capabilities = heartbeat.KnownCapabilities == capabilities.Digest ? null : capabilities,
-            NotServing = health.NotServingReason,
-            State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0)
-            {
-                Lagging = health.LagReason ?? health.StateMachine.StallReason,
-                Release = health.Release.Fitness,
-                LeaderPriority = state.Settings.LeaderPriority,
-                UnreachablePeers = countUnreachablePeers(),
-                WallClock = state.WallClock().ToUnixTimeMilliseconds(),
-                Pace = health.StateMachine.Pace,
-            },
-            CanQuiesce = quiescence.CanQuiesce,
-            ReportRevision = report?.Revision,
-            Report = report?.Revision == heartbeat.KnownReport ? null : report,
-            LowDisk = state.Disk.Shortage,
-        });
-    }
 }

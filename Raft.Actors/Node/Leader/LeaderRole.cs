@@ -1,129 +1,25 @@
 using Akka.Event;
-using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
-using Raft.Actors.Node.Snapshotting;
-using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
-using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Actors.Storage.Log;
-using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// The leader role for one term (figure 3.1, leaders). It appends client commands, runs a replicator and a heartbeat actor
+/// The leader role for one term (figure 2, leaders). It appends client commands, runs a replicator and a heartbeat actor
 /// for each follower, and commits the entries stored by a majority. It steps down when it loses contact with a quorum or its
-/// own journal stalls.
+/// own journal stalls. RaftNode.Leader.cs says which message leads here.
 /// </summary>
-internal sealed class LeaderRole
+internal sealed partial class LeaderRole
 {
-    private readonly NodeState _state;
-    private readonly NodeEffects _effects;
-    private readonly ProposalQueue _proposals;
-    private readonly LeadershipTransferTracker _leadershipTransfer;
-    private readonly StateMachineProxy _machine;
-    private readonly ServingStatus _health;
-    private readonly LeaderState _leadership;
-    private readonly SuffrageReconciler _suffrage;
-    private readonly CommandVersionGate _versionGate;
-    private readonly LeaderRequestRouter _requests;
-    private readonly ForwardedCommands _forwarded;
-    private readonly EvaluationQueue _evaluation;
     private TimeSpan _lastTick;
     private bool _skippedQuorumCheck;
-
-    /// <summary>
-    /// Creates the role for a newly elected leader. The next log entry will be the first of the leader's term.
-    /// </summary>
-    public LeaderRole(
-        NodeState state, NodeEffects effects, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer,
-        RestoreRequests restores, StateMachineProxy machine, ServingStatus health, RetainedSnapshots retained,
-        SnapshotCoordinator snapshots, LogCompactor compaction, ObservationPublisher observations)
-    {
-        _state = state;
-        _effects = effects;
-        _proposals = proposals;
-        _leadershipTransfer = leadershipTransfer;
-        _machine = machine;
-        _health = health;
-        _leadership = new LeaderState(state, state.WallClock());
-        _forwarded = new ForwardedCommands(state.Term);
-        _lastTick = state.Now;
-        var integrity = health.Integrity;
-        Followers = new Followers(state, effects, _leadership, new(integrity.IsTrusted, machine.LastApplied));
-        var queries = new QueryDispatcher(state, effects, machine.Shared.Queries);
-        Reads = new LeaderReads(state, effects, _leadership, Followers, leadershipTransfer, queries);
-        _versionGate = new CommandVersionGate(state, effects, machine, health.Release, Followers);
-        var reader = new LogReader(state.Settings, effects.Self, (props, name) => effects.Spawn(props, $"{name}-{state.Term}"));
-        Types = new CommandTypeValidator(state, machine, Followers, reader);
-        var disks = new DiskReserveGate(state, machine, _leadership, Followers);
-        _evaluation = new EvaluationQueue(state, effects, _leadership, proposals);
-        Admission = new(state, effects, machine, _leadership, proposals, Types, _versionGate, disks, _evaluation);
-        Changes = new ConfigurationChanges(
-            state, effects, _leadership, Followers, leadershipTransfer, Admission, Types, machine, integrity);
-        _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);
-        Monitor = new FollowerMonitor(state, effects, machine, health.Release, _leadership, Followers, observations);
-        Clocks = new ClockComparison(state, effects, Followers, machine.Shared.GroupClock);
-        Drain = new EffectDrain(state, effects, machine, health, leadershipTransfer);
-        TransferInitiator = new LeadershipTransferInitiator(
-            state, effects, machine, health, _leadership, Followers, Monitor, leadershipTransfer, proposals, Drain);
-        var skips = new SkipRequests(state, effects, machine, _leadership, Followers, Admission);
-        Checks = new ConsistencyChecks(
-            state, effects, machine, integrity, _leadership, Followers, leadershipTransfer, Admission, snapshots);
-        _requests = new LeaderRequestRouter(
-            state, effects, machine, _leadership, leadershipTransfer, Admission, Reads, restores, skips, Changes,
-            TransferInitiator, Checks);
-        SnapshotTransfers = new SnapshotTransfers(
-            state, effects, integrity, _leadership, Followers, retained, snapshots, compaction, observations);
-        Quiescence = new LeaderQuiescence(
-            state, effects, health, _leadership, Followers, leadershipTransfer, Changes, Reads, Monitor, Checks, proposals);
-    }
-
-    /// <summary>The followers and their replication state.</summary>
-    public Followers Followers { get; }
-
-    /// <summary>Compares the types that the members can read.</summary>
-    public CommandTypeValidator Types { get; }
-
-    /// <summary>Admission control for proposals.</summary>
-    public AdmissionController Admission { get; }
-
-    /// <summary>Selects the target of a leadership transfer and drives the transfer.</summary>
-    public LeadershipTransferInitiator TransferInitiator { get; }
-
-    /// <summary>The snapshot transfers to followers.</summary>
-    public SnapshotTransfers SnapshotTransfers { get; }
-
-    /// <summary>The component that serves reads on the leader.</summary>
-    public LeaderReads Reads { get; }
-
-    /// <summary>The component that validates and appends membership changes.</summary>
-    public ConfigurationChanges Changes { get; }
-
-    /// <summary>The consistency checks between replicas.</summary>
-    public ConsistencyChecks Checks { get; }
-
-    /// <summary>Reports the followers' status to observers and metrics.</summary>
-    public FollowerMonitor Monitor { get; }
-
-    /// <summary>Finishes the running deliveries before a planned end of the leadership.</summary>
-    public EffectDrain Drain { get; }
-
-    /// <summary>Compares the servers' wall clocks.</summary>
-    public ClockComparison Clocks { get; }
-
-    /// <summary>Quiesces the group while it is idle.</summary>
-    public LeaderQuiescence Quiescence { get; }
 
     /// <summary>
     /// The term in which this server must step down after the current message; null while it remains the leader.
     /// </summary>
     public long? StepDownTerm { get; private set; }
-
-    /// <inheritdoc cref="RaftStatus.ConfirmedVersion"/>
-    public int ConfirmedVersion => _versionGate.ConfirmedVersion;
 
     /// <summary>Whether there are entries, a new commit index, a heartbeat round or admitted proposals to send.</summary>
     public bool HasPendingSends => Followers.HasUnpublishedChanges || Reads.IsRoundDue || _evaluation.HasUnsent;
@@ -132,10 +28,9 @@ internal sealed class LeaderRole
     /// <param name="pendingReads">The reads that this server accepted as a follower.</param>
     public void Start(IReadOnlyList<PendingRead> pendingReads)
     {
-        // Unboxed numbers would make .NET compile ten methods of Akka's logging while the group waits for this leader.
         _effects.Logger.Info(
             "{Server} became the leader of term {Term}, starting at index {Index}",
-            _state.Name, (object)_state.Term, (object)_leadership.Commitment.StartIndex);
+            _state.Name, _state.Term, _leadership.Commitment.StartIndex);
 
         // The leader learns the commit index only by committing an entry of its own term (dissertation 6.4), and cannot wait
         // for a client to send one.
@@ -148,53 +43,9 @@ internal sealed class LeaderRole
         _leadership.StartTimer(_effects.Timers);
     }
 
-    /// <summary>Handles a message in the leader role.</summary>
-    /// <returns>False if the message is handled the same way in every role.</returns>
-    public bool Handle(object message)
-    {
-        switch (message)
-        {
-            case IFollowerReport report when report.Term == _leadership.Term:
-                OnReport(report);
-                return true;
-            case IFollowerReport:
-                return true;
-            case ProposalsEvaluated evaluated:
-                Admission.OnEvaluated(evaluated);
-                return true;
-            case DrainEffects drained:
-                Drain.OnDrained(drained);
-                return true;
-            case LaterTermSeen seen:
-                OnLaterTermSeen(seen);
-                return true;
-            case NodeTick.Leadership:
-                OnTick();
-                return true;
-            case CommandDue due:
-                return _requests.Handle(due.Command, isTimed: true);
-            case NodeTick.Check:
-                Checks.OnDue();
-                return true;
-            case NodeTick.EnqueueDeadline:
-                Admission.OnDeadline();
-                return true;
-            case ForwardedRequest forwarded when _forwarded.OnArrived(forwarded) is { } overtaken:
-                Admission.Refuse(_effects.Sender, overtaken);
-                return true;
-            case ForwardedRequest forwarded:
-                return Handle(forwarded.Request);
-            case IRaftRequest request:
-                return Quiescence.TryHold(request) || Drain.TryHold(request) || _requests.Handle(request);
-            case QuiescenceExpired ended:
-                return Quiescence.OnEnded(ended);
-            case RequestReadIndex readIndexRequest:
-                Reads.OnRequestReadIndex(readIndexRequest);
-                return true;
-            default:
-                return false;
-        }
-    }
+    /// <summary>Handles a client's request. Returns false if any server can serve it, as the node then does.</summary>
+    public bool TryHandle(IRaftRequest request) =>
+        Quiescence.TryHold(request) || Drain.TryHold(request) || TryRoute(request, isTimed: false);
 
     /// <summary>Sends the followers the changes that accumulated while the mailbox was drained.</summary>
     public void SendPending()
@@ -213,8 +64,101 @@ internal sealed class LeaderRole
         TransferInitiator.SendTimeoutNowIfReady();
     }
 
-    /// <summary>Commits the entries stored by a majority (figure 3.1, leaders, last rule).</summary>
+    /// <summary>
+    /// Advances the leader's own match index. Its log counts toward a majority only as far as it is durable.
+    /// </summary>
+    public void OnLogDurable(long durableIndex)
+    {
+        LimitCommitToDurable(durableIndex);
+        _leadership.Commitment.Match(_state.Self, durableIndex);
+    }
+
+    /// <summary>Records the matchIndex that a replicator has reported.</summary>
+    public void OnFollowerProgress(FollowerProgress progress)
+    {
+        if (Followers.Find(progress.Follower) is { } follower)
+        {
+            var previousMatchIndex = Followers.MatchIndexOf(follower);
+            follower.Progress = progress;
+            var matchIndex = Followers.MatchIndexOf(follower);
+            if (matchIndex > previousMatchIndex)
+            {
+                _leadership.Lease.RecordProgress(progress.Follower, _state.Now);
+            }
+
+            follower.HasLostEntries |= progress.HasLostEntries;
+            SnapshotTransfers.ReleaseRetainedEntries(follower);
+            _leadership.Commitment.Match(progress.Follower, matchIndex);
+        }
+    }
+
+    /// <summary>
+    /// Advances the commit index to the last entry of this term that a majority has stored (figure 2, leaders, last rule).
+    /// <see cref="Commitment"/> finds it.
+    /// </summary>
     public void CommitIfDue() => _state.CommitUpTo(_leadership.Commitment.CommitIndex);
+
+    /// <summary>Records contact with a follower, which extends the leader lease and confirms reads.</summary>
+    public void OnHeartbeatAcknowledged(HeartbeatAcknowledged acknowledged)
+    {
+        var header = acknowledged.Header;
+        Followers.Find(header.From)?.OnHeartbeatAcknowledged(acknowledged, _state.Now);
+        Clocks.OnHeartbeatAcknowledged(acknowledged);
+        _state.Metrics.RecordRoundTrip(header.From, acknowledged.SentAt);
+        if (JournalIdentityCheck.CountsTowardQuorum(_state, _effects, header))
+        {
+            _leadership.Lease.RecordContact(header.From, acknowledged.SentAt);
+            RenewDeliveryLease();
+            Reads.OnRoundAcknowledged(header.From, acknowledged.Round);
+        }
+    }
+
+    /// <summary>Steps down because a follower's response had a later term (figure 2, all servers).</summary>
+    public void OnLaterTermSeen(LaterTermSeen seen)
+    {
+        // A removed server cannot depose the leader, whatever its term.
+        if (seen.Term > _state.Term && Followers.Find(seen.Follower) is not null)
+        {
+            _effects.Logger.Info(
+                "{Server} stepped down: {Follower} is in the later term {Term}", _state.Name, seen.Follower, seen.Term);
+            StepDownTerm = seen.Term;
+        }
+    }
+
+    /// <summary>
+    /// Steps down if the journal has stalled, or no majority responds (dissertation 6.2). hashicorp/raft:
+    /// <c>checkLeaderLease</c>.
+    /// </summary>
+    public void OnTick()
+    {
+        var now = _state.Now;
+
+        // If the tick itself is late, as after a pause, responses may still be in the mailbox, so leave the quorum check to
+        // the next tick. Never skip it twice in a row, or a leader on an overloaded machine would never step down.
+        _skippedQuorumCheck = !_skippedQuorumCheck && now - _lastTick > 2 * _state.Settings.HeartbeatInterval;
+        _lastTick = now;
+        if (_state.IsJournalStalled)
+        {
+            _effects.Logger.Error(
+                "{Server} stepped down: its journal has not responded for more than {Timeout}; check the disk or the database",
+                _state.Name, _state.Settings.Journal.StallTimeout);
+            StepDownTerm = _state.Term;
+        }
+        else if (!_skippedQuorumCheck && !Quiescence.IsWaking
+            && _leadership.TimeSinceQuorumActivity > _state.Settings.LeaderLeaseTimeout)
+        {
+            // When all servers are stopped together, the leader outlasts its followers while it looks for a successor.
+            _effects.Logger.Log(
+                _leadershipTransfer.IsShutdownRequested ? LogLevel.InfoLevel : LogLevel.WarningLevel, cause: null,
+                "{Server} stepped down in term {Term}: no response from a quorum for {Timeout} ms",
+                _state.Name, _state.Term, (long)_state.Settings.LeaderLeaseTimeout.TotalMilliseconds);
+            StepDownTerm = _state.Term;
+        }
+        else
+        {
+            RunPeriodicWork();
+        }
+    }
 
     /// <summary>
     /// Steps down once this leader's own removal or demotion is committed. Until then it leads without counting itself
@@ -229,23 +173,6 @@ internal sealed class LeaderRole
             TransferInitiator.SendTimeoutNowToBestVoter();
             StepDownTerm ??= _state.Term;
         }
-    }
-
-    /// <summary>
-    /// Advances the leader's own match index. Its log counts toward a majority only as far as it is durable.
-    /// </summary>
-    public void OnLogDurable(long durableIndex)
-    {
-        LimitCommitToDurable(durableIndex);
-        _leadership.Commitment.Match(_state.Self, durableIndex);
-    }
-
-    /// <summary>Applies reloaded settings, which may change the heartbeat interval.</summary>
-    public void OnSettingsChanged()
-    {
-        Quiescence.Wake();
-        _leadership.StartTimer(_effects.Timers);
-        Followers.SetHeartbeatInterval();
     }
 
     /// <summary>
@@ -276,6 +203,80 @@ internal sealed class LeaderRole
         Reads.RefuseAll(new LeadershipLost(0, term));
     }
 
+    /// <summary>Routes or refuses a request. It is timed if the state machine has sent it, because it is due.</summary>
+    private bool TryRoute(IRaftRequest request, bool isTimed)
+    {
+        var servedBy = RequestRules.Of(request).ServedBy;
+        var isEntry = servedBy == ServedBy.Log;
+        var isRead = request is Read { Consistency: not ReadConsistency.Stale };
+        if (!isEntry && !isRead && servedBy != ServedBy.Leader)
+        {
+            return false;
+        }
+
+        if (isEntry && _leadershipTransfer.IsInProgress)
+        {
+            Admission.Refuse(_effects.Sender, _leadershipTransfer.RejectionForNewRequests());
+        }
+        else if ((isEntry || isRead) && _machine.StoppedReason is { } stopped && request is not SkipEntry)
+        {
+            _effects.Reply(new Unavailable(stopped));
+        }
+        else
+        {
+            Route(request, isTimed);
+        }
+
+        return true;
+    }
+
+    private void Route(IRaftRequest request, bool isTimed)
+    {
+        switch (request)
+        {
+            case Apply apply:
+                Admission.Propose(apply, isTimed);
+                break;
+            case Read read:
+                Reads.OnRead(read, PendingRead.Of(read, _effects.Sender, _state.Now, _state.Settings.Reads));
+                break;
+            case VerifyLeader:
+                Reads.EnqueueForConfirmation(
+                    new PendingRead(null, _effects.Sender, _state.Now, _state.Now + _state.Settings.Reads.Timeout));
+                break;
+            case ApplyBarrier barrier:
+                Admission.Propose(barrier);
+                break;
+            case MembershipRequest change:
+                Changes.OnRequest(change);
+                break;
+            case TransferLeadership transfer:
+                TransferInitiator.OnTransferRequest(transfer);
+                break;
+            case RegisterSession or KeepSessionAlive or CloseSession:
+                Admission.ProposeSession(request);
+                break;
+            case EraseResults erase:
+                Admission.Propose(erase);
+                break;
+            case RestoreRequest restore:
+                _restores.Propose(restore, Admission, _leadership.Commitment.HasCommittedInTerm);
+                break;
+            case SkipEntry skip:
+                _skips.OnRequest(skip);
+                break;
+            case WitnessState witness:
+                Checks.OnRequest(witness);
+                break;
+            case VerifyReplicas verify:
+                Checks.OnRequest(verify);
+                break;
+            default:
+                _effects.Reply(new InvalidRequest($"the leader has no handler for {request.GetType().Name}"));
+                break;
+        }
+    }
+
     /// <summary>
     /// Keeps the commit index within the leader's durable log if the state machine is on disk. If that state ran ahead of the
     /// log, the group could not be recovered from its last leader.
@@ -286,179 +287,5 @@ internal sealed class LeaderRole
         {
             _leadership.Commitment.LimitTo(durableIndex);
         }
-    }
-
-    /// <summary>Handles a report from one of the leader's child actors.</summary>
-    private void OnReport(IFollowerReport report)
-    {
-        switch (report)
-        {
-            case FollowerProgress progress:
-                OnFollowerProgress(progress);
-                break;
-            case FollowerFinished finished:
-                Followers.ReleaseRemoved(finished.Follower);
-                break;
-            case HeartbeatAcknowledged acknowledged:
-                OnHeartbeatAcknowledged(acknowledged);
-                break;
-            case FollowerReturned returned:
-                Followers.OnReturned(returned);
-                break;
-            case SnapshotNeeded needed:
-                SnapshotTransfers.OnSnapshotNeeded(needed);
-                break;
-            case TransferProgress progress:
-                SnapshotTransfers.OnProgress(progress);
-                break;
-            case TransferEnded ended:
-                SnapshotTransfers.OnEnded(ended);
-                break;
-            case SendState send when Checks.WasOutvoted(send.Link.Follower):
-                // The follower's state has diverged, but it may have missed the consistency check result. Send the full
-                // state, because an incremental transfer would leave the diverged rows in place.
-                _effects.TellStateMachine(send with { Request = send.Request with { Mark = default } });
-                break;
-            case SendState:
-                _effects.TellStateMachine(report);
-                break;
-            case ServerProbed probed:
-                Changes.OnServerProbed(probed);
-                break;
-        }
-    }
-
-    private void OnFollowerProgress(FollowerProgress progress)
-    {
-        if (Followers.Find(progress.Follower) is { } follower)
-        {
-            var previousMatchIndex = Followers.MatchIndexOf(follower);
-            follower.Progress = progress;
-            var matchIndex = Followers.MatchIndexOf(follower);
-            if (matchIndex > previousMatchIndex)
-            {
-                _leadership.Lease.RecordProgress(progress.Follower, _state.Now);
-            }
-
-            follower.HasLostEntries |= progress.HasLostEntries;
-            SnapshotTransfers.ReleaseRetainedEntries(follower);
-            _leadership.Commitment.Match(progress.Follower, matchIndex);
-        }
-    }
-
-    private void OnHeartbeatAcknowledged(HeartbeatAcknowledged acknowledged)
-    {
-        var header = acknowledged.Header;
-        Followers.Find(header.From)?.OnHeartbeatAcknowledged(acknowledged, _state.Now);
-        Clocks.OnHeartbeatAcknowledged(acknowledged);
-        _state.Metrics.RecordRoundTrip(header.From, acknowledged.SentAt);
-        if (JournalIdentityCheck.CountsTowardQuorum(_state, _effects, header))
-        {
-            _leadership.Lease.RecordContact(header.From, acknowledged.SentAt);
-            RenewDeliveryLease();
-            Reads.OnRoundAcknowledged(header.From, acknowledged.Round);
-        }
-    }
-
-    private void RenewDeliveryLease()
-    {
-        if (!_machine.Profile.HasTransactions || _leadershipTransfer.IsInProgress || _leadership.ConfirmedAt is not { } confirmedAt)
-        {
-            return;
-        }
-
-        // A single voter gets no heartbeat responses, and nothing can replace it.
-        var isAlone = _state.Configuration.QuorumSize == 1 && _state.IsVoter;
-        var until = isAlone ? TimeSpan.MaxValue : confirmedAt + _state.Settings.LeaderLeaseTimeout;
-        _machine.Shared.DeliveryLease.Renew(_leadership.Term, until);
-    }
-
-    private void OnLaterTermSeen(LaterTermSeen seen)
-    {
-        // A removed server cannot depose the leader, whatever its term.
-        if (seen.Term > _state.Term && Followers.Find(seen.Follower) is not null)
-        {
-            _effects.Logger.Info(
-                "{Server} stepped down: {Follower} is in the later term {Term}", _state.Name, seen.Follower, seen.Term);
-            StepDownTerm = seen.Term;
-        }
-    }
-
-    private void OnTick()
-    {
-        var now = _state.Now;
-
-        // If the tick itself is late, as after a pause, responses may still be in the mailbox, so leave the quorum check to
-        // the next tick. Never skip it twice in a row, or a leader on an overloaded machine would never step down.
-        _skippedQuorumCheck = !_skippedQuorumCheck && now - _lastTick > 2 * _state.Settings.HeartbeatInterval;
-        _lastTick = now;
-        if (_state.IsJournalStalled)
-        {
-            _effects.Logger.Error(
-                "{Server} stepped down: its journal has not responded for more than {Timeout}; check the disk or the database",
-                _state.Name, _state.Settings.Journal.StallTimeout);
-            StepDownTerm = _state.Term;
-        }
-        else if (!_skippedQuorumCheck && !Quiescence.IsWaking
-            && _leadership.TimeSinceQuorumActivity > _state.Settings.LeaderLeaseTimeout)
-        {
-            // When all servers are stopped together, the leader outlasts its followers while it looks for a successor.
-            _effects.Logger.Log(
-                _leadershipTransfer.IsShutdownRequested ? LogLevel.InfoLevel : LogLevel.WarningLevel, cause: null,
-                "{Server} stepped down in term {Term}: no response from a quorum for {Timeout} ms",
-                _state.Name, _state.Term, (long)_state.Settings.LeaderLeaseTimeout.TotalMilliseconds);
-            StepDownTerm = _state.Term;
-        }
-        else
-        {
-            Reads.FailExpired();
-            MaintainMembership();
-            Admission.ProbeIfEvaluationStalls();
-            CompareApplied();
-            CompareReleases();
-            Followers.PublishWriteTimes();
-            Clocks.Compare();
-            RenewDeliveryLease();
-            Drain.OnTick();
-            TransferInitiator.OnTick();
-            Checks.OnTick();
-            Monitor.OnTick();
-            if (!TransferInitiator.MayTransferSoon && !_versionGate.IsRaiseDue && _health.Release.IsSettled)
-            {
-                Quiescence.QuiesceIfIdle();
-            }
-        }
-    }
-
-    /// <summary>Lets the leader and its followers measure how far each lags behind the other.</summary>
-    private void CompareApplied()
-    {
-        Followers.AnnounceApplied(_machine.LastApplied);
-        var furthest = Followers.Members.Max(static follower => follower.State?.LastApplied) ?? 0;
-        _health.StateMachine.CompareWith(Math.Min(furthest, _state.CommitIndex));
-    }
-
-    /// <summary>Lets each member decide whether another one's release fits the data better than its own.</summary>
-    private void CompareReleases()
-    {
-        var fewest = Monitor.FindFewestFindings();
-        Followers.AnnounceFewestFindings(fewest);
-        _health.Release.CompareWith(fewest);
-        _health.Release.SetBackgroundWorkThrottled(Monitor.IsAnyChecking);
-    }
-
-    private void MaintainMembership()
-    {
-        if (!_leadershipTransfer.IsInProgress && Changes.BlockedReason is null)
-        {
-            _suffrage.OnTick();
-        }
-
-        if (!_leadershipTransfer.IsInProgress && Changes.BlockedReason is null && _versionGate.NextConfiguration() is { } next)
-        {
-            Changes.Append(next);
-        }
-
-        Followers.ReleaseExpiredRemovals();
     }
 }

@@ -6,7 +6,7 @@ using Raft.Actors.Storage.Log;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// The state shared by the leader's components: the volatile leader state of figure 3.1, and the contact times behind the
+/// The state shared by the leader's components: the volatile leader state of figure 2, and the contact times behind the
 /// leader lease.
 /// </summary>
 internal sealed class LeaderState

@@ -10,7 +10,7 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// The leader's side of InstallSnapshot (dissertation, figure 5.3): sends a snapshot to followers that need compacted
+/// The leader's side of InstallSnapshot (figure 13): sends a snapshot to followers that need compacted
 /// entries.
 /// </summary>
 internal sealed class SnapshotTransfers(

@@ -113,8 +113,24 @@ internal sealed class LogCompactor(
         return true;
     }
 
+    /// <summary>Handles the journal's response to a deletion. Returns false for any other message.</summary>
+    public bool Handle(object message)
+    {
+        switch (message)
+        {
+            case DeleteMessagesSuccess deleted:
+                OnDeleted(deleted);
+                return true;
+            case DeleteMessagesFailure failed:
+                OnDeleteFailed(failed);
+                return true;
+            default:
+                return false;
+        }
+    }
+
     /// <summary>Handles a successful journal deletion, and starts the next one if needed.</summary>
-    public void OnDeleted(DeleteMessagesSuccess deleted)
+    private void OnDeleted(DeleteMessagesSuccess deleted)
     {
         _isDeleting = false;
         _planner.OnDeleted(deleted.ToSequenceNr);
@@ -122,7 +138,7 @@ internal sealed class LogCompactor(
     }
 
     /// <summary>Handles a failed journal deletion.</summary>
-    public void OnDeleteFailed(DeleteMessagesFailure failed)
+    private void OnDeleteFailed(DeleteMessagesFailure failed)
     {
         _isDeleting = false;
         effects.Logger.Warning(

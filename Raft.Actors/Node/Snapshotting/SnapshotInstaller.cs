@@ -11,7 +11,7 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>
-/// The receiver side of InstallSnapshot (dissertation, figure 5.3). A leader sends its snapshot to a follower that needs
+/// The receiver side of InstallSnapshot (figure 13). A leader sends its snapshot to a follower that needs
 /// compacted entries. The follower stores the chunks as they arrive (<see cref="OnInstallSnapshot"/>). When all are stored
 /// (<see cref="OnStored"/>), a single journal event installs the snapshot atomically (<see cref="OnInstalled"/>). Nothing
 /// changes before that event.
@@ -22,6 +22,28 @@ internal sealed class SnapshotInstaller(
 {
     // The latest chunk of the snapshot being received. The final response is sent to its sender.
     private (InstallSnapshot Chunk, IActorRef Sender, TimeSpan At) _latest;
+
+    /// <summary>Handles a later step of an installation. Returns false if the message is for none.</summary>
+    public bool Handle(object message)
+    {
+        switch (message)
+        {
+            case ChunksStored stored:
+                OnChunksStored(stored);
+                return true;
+            case SnapshotStored stored when IsReceiving(stored.Snapshot):
+                OnStored(stored.Snapshot);
+                return true;
+            case StateChunk chunk:
+                OnStateChunk(chunk);
+                return true;
+            case CheckpointReached reached when IsReceiving(reached.Checkpoint):
+                Install(reached.Checkpoint);
+                return true;
+            default:
+                return false;
+        }
+    }
 
     /// <summary>Handles a snapshot chunk from the current leader.</summary>
     public void OnInstallSnapshot(InstallSnapshot install)
@@ -197,7 +219,7 @@ internal sealed class SnapshotInstaller(
         snapshots.Pending is { IsReceived: true, IsStored: false } pending && pending.Number == snapshot.Number;
 
     /// <summary>Lets the state machine load the stored part of the snapshot being received.</summary>
-    public void OnChunksStored(ChunksStored stored)
+    private void OnChunksStored(ChunksStored stored)
     {
         if (IsReceiving(stored.Snapshot) && machine.Version.Supports(stored.Snapshot))
         {
@@ -209,7 +231,7 @@ internal sealed class SnapshotInstaller(
     /// Installs a fully stored snapshot. The snapshot of an on-disk state machine is only a checkpoint without the state, so
     /// it is installed once the on-disk state has reached the checkpoint's index.
     /// </summary>
-    public void OnStored(StoredSnapshot snapshot)
+    private void OnStored(StoredSnapshot snapshot)
     {
         integrity.MarkAsCopy();
         if (Checkpoint.Is(snapshot.Content))
@@ -225,7 +247,7 @@ internal sealed class SnapshotInstaller(
     /// <summary>
     /// Handles a chunk of a leader's on-disk state. It is accepted only while that leader's checkpoint is being received.
     /// </summary>
-    public void OnStateChunk(StateChunk chunk)
+    private void OnStateChunk(StateChunk chunk)
     {
         if (snapshots.Pending?.FirstChunk?.Header is { } leader
             && (leader.From, leader.Term) == (chunk.Header.From, chunk.Header.Term))
@@ -237,9 +259,9 @@ internal sealed class SnapshotInstaller(
 
     /// <summary>
     /// Installs a snapshot. The log is retained if it contains the snapshot's last entry, and discarded otherwise
-    /// (dissertation, figure 5.3, rules 6 to 8).
+    /// (figure 13, rules 6 to 8).
     /// </summary>
-    public void Install(StoredSnapshot snapshot)
+    private void Install(StoredSnapshot snapshot)
     {
         var content = snapshot.Content;
         var (message, leader, _) = _latest;

@@ -1,6 +1,6 @@
 namespace Raft.Actors.Node.State;
 
-/// <summary>The current term and vote. Together with the log, this is the persistent state of figure 3.1.</summary>
+/// <summary>The current term and vote. Together with the log, this is the persistent state of figure 2.</summary>
 internal sealed class HardState
 {
     /// <summary>The current term. It may not be durable yet.</summary>

@@ -6,9 +6,13 @@ using Raft.Settings;
 namespace Raft.Actors.Node.State;
 
 /// <summary>
-/// The state on all servers (figure 3.1) and the operations that change it. Every change to the persistent state is queued
+/// The state on all servers (figure 2) and the operations that change it. Every change to the persistent state is queued
 /// for the journal as it is made. There are no change notifications: the node inspects the state after each message.
 /// </summary>
+/// <remarks>
+/// currentTerm is <see cref="Term"/>; votedFor, log and commitIndex have their names. lastApplied is in <c>StateMachineProxy</c>.
+/// A leader's nextIndex and matchIndex are in <c>Replication/Progress.cs</c>, one instance per follower.
+/// </remarks>
 internal sealed class NodeState
 {
     private readonly Func<TimeSpan> _clock;

@@ -1,7 +1,7 @@
 namespace Raft.Actors.Storage.Log;
 
 /// <summary>
-/// A node's log (dissertation, figure 3.1), including entries that are not durable yet. Only the node modifies it;
+/// A node's log (figure 2), including entries that are not durable yet. Only the node modifies it;
 /// other actors read a <see cref="LogView"/>.
 /// </summary>
 /// <remarks>
@@ -110,7 +110,7 @@ internal sealed class RaftLog
         Skips.Append(entry);
     }
 
-    /// <summary>Removes the entry at an index and all later entries (figure 3.1, receiver rule 3).</summary>
+    /// <summary>Removes the entry at an index and all later entries (figure 2, receiver rule 3).</summary>
     /// <exception cref="ArgumentOutOfRangeException">The index is not in the log.</exception>
     public void TruncateFrom(long index)
     {

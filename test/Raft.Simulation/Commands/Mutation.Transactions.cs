@@ -34,7 +34,7 @@ internal sealed partial record Mutation
         ForTransactions("no drain after a rejection", Applier, "chain.Drain();", string.Empty, needs: "burst"),
         ForTransactions("late output is appended after a transfer has begun", "Node/Leader/ProposalQueue.cs",
             "Round++;", string.Empty, needs: "burst"),
-        ForTransactions("a leader with a blocked evaluator keeps leading", "Node/Leader/LeaderRole.cs",
+        ForTransactions("a leader with a blocked evaluator keeps leading", "Node/Leader/LeaderRole.Components.cs",
             "Admission.ProbeIfEvaluationStalls();", string.Empty),
     ];
 

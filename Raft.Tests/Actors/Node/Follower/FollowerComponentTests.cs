@@ -11,15 +11,15 @@ public sealed class FollowerComponentTests
 {
     private readonly NodeComponentFixture _fixture = new("apply-on-follower = forward");
     private readonly AppendEntriesHandler _appendHandler;
+    private readonly HeartbeatHandler _heartbeatHandler;
     private readonly FollowerReadHandler _readHandler;
 
     public FollowerComponentTests()
     {
         State.Leader.Set(Server2);
         var quiescence = new FollowerQuiescence(State, Effects, _fixture.Serving);
-        _appendHandler = new AppendEntriesHandler(
-            State, Effects, _fixture.Machine, _fixture.Serving, _fixture.Retained, _fixture.Snapshots, quiescence,
-            static () => 0);
+        _appendHandler = new AppendEntriesHandler(State, Effects, _fixture.Machine, _fixture.Retained, _fixture.Snapshots);
+        _heartbeatHandler = new HeartbeatHandler(State, Effects, _fixture.Machine, _fixture.Serving, quiescence, static () => 0);
         var queries = new QueryDispatcher(State, Effects, _fixture.Machine.Shared.Queries);
         _readHandler = new FollowerReadHandler(State, Effects, _fixture.Machine, _fixture.Serving, queries, firstSequence: 100);
     }
@@ -73,9 +73,9 @@ public sealed class FollowerComponentTests
     public void Heartbeat_response_waits_for_a_new_term_to_be_durable_but_not_for_entries()
     {
         State.Append(Entry(2, 2));
-        _appendHandler.OnHeartbeat(new Heartbeat(Leader, 1));
+        _heartbeatHandler.OnHeartbeat(new Heartbeat(Leader, 1));
         State.SetTermAndVote(3, default);
-        _appendHandler.OnHeartbeat(new Heartbeat(Leader, 2));
+        _heartbeatHandler.OnHeartbeat(new Heartbeat(Leader, 2));
         Assert.Equal(1, Effects.TakeSingle<HeartbeatResponse>().Sequence);
         _fixture.FlushJournal();
         Assert.Equal(2, Effects.TakeSingle<HeartbeatResponse>().Sequence);

@@ -1,4 +1,3 @@
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.Membership;
 using Raft.Actors.Node.State;
@@ -45,7 +44,7 @@ public sealed class LeaderComponentTests
     [Fact]
     public void Leader_replicates_before_its_own_flush_but_counts_itself_only_after_it()
     {
-        _leader.Handle(Command);
+        _leader.TryHandle(Command);
         _leader.SendPending();
         Assert.Equal((3, false), (Effects.TakeSingle<LogAdvanced>("replicator-n2").Log.LastIndex, _leader.HasPendingSends));
         AcknowledgeEntries(Server2);
@@ -59,8 +58,8 @@ public sealed class LeaderComponentTests
     [Fact]
     public void Command_over_the_in_flight_limit_waits_until_the_previous_one_is_applied()
     {
-        _leader.Handle(Command);
-        _leader.Handle(Command);
+        _leader.TryHandle(Command);
+        _leader.TryHandle(Command);
         _proposals.Commit(3);
         _leader.Admission.AcceptWaiting();
         Assert.Equal(3, State.Log.LastIndex);
@@ -72,13 +71,13 @@ public sealed class LeaderComponentTests
     [Fact]
     public void Leader_without_a_quorum_steps_down_and_reports_each_commands_outcome()
     {
-        _leader.Handle(Command);
-        _leader.Handle(Command);
+        _leader.TryHandle(Command);
+        _leader.TryHandle(Command);
         _fixture.Now += TimeSpan.FromMinutes(1);
-        _leader.Handle(NodeTick.Leadership);
+        _leader.OnTick();
         Assert.Null(_leader.StepDownTerm);
         Assert.Equal(2, Effects.Take<HeartbeatFailed>().Length);
-        _leader.Handle(NodeTick.Leadership);
+        _leader.OnTick();
         Assert.Equal(2, _leader.StepDownTerm);
 
         _leader.End();
@@ -90,9 +89,9 @@ public sealed class LeaderComponentTests
     [Fact]
     public void Read_is_confirmed_only_by_a_heartbeat_round_started_after_it()
     {
-        _leader.Handle(new VerifyLeader());
+        _leader.TryHandle(new VerifyLeader());
         _leader.SendPending();
-        _leader.Handle(new Read(new byte[1]));
+        _leader.TryHandle(new Read(new byte[1]));
         AcknowledgeHeartbeat(Server2, round: 1);
         _leader.Reads.ServeConfirmed();
         Effects.TakeSingle<LeaderVerified>();
@@ -119,10 +118,10 @@ public sealed class LeaderComponentTests
     public void New_voter_is_probed_then_catches_up_as_a_nonvoter_and_is_then_promoted()
     {
         var added = new ServerId("n4");
-        _leader.Handle(new AddVoter(added, "akka.tcp://raft@n4:1"));
+        _leader.TryHandle(new AddVoter(added, "akka.tcp://raft@n4:1"));
         Assert.False(State.Configuration.Contains(added));
         Effects.SenderName = Effects.Started[^1];
-        _leader.Handle(new ServerProbed(2, HasResponded: true));
+        _leader.DispatchToComponents(new ServerProbed(2, HasResponded: true));
         CommitAll();
         AcknowledgeHeartbeat(added);
         _leader.Changes.PromoteIfCaughtUp();
@@ -139,11 +138,11 @@ public sealed class LeaderComponentTests
     public void Removal_is_appended_once_a_majority_of_the_remaining_voters_has_responded_since_the_request()
     {
         _fixture.Now += TimeSpan.FromMilliseconds(1);
-        _leader.Handle(new RemoveServer(Server2));
+        _leader.TryHandle(new RemoveServer(Server2));
         AcknowledgeHeartbeat(Server2);
         _leader.Changes.ResumeIfQuorumChecked();
         Assert.True(State.Configuration.IsVoter(Server2));
-        _leader.Handle(new RemoveServer(Server3));
+        _leader.TryHandle(new RemoveServer(Server3));
         Assert.Matches("n2 is being removed", Effects.TakeSingle<ConfigurationRefused>().Reason);
 
         AcknowledgeHeartbeat(Server3);
@@ -155,7 +154,7 @@ public sealed class LeaderComponentTests
     [Fact]
     public void Removal_that_waits_for_the_remaining_voters_is_not_done_when_leadership_ends()
     {
-        _leader.Handle(new RemoveServer(Server2));
+        _leader.TryHandle(new RemoveServer(Server2));
 
         _leader.End();
 
@@ -165,7 +164,7 @@ public sealed class LeaderComponentTests
     [Fact]
     public void Leader_that_removes_itself_steps_down_once_the_change_is_committed()
     {
-        _leader.Handle(new RemoveServer(Server1));
+        _leader.TryHandle(new RemoveServer(Server1));
         _leader.Changes.ResumeIfQuorumChecked();
         _leader.StepDownIfRemoved();
         Assert.Null(_leader.StepDownTerm);
@@ -178,14 +177,14 @@ public sealed class LeaderComponentTests
     [Fact]
     public void TimeoutNow_is_sent_once_all_entries_are_committed_and_resent_on_each_tick()
     {
-        _leader.Handle(Command);
-        _leader.Handle(new TransferLeadership(Server2));
-        _leader.Handle(Command);
+        _leader.TryHandle(Command);
+        _leader.TryHandle(new TransferLeadership(Server2));
+        _leader.TryHandle(Command);
         Effects.TakeSingle<LeadershipTransferInProgress>();
         Assert.Equal(0, CountTimeoutNow());
         CommitAll();
         Assert.Equal((1, 0), (CountTimeoutNow(), CountTimeoutNow()));
-        _leader.Handle(NodeTick.Leadership);
+        _leader.OnTick();
         Assert.Equal(1, CountTimeoutNow());
         _transfer.OnTimeout();
         Assert.Equal(RaftOutcome.Unknown, Effects.TakeSingle<LeadershipTransferFailed>().Outcome);
@@ -209,9 +208,9 @@ public sealed class LeaderComponentTests
     [Fact]
     public void Voter_with_a_changed_journal_identity_is_demoted()
     {
-        _leader.Handle(
+        _leader.OnHeartbeatAcknowledged(
             new HeartbeatAcknowledged(_fixture.HeaderFrom(Server3, new(9)), 2, 0, _fixture.Now, OwnCapabilities, null, null));
-        _leader.Handle(NodeTick.Leadership);
+        _leader.OnTick();
         Assert.True(State.Configuration.Find(Server3) is { Suffrage: Suffrage.Nonvoter, AwaitsPromotion: true });
     }
 
@@ -224,9 +223,9 @@ public sealed class LeaderComponentTests
         int termOffset, long incarnation, long number, bool isRefused)
     {
         var header = State.HeaderTo(State.Self) with { From = Server2 };
-        _leader.Handle(new ForwardedRequest(header, Command) { Position = new(1, 5) });
+        _leader.DispatchToComponents(new ForwardedRequest(header, Command) { Position = new(1, 5) });
         var second = header with { Term = State.Term + termOffset };
-        _leader.Handle(new ForwardedRequest(second, Command) { Position = new(incarnation, number) });
+        _leader.DispatchToComponents(new ForwardedRequest(second, Command) { Position = new(incarnation, number) });
 
         Assert.Equal(isRefused ? 0 : 1, _proposals.WaitingCount);
         if (isRefused)
@@ -240,11 +239,11 @@ public sealed class LeaderComponentTests
     {
         _fixture.Machine.OnVersionReported(1);
         AcknowledgeHeartbeat(Server2);
-        _leader.Handle(NodeTick.Leadership);
-        _leader.Handle(Command with { MinimumVersion = 1 });
+        _leader.OnTick();
+        _leader.TryHandle(Command with { MinimumVersion = 1 });
         Assert.Matches("n3 supports 0", Effects.TakeSingle<CommandNotSupported>().Message);
         AcknowledgeHeartbeat(Server3);
-        _leader.Handle(NodeTick.Leadership);
+        _leader.OnTick();
         Assert.Equal(1, State.Configuration.StateMachineVersion);
     }
 
@@ -266,22 +265,22 @@ public sealed class LeaderComponentTests
     [Fact]
     public void Entry_can_be_skipped_only_if_every_voters_state_machine_has_stopped_at_it()
     {
-        _leader.Handle(Command);
+        _leader.TryHandle(Command);
         CommitAll();
         _fixture.Machine.StopAt(NodeComponentFixture.FaultAt(3));
         AcknowledgeHeartbeat(Server2, stoppedAt: 3);
-        _leader.Handle(new SkipEntry(3, 2));
+        _leader.TryHandle(new SkipEntry(3, 2));
         Assert.Matches("n3", Effects.TakeSingle<SkipRefused>().Reason);
         AcknowledgeHeartbeat(Server3, stoppedAt: 3);
-        _leader.Handle(new SkipEntry(3, 2));
+        _leader.TryHandle(new SkipEntry(3, 2));
         Assert.Equal(EntryKind.SkipEntry, State.Log[4].Kind);
     }
 
     [Fact]
     public void Duplicate_CompleteRestore_requests_share_one_validation_and_get_NotLeader_after_a_step_down()
     {
-        _leader.Handle(new CompleteRestore(7));
-        _leader.Handle(new CompleteRestore(7));
+        _leader.TryHandle(new CompleteRestore(7));
+        _leader.TryHandle(new CompleteRestore(7));
         Effects.TakeSingle<CheckReplacement>();
         _restores.OnReplacementChecked(new ReplacementChecked(7, null, IsValidated: true), admission: null);
         Assert.Equal((2, 2), (Effects.Take<NotLeader>().Length, State.Log.LastIndex));
@@ -291,9 +290,9 @@ public sealed class LeaderComponentTests
     public void Snapshot_transfer_switches_to_a_newer_snapshot_only_if_it_has_made_no_progress()
     {
         _fixture.TakeSnapshotAt(3);
-        _leader.Handle(new SnapshotNeeded(Server2, 2));
-        _leader.Handle(new SnapshotNeeded(Server3, 2));
-        _leader.Handle(new TransferProgress(Server3, 2, new SnapshotTransfer(3, 5, 10)));
+        _leader.SnapshotTransfers.OnSnapshotNeeded(new SnapshotNeeded(Server2, 2));
+        _leader.SnapshotTransfers.OnSnapshotNeeded(new SnapshotNeeded(Server3, 2));
+        _leader.DispatchToComponents(new TransferProgress(Server3, 2, new SnapshotTransfer(3, 5, 10)));
         _fixture.TakeSnapshotAt(4);
         _leader.SnapshotTransfers.RestartIfOutdated();
         Assert.Equal([4, 3], _leader.Monitor.Statuses().Select(static follower => follower.Transfer!.Index));
@@ -305,7 +304,7 @@ public sealed class LeaderComponentTests
     {
         Assert.Equal(Server2, _leader.TransferInitiator.SelectTarget());
 
-        _leader.Handle(Command);
+        _leader.TryHandle(Command);
         AcknowledgeEntries(Server3);
 
         Assert.Equal(Server3, _leader.TransferInitiator.SelectTarget());
@@ -320,11 +319,11 @@ public sealed class LeaderComponentTests
     }
 
     private void AcknowledgeHeartbeat(ServerId server, long round = 0, long stoppedAt = 0) =>
-        _leader.Handle(new HeartbeatAcknowledged(
+        _leader.OnHeartbeatAcknowledged(new HeartbeatAcknowledged(
             _fixture.HeaderFrom(server), 2, round, _fixture.Now, OwnCapabilities, null, new(2, stoppedAt)));
 
     private void AcknowledgeEntries(ServerId server) =>
-        _leader.Handle(new FollowerProgress(
+        _leader.OnFollowerProgress(new FollowerProgress(
             server, 2, ProgressState.Probe, State.Log.LastIndex, State.Log.LastIndex + 1,
             NodeComponentFixture.JournalOf(server), false));
 

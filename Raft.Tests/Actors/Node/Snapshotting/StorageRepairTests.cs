@@ -78,7 +78,7 @@ public sealed class StorageRepairTests
         Assert.InRange(_fixture.Effects.DeletedTo, 2, long.MaxValue);
         Assert.NotNull(_repair.Damage);
 
-        _fixture.Compactor.OnDeleted(new DeleteMessagesSuccess(_fixture.Effects.DeletedTo));
+        _fixture.Compactor.Handle(new DeleteMessagesSuccess(_fixture.Effects.DeletedTo));
         _repair.RepairIfDue();
         Assert.Null(_repair.Damage);
     }
@@ -106,7 +106,7 @@ public sealed class StorageRepairTests
         _repair.RepairIfDue();
         CompleteSnapshot();
 
-        _fixture.Compactor.OnDeleteFailed(new DeleteMessagesFailure(new IOException("read-only"), _fixture.Effects.DeletedTo));
+        _fixture.Compactor.Handle(new DeleteMessagesFailure(new IOException("read-only"), _fixture.Effects.DeletedTo));
         _repair.RepairIfDue();
         Assert.False(_fixture.Compactor.IsDeleting);
 

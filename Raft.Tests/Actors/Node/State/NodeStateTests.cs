@@ -98,9 +98,11 @@ public sealed class NodeStateTests
         campaign.Start(State.Configuration.Voters);
         campaign.Broadcast("votes", to => new RequestVote(State.HeaderTo(to), 1, 1, false));
         Assert.Equal([Server2, Server3], Effects.Take<RequestVote>().Select(static request => request.Header.To));
-        Assert.False(campaign.RecordOwnVote());
-        Assert.False(campaign.RecordVote(_fixture.HeaderFrom(Server2, new JournalIdentity(9)), granted: true));
-        Assert.True(campaign.RecordVote(_fixture.HeaderFrom(Server3), granted: true));
+        campaign.RecordOwnVote();
+        campaign.RecordVote(_fixture.HeaderFrom(Server2, new JournalIdentity(9)), granted: true);
+        Assert.False(campaign.HasMajority);
+        campaign.RecordVote(_fixture.HeaderFrom(Server3), granted: true);
+        Assert.True(campaign.HasMajority);
         campaign.End();
         Assert.Equal(["votes-0000000000000001"], Effects.Stopped);
     }

@@ -43,7 +43,7 @@ public sealed class SnapshotComponentTests
     [Fact]
     public void Installed_snapshot_replaces_the_log_and_is_acknowledged_after_the_flush()
     {
-        _installer.OnStored(BeginReceiving());
+        _installer.Handle(new SnapshotStored(BeginReceiving()));
         Assert.Equal((9, 0, 0), (State.Log.BaseIndex, State.CommitIndex, Effects.Take<InstallSnapshotResponse>().Length));
         _fixture.FlushJournal();
         Assert.Equal((InstallStatus.Installed, 9), (Effects.TakeSingle<InstallSnapshotResponse>().Status, State.CommitIndex));
@@ -55,7 +55,7 @@ public sealed class SnapshotComponentTests
     {
         _fixture.AppendUpTo(9);
         _fixture.Machine.MarkStateMissing();
-        _installer.OnStored(BeginReceiving());
+        _installer.Handle(new SnapshotStored(BeginReceiving()));
         Assert.Equal((0, 0), (State.CommitIndex, State.Log.BaseIndex));
         Assert.Throws<SafetyBrokenException>(() => State.Truncate(9));
     }

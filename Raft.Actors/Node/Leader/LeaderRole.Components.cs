@@ -1,0 +1,253 @@
+using Raft.Actors.Node.Applying;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
+using Raft.Actors.Replication;
+using Raft.Actors.Replication.Quiescence;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Log;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>The leader's components, their messages and their periodic work. Raft's rules are in LeaderRole.cs.</summary>
+internal sealed partial class LeaderRole
+{
+    private readonly NodeState _state;
+    private readonly NodeEffects _effects;
+    private readonly ProposalQueue _proposals;
+    private readonly LeadershipTransferTracker _leadershipTransfer;
+    private readonly StateMachineProxy _machine;
+    private readonly ServingStatus _health;
+    private readonly LeaderState _leadership;
+    private readonly SuffrageReconciler _suffrage;
+    private readonly CommandVersionGate _versionGate;
+    private readonly RestoreRequests _restores;
+    private readonly SkipRequests _skips;
+    private readonly ForwardedCommands _forwarded;
+    private readonly EvaluationQueue _evaluation;
+
+    /// <summary>
+    /// Creates the role for a newly elected leader. The next log entry will be the first of the leader's term.
+    /// </summary>
+    public LeaderRole(
+        NodeState state, NodeEffects effects, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer,
+        RestoreRequests restores, StateMachineProxy machine, ServingStatus health, RetainedSnapshots retained,
+        SnapshotCoordinator snapshots, LogCompactor compaction, ObservationPublisher observations)
+    {
+        _state = state;
+        _effects = effects;
+        _proposals = proposals;
+        _leadershipTransfer = leadershipTransfer;
+        _restores = restores;
+        _machine = machine;
+        _health = health;
+        _leadership = new LeaderState(state, state.WallClock());
+        _forwarded = new ForwardedCommands(state.Term);
+        _lastTick = state.Now;
+        var integrity = health.Integrity;
+        Followers = new Followers(state, effects, _leadership, new(integrity.IsTrusted, machine.LastApplied));
+        var queries = new QueryDispatcher(state, effects, machine.Shared.Queries);
+        Reads = new LeaderReads(state, effects, _leadership, Followers, leadershipTransfer, queries);
+        _versionGate = new CommandVersionGate(state, effects, machine, health.Release, Followers);
+        var reader = new LogReader(state.Settings, effects.Self, (props, name) => effects.Spawn(props, $"{name}-{state.Term}"));
+        Types = new CommandTypeValidator(state, machine, Followers, reader);
+        var disks = new DiskReserveGate(state, machine, _leadership, Followers);
+        _evaluation = new EvaluationQueue(state, effects, _leadership, proposals);
+        Admission = new(state, effects, machine, _leadership, proposals, Types, _versionGate, disks, _evaluation);
+        Changes = new ConfigurationChanges(
+            state, effects, _leadership, Followers, leadershipTransfer, Admission, Types, machine, integrity);
+        _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);
+        Monitor = new FollowerMonitor(state, effects, machine, health.Release, _leadership, Followers, observations);
+        Clocks = new ClockComparison(state, effects, Followers, machine.Shared.GroupClock);
+        Drain = new EffectDrain(state, effects, machine, health, leadershipTransfer);
+        TransferInitiator = new LeadershipTransferInitiator(
+            state, effects, machine, health, _leadership, Followers, Monitor, leadershipTransfer, proposals, Drain);
+        _skips = new SkipRequests(state, effects, machine, _leadership, Followers, Admission);
+        Checks = new ConsistencyChecks(
+            state, effects, machine, integrity, _leadership, Followers, leadershipTransfer, Admission, snapshots);
+        SnapshotTransfers = new SnapshotTransfers(
+            state, effects, integrity, _leadership, Followers, retained, snapshots, compaction, observations);
+        Quiescence = new LeaderQuiescence(
+            state, effects, health, _leadership, Followers, leadershipTransfer, Changes, Reads, Monitor, Checks, proposals);
+    }
+
+    /// <summary>The followers and their replication state.</summary>
+    public Followers Followers { get; }
+
+    /// <summary>Compares the types that the members can read.</summary>
+    public CommandTypeValidator Types { get; }
+
+    /// <summary>Admission control for proposals.</summary>
+    public AdmissionController Admission { get; }
+
+    /// <summary>Selects the target of a leadership transfer and drives the transfer.</summary>
+    public LeadershipTransferInitiator TransferInitiator { get; }
+
+    /// <summary>The snapshot transfers to followers.</summary>
+    public SnapshotTransfers SnapshotTransfers { get; }
+
+    /// <summary>The component that serves reads on the leader.</summary>
+    public LeaderReads Reads { get; }
+
+    /// <summary>The component that validates and appends membership changes.</summary>
+    public ConfigurationChanges Changes { get; }
+
+    /// <summary>The consistency checks between replicas.</summary>
+    public ConsistencyChecks Checks { get; }
+
+    /// <summary>Reports the followers' status to observers and metrics.</summary>
+    public FollowerMonitor Monitor { get; }
+
+    /// <summary>Finishes the running deliveries before a planned end of the leadership.</summary>
+    public EffectDrain Drain { get; }
+
+    /// <summary>Compares the servers' wall clocks.</summary>
+    public ClockComparison Clocks { get; }
+
+    /// <summary>Quiesces the group while it is idle.</summary>
+    public LeaderQuiescence Quiescence { get; }
+
+    /// <inheritdoc cref="RaftStatus.ConfirmedVersion"/>
+    public int ConfirmedVersion => _versionGate.ConfirmedVersion;
+
+    /// <summary>Passes a message to its component. Returns false if it is for none of the leader's.</summary>
+    public bool DispatchToComponents(object message)
+    {
+        switch (message)
+        {
+            case ProposalsEvaluated evaluated:
+                Admission.OnEvaluated(evaluated);
+                return true;
+            case ForwardedRequest forwarded when _forwarded.OnArrived(forwarded) is { } overtaken:
+                Admission.Refuse(_effects.Sender, overtaken);
+                return true;
+            case ForwardedRequest forwarded:
+                return TryHandle(forwarded.Request);
+            case RequestReadIndex request:
+                Reads.OnRequestReadIndex(request);
+                return true;
+            case IFollowerReport report:
+                OnReport(report);
+                return true;
+            case CommandDue due:
+                return TryRoute(due.Command, isTimed: true);
+            case DrainEffects drained:
+                Drain.OnDrained(drained);
+                return true;
+            case NodeTick.Check:
+                Checks.OnDue();
+                return true;
+            case NodeTick.EnqueueDeadline:
+                Admission.OnDeadline();
+                return true;
+            case QuiescenceExpired ended:
+                return Quiescence.OnEnded(ended);
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>Applies reloaded settings, which may change the heartbeat interval.</summary>
+    public void OnSettingsChanged()
+    {
+        Quiescence.Wake();
+        _leadership.StartTimer(_effects.Timers);
+        Followers.SetHeartbeatInterval();
+    }
+
+    private void OnReport(IFollowerReport report)
+    {
+        switch (report)
+        {
+            case FollowerFinished finished:
+                Followers.ReleaseRemoved(finished.Follower);
+                break;
+            case FollowerReturned returned:
+                Followers.OnReturned(returned);
+                break;
+            case TransferProgress progress:
+                SnapshotTransfers.OnProgress(progress);
+                break;
+            case TransferEnded ended:
+                SnapshotTransfers.OnEnded(ended);
+                break;
+            case SendState send when Checks.WasOutvoted(send.Link.Follower):
+                // The follower's state has diverged, but it may have missed the consistency check result. Send the full
+                // state, because an incremental transfer would leave the diverged rows in place.
+                _effects.TellStateMachine(send with { Request = send.Request with { Mark = default } });
+                break;
+            case SendState:
+                _effects.TellStateMachine(report);
+                break;
+            case ServerProbed probed:
+                Changes.OnServerProbed(probed);
+                break;
+        }
+    }
+
+    private void RunPeriodicWork()
+    {
+        Reads.FailExpired();
+        MaintainMembership();
+        Admission.ProbeIfEvaluationStalls();
+        CompareApplied();
+        CompareReleases();
+        Followers.PublishWriteTimes();
+        Clocks.Compare();
+        RenewDeliveryLease();
+        Drain.OnTick();
+        TransferInitiator.OnTick();
+        Checks.OnTick();
+        Monitor.OnTick();
+        if (!TransferInitiator.MayTransferSoon && !_versionGate.IsRaiseDue && _health.Release.IsSettled)
+        {
+            Quiescence.QuiesceIfIdle();
+        }
+    }
+
+    private void RenewDeliveryLease()
+    {
+        if (!_machine.Profile.HasTransactions || _leadershipTransfer.IsInProgress || _leadership.ConfirmedAt is not { } confirmedAt)
+        {
+            return;
+        }
+
+        // A single voter gets no heartbeat responses, and nothing can replace it.
+        var isAlone = _state.Configuration.QuorumSize == 1 && _state.IsVoter;
+        var until = isAlone ? TimeSpan.MaxValue : confirmedAt + _state.Settings.LeaderLeaseTimeout;
+        _machine.Shared.DeliveryLease.Renew(_leadership.Term, until);
+    }
+
+    /// <summary>Lets the leader and its followers measure how far each lags behind the other.</summary>
+    private void CompareApplied()
+    {
+        Followers.AnnounceApplied(_machine.LastApplied);
+        var furthest = Followers.Members.Max(static follower => follower.State?.LastApplied) ?? 0;
+        _health.StateMachine.CompareWith(Math.Min(furthest, _state.CommitIndex));
+    }
+
+    /// <summary>Lets each member decide whether another one's release fits the data better than its own.</summary>
+    private void CompareReleases()
+    {
+        var fewest = Monitor.FindFewestFindings();
+        Followers.AnnounceFewestFindings(fewest);
+        _health.Release.CompareWith(fewest);
+        _health.Release.SetBackgroundWorkThrottled(Monitor.IsAnyChecking);
+    }
+
+    private void MaintainMembership()
+    {
+        if (!_leadershipTransfer.IsInProgress && Changes.BlockedReason is null)
+        {
+            _suffrage.OnTick();
+        }
+
+        if (!_leadershipTransfer.IsInProgress && Changes.BlockedReason is null && _versionGate.NextConfiguration() is { } next)
+        {
+            Changes.Append(next);
+        }
+
+        Followers.ReleaseExpiredRemovals();
+    }
+}
