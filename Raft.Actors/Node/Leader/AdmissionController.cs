@@ -1,4 +1,3 @@
-using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
@@ -10,10 +9,11 @@ namespace Raft.Actors.Node.Leader;
 
 /// <summary>
 /// The leader's admission control: each proposal is appended to the log, queued until there is capacity, or rejected.
+/// <see cref="ProposalValidator"/> decides whether it is valid.
 /// </summary>
 internal sealed class AdmissionController(
     NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals,
-    CommandTypeValidator types, CommandVersionGate version, DiskReserveGate disks, EvaluationQueue evaluation)
+    ProposalValidator validator, EvaluationQueue evaluation)
 {
     // Cap the timeout, so that a client-supplied value cannot overflow the clock.
     private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);
@@ -21,88 +21,18 @@ internal sealed class AdmissionController(
     private TimeSpan _deadline;
     private bool _awaitsCapabilities;
 
-    /// <summary>Validates and proposes a command.</summary>
+    /// <summary>Proposes a client's command for the log. hashicorp/raft: <c>Apply</c>.</summary>
     /// <param name="apply">The command, as <see cref="RequestEncoder"/> returns it.</param>
     /// <param name="isTimed">Whether it is the state machine's own timed command.</param>
     public void Propose(Apply apply, bool isTimed = false)
     {
-        var mustDecode = apply.Command is EncodedPayload or CapturedObject || PayloadCodec.IsLiveObject(apply.Command);
-        if (mustDecode && apply.Decoded is null)
+        if (validator.TryCreateProposal(apply, isTimed, out var proposal, out var refusal))
         {
-            // Nothing has shown that the replicas can read it.
-            Refuse(effects.Sender, new InvalidRequest($"send commands to {effects.Supervisor.Path.Name}, and not to its child"));
-            return;
-        }
-
-        var data = RequestSchema.RemoveFrom(machine.Profile.Codec.Encode(apply.Command));
-        var size = (long)data.Length + apply.Extensions.Length;
-        if (data.Format == PayloadFormat.Null)
-        {
-            Refuse(effects.Sender, new InvalidRequest("a command must not be null"));
-        }
-        else if (size > GetSizeLimit(apply, data))
-        {
-            Refuse(effects.Sender, new TooLarge(size, GetSizeLimit(apply, data)));
-        }
-        else if (apply.IsRestricted && machine.Profile.OperatorRule?.RequiresOperator(data.Bytes.Span, apply.Extensions.Span) == true)
-        {
-            const string Reason = "this command requires the role operate; see raft.tls.roles on the servers";
-            Refuse(effects.Sender, new InvalidRequest(Reason));
-        }
-        else if ((apply.Session?.ValidationError ?? GetKeyRejection(apply, data)) is { } error)
-        {
-            Refuse(effects.Sender, new InvalidRequest(error));
-        }
-        else if (machine.Profile.CommandFilter?.GetRejection(apply.Decoded?.Value ?? data.Bytes, apply.Extensions.Span) is { } unhandled)
-        {
-            Refuse(effects.Sender, new InvalidRequest(unhandled));
+            Propose(proposal, apply.EnqueueTimeout);
         }
         else
         {
-            var proposal = new Proposal(EntryKind.Command, data, apply.Extensions, effects.Sender)
-            {
-                Decoded = size <= DecodedCommand.MaxBytes ? apply.Decoded?.Take() : null,
-                DiskReserveAccess = apply.Decoded?.Value is { } command ? disks.Classify(command, apply.Extensions) : null,
-                Session = apply.Session,
-                IsTimed = isTimed,
-                IsFromEffect = apply.IsFromEffect,
-                IdempotencyKey = apply.IdempotencyKey,
-                MinimumVersion = apply.MinimumVersion,
-                TraceParent = Traces.FilterTraceParent(apply.TraceParent),
-            };
-            Propose(proposal, apply.EnqueueTimeout);
-        }
-    }
-
-    /// <summary>Proposes a barrier, which completes once all earlier entries are applied.</summary>
-    public void Propose(ApplyBarrier barrier) =>
-        Propose(new Proposal(EntryKind.Barrier, EncodedPayload.None, default, effects.Sender), barrier.EnqueueTimeout);
-
-    public void Propose(EraseResults erase) =>
-        Propose(new Proposal(EntryKind.EraseResults, SessionFormat.Encode(erase), default, effects.Sender), null);
-
-    /// <summary>
-    /// Proposes an entry that registers, keeps alive or closes a client session. Session expiry is decided when the log is
-    /// applied.
-    /// </summary>
-    public void ProposeSession(IRaftRequest request)
-    {
-        switch (request)
-        {
-            case RegisterSession register:
-                var limits = SessionLimits.Of(state.Settings.Sessions).Encode();
-                Propose(new Proposal(EntryKind.RegisterSession, limits, default, effects.Sender), register.EnqueueTimeout);
-                break;
-            case KeepSessionAlive { SessionId: > 0, LowestPendingSequence: > 0 } keep:
-                var lowest = keep.LowestPendingSequence;
-                ProposeSession(EntryKind.KeepSessionAlive, new CommandSession(keep.SessionId, lowest, lowest));
-                break;
-            case CloseSession { SessionId: > 0 } close:
-                ProposeSession(EntryKind.CloseSession, new CommandSession(close.SessionId, 1, 1));
-                break;
-            default:
-                Refuse(effects.Sender, new InvalidRequest($"{request} does not specify a valid session"));
-                break;
+            Refuse(effects.Sender, refusal);
         }
     }
 
@@ -141,15 +71,9 @@ internal sealed class AdmissionController(
     /// </summary>
     public void Accept(Proposal proposal)
     {
-        if ((version.GetRejection(proposal.MinimumVersion) ?? types.GetRejection(proposal)) is { } reason)
+        if (validator.GetRejection(proposal) is { } refusal)
         {
-            Refuse(proposal.Client, new CommandNotSupported(reason));
-            return;
-        }
-
-        if (disks.GetRejection(proposal) is { } full)
-        {
-            Refuse(proposal.Client, full);
+            Refuse(proposal.Client, refusal);
             return;
         }
 
@@ -161,6 +85,59 @@ internal sealed class AdmissionController(
         else
         {
             Append(proposal, state.Now);
+        }
+    }
+
+    /// <summary>Appends the entry to the leader's log (figure 2, leaders), and remembers who waits for its result.</summary>
+    private void Append(Proposal proposal, TimeSpan admittedAt)
+    {
+        var entry = NewEntry(proposal.Kind, proposal.Data, proposal.Extensions, proposal.Session);
+        proposals.Accept(entry.Index, proposal, admittedAt);
+        if (proposal.TraceParent is not { } traceParent)
+        {
+            state.Append(entry);
+            return;
+        }
+
+        var since = state.Now;
+        state.Append(entry with { TraceParent = traceParent });
+        state.Journal.WhenDurable(() => state.Metrics.Trace("raft.journal", traceParent, since));
+    }
+
+    /// <summary>Creates the next log entry without appending it.</summary>
+    public LogEntry NewEntry(
+        EntryKind kind, EncodedPayload data, ReadOnlyMemory<byte> extensions = default, CommandSession? session = null) =>
+        new(state.Log.LastIndex + 1, state.Term, kind, data, extensions, leadership.Timestamp) { Session = session };
+
+    /// <summary>Proposes a barrier, which completes once all earlier entries are applied.</summary>
+    public void Propose(ApplyBarrier barrier) =>
+        Propose(new Proposal(EntryKind.Barrier, EncodedPayload.None, default, effects.Sender), barrier.EnqueueTimeout);
+
+    public void Propose(EraseResults erase) =>
+        Propose(new Proposal(EntryKind.EraseResults, SessionFormat.Encode(erase), default, effects.Sender), null);
+
+    /// <summary>
+    /// Proposes an entry that registers, keeps alive or closes a client session. Session expiry is decided when the log is
+    /// applied.
+    /// </summary>
+    public void ProposeSession(IRaftRequest request)
+    {
+        switch (request)
+        {
+            case RegisterSession register:
+                var limits = SessionLimits.Of(state.Settings.Sessions).Encode();
+                Propose(new Proposal(EntryKind.RegisterSession, limits, default, effects.Sender), register.EnqueueTimeout);
+                break;
+            case KeepSessionAlive { SessionId: > 0, LowestPendingSequence: > 0 } keep:
+                var lowest = keep.LowestPendingSequence;
+                ProposeSession(EntryKind.KeepSessionAlive, new CommandSession(keep.SessionId, lowest, lowest));
+                break;
+            case CloseSession { SessionId: > 0 } close:
+                ProposeSession(EntryKind.CloseSession, new CommandSession(close.SessionId, 1, 1));
+                break;
+            default:
+                Refuse(effects.Sender, new InvalidRequest($"{request} does not specify a valid session"));
+                break;
         }
     }
 
@@ -216,49 +193,16 @@ internal sealed class AdmissionController(
     }
 
     /// <summary>Checks the log and the disks again, because thousands of small commands may each write a megabyte.</summary>
-    private RaftFailure? FindLackOfRoom(Proposal proposal) => state.IsLogFull ? CreateOverloaded() : disks.GetRejection(proposal);
+    private RaftFailure? FindLackOfRoom(Proposal proposal) =>
+        state.IsLogFull ? CreateOverloaded() : validator.GetDiskRejection(proposal);
 
     private Overloaded CreateOverloaded() => new(proposals.InFlight, proposals.RetryAfter(state.Now));
-
-    private string? GetKeyRejection(Apply apply, EncodedPayload data) =>
-        apply.IdempotencyKey is null || (machine.Profile.HasTransactions && data.IsObject)
-            ? apply.IdempotencyKeyError
-            : "only the commands of a TypedStateMachine<TState> can have an idempotency key; put an ID into the command instead";
-
-    /// <summary>An operator must be able to write back whatever a transaction has stored. Only its writes are logged.</summary>
-    private long GetSizeLimit(Apply apply, EncodedPayload data)
-    {
-        var limits = state.Settings.Admission;
-        return machine.Profile.HasTransactions && data.Format == PayloadFormat.Bytes && !apply.IsRestricted
-            ? Math.Clamp(2L * state.Settings.Transactions.MaxBytes, limits.MaxCommandBytes, limits.MaxBytesInFlight)
-            : limits.MaxCommandBytes;
-    }
 
     /// <summary>A new leader needs a moment to raise the group's version, and a client would not wait for that.</summary>
     private RaftFailure MakeRetryableIfEarly(RaftFailure refusal) =>
         refusal is CommandNotSupported && state.Now - leadership.StartedAt < state.Settings.ElectionTimeout
             ? new Unavailable(refusal.Message)
             : refusal;
-
-    private void Append(Proposal proposal, TimeSpan admittedAt)
-    {
-        var entry = NewEntry(proposal.Kind, proposal.Data, proposal.Extensions, proposal.Session);
-        proposals.Accept(entry.Index, proposal, admittedAt);
-        if (proposal.TraceParent is not { } traceParent)
-        {
-            state.Append(entry);
-            return;
-        }
-
-        var since = state.Now;
-        state.Append(entry with { TraceParent = traceParent });
-        state.Journal.WhenDurable(() => state.Metrics.Trace("raft.journal", traceParent, since));
-    }
-
-    /// <summary>Creates the next log entry without appending it.</summary>
-    public LogEntry NewEntry(
-        EntryKind kind, EncodedPayload data, ReadOnlyMemory<byte> extensions = default, CommandSession? session = null) =>
-        new(state.Log.LastIndex + 1, state.Term, kind, data, extensions, leadership.Timestamp) { Session = session };
 
     /// <summary>Admits waiting proposals in order, as far as capacity allows.</summary>
     public void AcceptWaiting()

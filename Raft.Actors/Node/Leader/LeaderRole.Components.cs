@@ -54,7 +54,8 @@ internal sealed partial class LeaderRole
         Types = new CommandTypeValidator(state, machine, Followers, reader);
         var disks = new DiskReserveGate(state, machine, _leadership, Followers);
         _evaluation = new EvaluationQueue(state, effects, _leadership, proposals);
-        Admission = new(state, effects, machine, _leadership, proposals, Types, _versionGate, disks, _evaluation);
+        var validator = new ProposalValidator(state, effects, machine, Types, _versionGate, disks);
+        Admission = new AdmissionController(state, effects, machine, _leadership, proposals, validator, _evaluation);
         Changes = new ConfigurationChanges(
             state, effects, _leadership, Followers, leadershipTransfer, Admission, Types, machine, integrity);
         _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);

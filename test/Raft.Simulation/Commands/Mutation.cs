@@ -514,8 +514,8 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForPartitions("recovery: a rolled-back map keeps giving orders", "StateMachine/MapMachine.cs",
             "MapRules.Forget(Map, epoch.Timestamp)", "Map with { Generation = epoch.Timestamp, LastId = Map.LastId + 100 }")
             with { Needs = "sharded,recover map" },
-        new("writes admitted into the disk reserve", "Node/Leader/AdmissionController.cs",
-            "disks.GetRejection(proposal) is { } full", "disks.GetRejection(proposal) is InvalidRequest full"),
+        new("writes admitted into the disk reserve", "Node/Leader/ProposalValidator.cs",
+            "return GetDiskRejection(proposal);", "return GetDiskRejection(proposal) as InvalidRequest;"),
         new("follower does not report its low disk", "Node/Follower/HeartbeatHandler.cs",
             "LowDisk = state.Disk.Shortage,", "LowDisk = null,"),
         new("disk reserve refused to every command", "Node/RaftNode.StateMachine.cs",
