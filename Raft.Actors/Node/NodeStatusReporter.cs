@@ -1,5 +1,7 @@
 using Raft.Actors.Node.Applying;
+using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 
@@ -7,7 +9,7 @@ namespace Raft.Actors.Node;
 
 /// <summary>Builds the server's status and configuration reports. It never changes state.</summary>
 internal sealed class NodeStatusReporter(
-    NodeState state, StateMachineProxy machine, ServingStatus health, RetainedSnapshots retained, ProposalQueue proposals,
+    NodeState state, StateMachineProxy machine, LocalHealth health, RetainedSnapshots retained, ProposalQueue proposals,
     PeerLinks links)
 {
     private Capabilities LocalCapabilities => machine.Version.Capabilities;

@@ -1,7 +1,7 @@
 using Akka.Event;
-using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Elections;
+using Raft.Actors.Node.Health;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Transport.Peers;
 

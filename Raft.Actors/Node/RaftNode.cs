@@ -5,8 +5,12 @@ using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.Follower;
+using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Leader.Administration;
+using Raft.Actors.Node.Leader.LeadershipTransfers;
+using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine;
@@ -48,7 +52,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     // The components that exist in every role. Each owns its state and depends only on components constructed before it.
     private readonly ObservationPublisher _observations;
     private readonly StateMachineProxy _machine;
-    private readonly ServingStatus _health;
+    private readonly LocalHealth _health;
     private readonly StateMachineFaultHandler _faults;
     private readonly RetainedSnapshots _retainedSnapshots;
     private readonly SnapshotCoordinator _snapshots;
@@ -121,7 +125,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _bootstrapper = new GroupBootstrapper(state, effects);
         _forwarder = new RequestForwarder(state, effects);
         var release = new ReleaseReadiness(state, effects, _machine);
-        _health = new ServingStatus(state, _bootstrapper, _machine, integrity, release, _snapshots);
+        _health = new LocalHealth(state, _bootstrapper, _machine, integrity, release, _snapshots);
         _safeguards = new Safeguards(state, effects, _machine, _health, _faults, disk, _storageRepair, _erasure);
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
         var queries = new QueryDispatcher(state, effects, _machine.Shared.Queries);

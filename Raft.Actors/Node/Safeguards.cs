@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
@@ -15,7 +16,7 @@ namespace Raft.Actors.Node;
 /// </summary>
 /// <remarks>A parameter <c>leader</c> is the leader role, or null if this server does not lead.</remarks>
 internal sealed class Safeguards(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus health, StateMachineFaultHandler faults,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health, StateMachineFaultHandler faults,
     DiskMonitor disk, StorageRepair storageRepair, Erasure erasure)
 {
     private readonly ReplicaIntegrity _integrity = health.Integrity;

@@ -1,6 +1,6 @@
 using Akka.Event;
-using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Health;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Elections;
@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Elections;
 /// election out, which is always safe: it is as if its timeout had been longer.
 /// </summary>
 internal sealed class CampaignPolicy(
-    NodeState state, NodeEffects effects, ServingStatus health, Campaign campaign, ElectionRateLimiter? limiter)
+    NodeState state, NodeEffects effects, LocalHealth health, Campaign campaign, ElectionRateLimiter? limiter)
 {
     // A leader that was lost within this many heartbeat timeouts indicates overload, which more elections would prolong.
     private const int StableLeaderTimeouts = 2;

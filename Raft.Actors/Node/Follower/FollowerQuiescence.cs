@@ -1,5 +1,5 @@
-using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Health;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication.Quiescence;
 
@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Follower;
 /// process cover the group. It sends nothing when it wakes: its process drops the group from its own coalesced heartbeats,
 /// which wakes the leader.
 /// </summary>
-internal sealed class FollowerQuiescence(NodeState state, NodeEffects effects, ServingStatus health)
+internal sealed class FollowerQuiescence(NodeState state, NodeEffects effects, LocalHealth health)
 {
     private ulong? _token;
 

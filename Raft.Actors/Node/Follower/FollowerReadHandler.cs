@@ -1,5 +1,6 @@
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Health;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
@@ -11,7 +12,7 @@ namespace Raft.Actors.Node.Follower;
 /// enough.
 /// </summary>
 internal sealed class FollowerReadHandler(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus health, QueryDispatcher queries,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health, QueryDispatcher queries,
     long firstSequence)
 {
     // Sequence numbers start at a random value, so that a read index response cannot be forged.

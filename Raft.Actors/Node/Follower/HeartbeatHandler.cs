@@ -1,12 +1,13 @@
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Health;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Follower;
 
 /// <summary>The receiver side of heartbeats. The leader and its follower also use them to exchange their health.</summary>
 internal sealed class HeartbeatHandler(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus health, FollowerQuiescence quiescence,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health, FollowerQuiescence quiescence,
     Func<int> countUnreachablePeers)
 {
     private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;

@@ -1,6 +1,6 @@
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.State;
 using Raft.Settings;
 

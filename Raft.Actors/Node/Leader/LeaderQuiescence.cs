@@ -1,5 +1,9 @@
-using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Health;
+using Raft.Actors.Node.Leader.Administration;
+using Raft.Actors.Node.Leader.LeadershipTransfers;
+using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.Replication.Quiescence;
@@ -12,7 +16,7 @@ namespace Raft.Actors.Node.Leader;
 /// the leader lease or confirms a read.
 /// </summary>
 internal sealed class LeaderQuiescence(
-    NodeState state, NodeEffects effects, ServingStatus health, LeaderState leadership, Followers followers,
+    NodeState state, NodeEffects effects, LocalHealth health, LeaderState leadership, Followers followers,
     LeadershipTransferTracker leadershipTransfer, ConfigurationChanges changes, LeaderReads reads, FollowerMonitor monitor,
     ConsistencyChecks checks, ProposalQueue proposals)
 {

@@ -1,5 +1,7 @@
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Leader.LeadershipTransfers;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 

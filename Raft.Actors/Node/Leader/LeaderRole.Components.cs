@@ -1,5 +1,10 @@
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Health;
+using Raft.Actors.Node.Leader.Administration;
+using Raft.Actors.Node.Leader.LeadershipTransfers;
+using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
@@ -18,7 +23,7 @@ internal sealed partial class LeaderRole
     private readonly ProposalQueue _proposals;
     private readonly LeadershipTransferTracker _leadershipTransfer;
     private readonly StateMachineProxy _machine;
-    private readonly ServingStatus _health;
+    private readonly LocalHealth _health;
     private readonly LeaderState _leadership;
     private readonly SuffrageReconciler _suffrage;
     private readonly CommandVersionGate _versionGate;
@@ -32,7 +37,7 @@ internal sealed partial class LeaderRole
     /// </summary>
     public LeaderRole(
         NodeState state, NodeEffects effects, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer,
-        RestoreRequests restores, StateMachineProxy machine, ServingStatus health, RetainedSnapshots retained,
+        RestoreRequests restores, StateMachineProxy machine, LocalHealth health, RetainedSnapshots retained,
         SnapshotCoordinator snapshots, LogCompactor compaction, ObservationPublisher observations)
     {
         _state = state;

@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Replica.Messages;
 

@@ -1,5 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Membership;
 using Raft.Actors.Node.State;
 

@@ -1,6 +1,7 @@
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
@@ -40,7 +41,7 @@ internal sealed class NodeComponentFixture
         Retained = new RetainedSnapshots(State, Effects);
         Snapshots = new SnapshotCoordinator(State, Effects, Machine, Integrity, Retained, Observations);
         var release = new ReleaseReadiness(State, Effects, Machine);
-        Serving = new ServingStatus(State, Bootstrapper, Machine, Integrity, release, Snapshots);
+        Health = new LocalHealth(State, Bootstrapper, Machine, Integrity, release, Snapshots);
         Compactor = new LogCompactor(State, Effects, Retained, Machine, Integrity);
         Effects.StateMachine = Effects.Address("machine");
         Retained.Start(Effects.Address("store"));
@@ -71,7 +72,7 @@ internal sealed class NodeComponentFixture
 
     public GroupBootstrapper Bootstrapper { get; }
 
-    public ServingStatus Serving { get; }
+    public LocalHealth Health { get; }
 
     public RetainedSnapshots Retained { get; }
 

@@ -13,7 +13,7 @@ internal sealed partial record Mutation
             AwaitedWrite, PlainTimeout),
         new("slow disks: failed elections do not back off", "Node/Elections/Campaign.cs", "failedElections > 0", "false"),
         ForProduct("slow disks: not reported", "Node/NodeStatusReporter.cs", "health.SlowDiskReason ?? ", string.Empty),
-        ForProduct("slow disks: a slow leader stays", "Node/Leader/LeadershipTransferInitiator.cs",
+        ForProduct("slow disks: a slow leader stays", "Node/Leader/LeadershipTransfers/LeadershipTransferInitiator.cs",
             "TransferToFasterIfDue();", string.Empty),
     ];
 

@@ -5,7 +5,7 @@ internal sealed partial record Mutation
 {
     private const string DataCheck = "Typed/Releases/DataCheck.cs";
     private const string Corrections = "Typed/Releases/IndexCorrections.cs";
-    private const string Readiness = "Node/Applying/ReleaseReadiness.cs";
+    private const string Readiness = "Node/Health/ReleaseReadiness.cs";
 
     private static IEnumerable<Mutation> Releases =>
     [
@@ -35,7 +35,7 @@ internal sealed partial record Mutation
             "Findings == 0 && CheckedTerm == term", "CheckedTerm == term"),
         ForTyped("release: a migration begins before the check", "Protocol/ReleaseFitness.cs",
             "Findings == 0 && CheckedTerm == term", "Findings == 0"),
-        ForTyped("release: each partition migrates on its own", "Node/Leader/CommandVersionGate.cs",
+        ForTyped("release: each partition migrates on its own", "Node/Leader/Proposals/CommandVersionGate.cs",
             "machine.Layer?.ApprovedVersion ?? int.MaxValue", "int.MaxValue", "partitioned"),
         ForTyped("release: a property may change its type", "Serialization/Schemas/SchemaComparison.cs",
             "comparison.Enqueue(string.Empty, declared, stored);", string.Empty),

@@ -17,11 +17,11 @@ public sealed class FollowerComponentTests
     public FollowerComponentTests()
     {
         State.Leader.Set(Server2);
-        var quiescence = new FollowerQuiescence(State, Effects, _fixture.Serving);
+        var quiescence = new FollowerQuiescence(State, Effects, _fixture.Health);
         _appendHandler = new AppendEntriesHandler(State, Effects, _fixture.Machine, _fixture.Retained, _fixture.Snapshots);
-        _heartbeatHandler = new HeartbeatHandler(State, Effects, _fixture.Machine, _fixture.Serving, quiescence, static () => 0);
+        _heartbeatHandler = new HeartbeatHandler(State, Effects, _fixture.Machine, _fixture.Health, quiescence, static () => 0);
         var queries = new QueryDispatcher(State, Effects, _fixture.Machine.Shared.Queries);
-        _readHandler = new FollowerReadHandler(State, Effects, _fixture.Machine, _fixture.Serving, queries, firstSequence: 100);
+        _readHandler = new FollowerReadHandler(State, Effects, _fixture.Machine, _fixture.Health, queries, firstSequence: 100);
     }
 
     private NodeState State => _fixture.State;

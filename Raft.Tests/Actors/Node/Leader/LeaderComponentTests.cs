@@ -1,4 +1,7 @@
 using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Leader.Administration;
+using Raft.Actors.Node.Leader.LeadershipTransfers;
+using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.Membership;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
@@ -25,7 +28,7 @@ public sealed class LeaderComponentTests
         _transfer = new LeadershipTransferTracker(State, Effects);
         _restores = new RestoreRequests(State, Effects, _fixture.Machine, _fixture.Snapshots, _transfer);
         _leader = new LeaderRole(
-            State, Effects, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Serving, _fixture.Retained,
+            State, Effects, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Health, _fixture.Retained,
             _fixture.Snapshots, _fixture.Compactor, _fixture.Observations);
         _leader.Start([]);
         AcknowledgeHeartbeat(Server2);

@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Leader.Proposals;
 using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

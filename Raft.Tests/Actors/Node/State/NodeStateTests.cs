@@ -2,7 +2,7 @@ using Raft.Actors.Node;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.Identity;
-using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
@@ -70,7 +70,7 @@ public sealed class NodeStateTests
         empty.Bootstrapper.OnBootstrap(new Bootstrap(NodeComponentFixture.ThreeVoters));
         empty.FlushJournal();
         empty.Bootstrapper.Handle(new BootstrapVoteResponse(empty.HeaderFrom(Server2), null));
-        Assert.Matches("^n3 has not responded", empty.Serving.NotServingReason);
+        Assert.Matches("^n3 has not responded", empty.Health.NotServingReason);
 
         empty.Bootstrapper.Handle(new BootstrapVoteResponse(empty.HeaderFrom(Server3), null));
         empty.Bootstrapper.CompleteIfBootstrapped();
@@ -151,7 +151,7 @@ public sealed class NodeStateTests
     public void Status_reports_the_most_severe_reason_for_not_serving()
     {
         var reports = new NodeStatusReporter(
-            State, _fixture.Machine, _fixture.Serving, _fixture.Retained, new ProposalQueue(new()),
+            State, _fixture.Machine, _fixture.Health, _fixture.Retained, new ProposalQueue(new()),
             new PeerLinks(State, new Campaign(State, _fixture.Effects)));
         Assert.Null(reports.Status(null).NotServing);
         _fixture.Machine.MarkStateMissing();

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.FastPath;
 using Raft.Actors.Transport.Frames;

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Node.Elections;
+namespace Raft.Actors.Node.Leader.LeadershipTransfers;
 
 /// <summary>A leadership transfer in progress (dissertation 3.10).</summary>
 /// <param name="to">The target server.</param>

@@ -3,7 +3,7 @@ using System.Text;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol.Serialization;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Proposals;
 
 /// <summary>
 /// One sender's share of the leader's admission capacity. A sender is a top-level actor with all of its descendants

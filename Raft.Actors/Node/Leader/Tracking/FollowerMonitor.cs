@@ -3,11 +3,12 @@ using Raft.Actors.Common.Logging;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Observation;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Tracking;
 
 /// <summary>
 /// Judges the health of a leader's followers, and reports their status to observers, metrics and operators.

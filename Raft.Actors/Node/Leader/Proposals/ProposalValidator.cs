@@ -5,7 +5,7 @@ using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Proposals;
 
 /// <summary>
 /// Keeps out of the log what the replicas could not apply, or the sender may not send. A command is checked twice: by itself when

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Proposals;
 
 /// <summary>Records the latency of recent commands, from being appended to the leader's log until being applied.</summary>
 internal sealed class CommandLatencies

@@ -7,7 +7,7 @@ using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Snapshots;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Tracking;
 
 /// <summary>
 /// The leader's side of InstallSnapshot (figure 13): sends a snapshot to followers that need compacted

@@ -1,17 +1,18 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Health;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.LeadershipTransfers;
 
 /// <summary>
 /// Delays a planned end of the leadership until the running deliveries have finished, so that the next leader repeats none. The
 /// leader keeps serving meanwhile, because a handler may need it to record its result.
 /// </summary>
 internal sealed class EffectDrain(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus health,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health,
     LeadershipTransferTracker leadershipTransfer)
 {
     private const int MaxHeldRequests = 16;

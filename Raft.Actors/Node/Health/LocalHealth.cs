@@ -1,14 +1,15 @@
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 
-namespace Raft.Actors.Node.Applying;
+namespace Raft.Actors.Node.Health;
 
 /// <summary>
 /// Judges this server: combines what the safeguards have found into its <see cref="Eligibility"/>, and describes it for the
 /// status, heartbeat responses and refusals. It changes nothing.
 /// </summary>
-internal sealed class ServingStatus(
+internal sealed class LocalHealth(
     NodeState state, GroupBootstrapper bootstrapper, StateMachineProxy machine, ReplicaIntegrity integrity,
     ReleaseReadiness release, SnapshotCoordinator snapshots)
 {

@@ -1,8 +1,7 @@
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.State;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.LeadershipTransfers;
 
 /// <summary>
 /// Tracks a leadership transfer (dissertation 3.10) from its start until the client has the result. It outlives the leader

@@ -1,8 +1,9 @@
 using Raft.Actors.Node.Applying;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Proposals;
 
 /// <summary>
 /// Refuses commands that would take the disk reserve from a voter that the majority needs, so that the group can always commit

@@ -3,7 +3,7 @@ using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Log;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Tracking;
 
 /// <summary>
 /// The state shared by the leader's components: the volatile leader state of figure 2, and the contact times behind the

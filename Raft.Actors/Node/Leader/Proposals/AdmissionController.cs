@@ -1,11 +1,12 @@
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Sessions;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Proposals;
 
 /// <summary>
 /// The leader's admission control: each proposal is appended to the log, queued until there is capacity, or rejected.

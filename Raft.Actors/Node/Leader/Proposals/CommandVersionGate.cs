@@ -1,9 +1,11 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Health;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.State;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Proposals;
 
 /// <summary>
 /// Raises the group's command version, the state machine version at which its commands are applied, once every member

@@ -1,8 +1,9 @@
+using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 
-namespace Raft.Actors.Node.Applying;
+namespace Raft.Actors.Node.Health;
 
 /// <summary>
 /// Decides whether the data check keeps this server from becoming ready (docs/guide/releases.md). It does while it runs, and

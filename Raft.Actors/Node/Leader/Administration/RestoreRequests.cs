@@ -1,5 +1,7 @@
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Leader.LeadershipTransfers;
+using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
@@ -7,7 +9,7 @@ using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Administration;
 
 /// <summary>
 /// Validates and proposes the steps of a manual restore on the leader. The outcome is decided when the log is applied

@@ -2,7 +2,7 @@ using Raft.Actors.Common.Telemetry;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Settings;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Proposals;
 
 /// <summary>A client's request to append a log entry.</summary>
 internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMemory<byte> Extensions, IActorRef Client)

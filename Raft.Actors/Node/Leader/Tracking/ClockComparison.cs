@@ -5,7 +5,7 @@ using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Replica.Workers;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Tracking;
 
 /// <summary>
 /// Compares the wall clocks that the followers report in their heartbeat responses with the leader's. A follower has read its

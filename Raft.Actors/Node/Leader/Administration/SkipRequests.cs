@@ -1,10 +1,12 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.State;
 using Raft.Actors.Storage.Log;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Administration;
 
 /// <summary>
 /// Handles an operator's request to skip a command at which every state machine throws, by appending a skip entry. The leader

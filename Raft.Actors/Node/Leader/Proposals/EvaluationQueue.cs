@@ -1,8 +1,9 @@
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Proposals;
 
 /// <summary>
 /// Passes the admitted proposals of a typed state machine to its evaluator. All kinds take this way, so that a barrier or the end

@@ -4,7 +4,7 @@ using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Tracking;
 
 /// <summary>Manages a leader's followers for one term. Each follower has a replicator actor and a heartbeat actor.</summary>
 internal sealed class Followers(NodeState state, NodeEffects effects, LeaderState leadership, LeaderReport announced)

@@ -1,10 +1,11 @@
 using Raft.Actors.Node.Applying;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Membership;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Log;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Proposals;
 
 /// <summary>
 /// Protects rolling upgrades (docs/operations/maintenance.md). Servers announce the types, properties and enum members that

@@ -1,5 +1,8 @@
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Leader.LeadershipTransfers;
+using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
@@ -7,7 +10,7 @@ using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Verifying;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Administration;
 
 /// <summary>
 /// The leader's side of a replica consistency check (docs/operations/troubleshooting.md). One log entry makes all replicas

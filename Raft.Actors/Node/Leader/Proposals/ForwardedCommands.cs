@@ -1,4 +1,4 @@
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.Proposals;
 
 /// <summary>
 /// Keeps each follower's forwarded commands in order during one term. A command can overtake an earlier one while a connection

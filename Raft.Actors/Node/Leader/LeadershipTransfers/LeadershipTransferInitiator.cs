@@ -1,10 +1,13 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Health;
+using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
-namespace Raft.Actors.Node.Leader;
+namespace Raft.Actors.Node.Leader.LeadershipTransfers;
 
 /// <summary>
 /// Selects the target of a leadership transfer, and sends it <see cref="TimeoutNow"/> (dissertation 3.10). A transfer happens
@@ -13,7 +16,7 @@ namespace Raft.Actors.Node.Leader;
 /// much faster.
 /// </summary>
 internal sealed class LeadershipTransferInitiator(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ServingStatus health, LeaderState leadership,
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health, LeaderState leadership,
     Followers followers, FollowerMonitor monitor, LeadershipTransferTracker leadershipTransfer, ProposalQueue proposals,
     EffectDrain drain)
 {
