@@ -40,16 +40,7 @@ internal sealed class LocalHealth(
         | When(state.Settings.LeaderPriority == 0, Impairments.LowestPriority));
 
     /// <summary>The most serious reason why the server may not serve; null if it may.</summary>
-    public string? NotServingReason => Eligibility switch
-    {
-        { MayServe: true } => null,
-        var now when now.Has(Impairments.SafetyBroken) => state.Safety.NotServing,
-        var now when now.Has(Impairments.MissedRecovery) => MissedRecovery,
-        var now when now.Has(Impairments.Bootstrapping) => bootstrapper.PendingReason,
-        _ when machine.UnavailableReason is { } unavailable => unavailable,
-        var now when now.Has(Impairments.PendingSkip) => "it waits to learn whether an unapplied entry is skipped",
-        _ => machine.ReplayCheck.UncheckedReason,
-    };
+    public string? NotServingReason => Eligibility is { MayServe: false } eligibility ? Describe(eligibility) : null;
 
     /// <summary>Whether the server has nothing to report or to request, so that it can do without heartbeats.</summary>
     public bool MayQuiesce =>
@@ -111,6 +102,15 @@ internal sealed class LocalHealth(
     /// <summary>Whether the state is out of service, and no snapshot that replaces it has been stored yet.</summary>
     private bool IsAwaitingRepair =>
         integrity.Isolation is not null && machine.Loading is null && snapshots.Pending is not { IsStored: true };
+
+    private string Describe(Eligibility eligibility) =>
+        state.Safety.NotServing
+        ?? (eligibility.Has(Impairments.MissedRecovery) ? MissedRecovery : null)
+        ?? bootstrapper.PendingReason
+        ?? machine.UnavailableReason
+        ?? (eligibility.Has(Impairments.PendingSkip) ? "it waits to learn whether an unapplied entry is skipped" : null)
+        ?? machine.ReplayCheck.UncheckedReason
+        ?? eligibility.Impairments.ToString();
 
     private static Impairments When(bool applies, Impairments impairment) => applies ? impairment : Impairments.None;
 }

@@ -1,7 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
 
@@ -91,7 +90,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
             return $"server {state.Self} is not a voter in it ({configuration})";
         }
 
-        if (!VotingRule.CanVoteFor(state.VotedFor, CoordinatorOf(configuration)))
+        if (!state.VotedFor.IsNone && state.VotedFor != CoordinatorOf(configuration))
         {
             return $"server {state.Self} has already cast its bootstrap vote for {state.VotedFor}";
         }

@@ -291,7 +291,8 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "Leader.ObservedAddress ?? configured", "configured"),
         new("regression: commit index sent only once", "Replication/ReplicatorActor.cs",
             "_progress.OldestSentAt is null && Now - _lastSentAt", "_commitIndex < 0 && Now - _lastSentAt"),
-        new("regression: entries after a snapshot retained only until it is installed", "Node/Leader/Tracking/SnapshotTransfers.cs",
+        new("regression: entries after a snapshot retained only until it is installed",
+            "Node/Leader/Tracking/SnapshotTransfers.cs",
             "follower.CatchUpFrom = snapshot.Index;", "follower.CatchUpFrom = long.MaxValue;"),
         new("regression: entries retained for a follower forever", "Node/Leader/LeaderRole.cs",
             "            SnapshotTransfers.ReleaseRetainedEntries(follower);\n", string.Empty),
@@ -450,7 +451,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("integrity: the majority is outvoted", "StateMachine/Verifying/CheckRules.cs",
             "return state.Key;", "return StatesOf(members)[0].Key;") with { Needs = "ledger,divergence" },
         ForProduct("integrity: no periodic check", "Node/Leader/Administration/ConsistencyChecks.cs",
-            "waiting.Count > 0 || _lastCommand > _local.LastCheck!.Index", "waiting.Count > 0")
+            "waiting.Count > 0 || _lastCommand > integrity.LastCheck!.Index", "waiting.Count > 0")
             with { Needs = "ledger,divergence" },
         ForProduct("integrity: a hash before the batch is applied", "StateMachine/Applying/EntryApplier.cs",
             "|| IntegrityFormat.IsCheckEntry(entry)",
@@ -464,8 +465,9 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             with { Needs = "ledger,divergence,power loss" },
         ForProduct("integrity: an isolated leader sends its snapshot", "Node/Leader/Tracking/SnapshotTransfers.cs",
             "isTooOld || !maySend ||", "retained.Newest is null ||") with { Needs = "ledger,divergence" },
-        ForProduct("integrity: an isolated leader keeps leading", "Node/Leader/LeadershipTransfers/LeadershipTransferInitiator.cs",
-            "if (!machine.Integrity.IsTrusted &&", "if (!machine.Integrity.IsTrusted) return;\nif (false &&")
+        ForProduct("integrity: an isolated leader keeps leading",
+            "Node/Leader/LeadershipTransfers/LeadershipTransferInitiator.cs",
+            "if (!health.Integrity.IsTrusted &&", "if (!health.Integrity.IsTrusted) return;\nif (false &&")
             with { Needs = "ledger,divergence" },
         ForProduct("integrity: a damaged state is not moved aside", "StateMachine/StateMachineActor.cs",
             "mustQuarantine: _state.Machine is IDurableStateMachine", "false")
@@ -575,10 +577,11 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForPartitions("deployment: a merge's lost source cannot be recovered", "Model/PartitionMap.cs",
             "partition.IsBootstrapped && !IsUnused(partition.Id);",
             "partition.IsBootstrapped && (IsRebuilding || Owners.Contains(partition.Id));") with { Needs = "sharded,recover" },
-        ForProduct("availability: a follower counts what it has stored as applied", "Node/Follower/AppendEntriesHandler.cs",
-            "machine.CompareWith(heartbeat.LeaderApplied);",
+        ForProduct("availability: a follower counts what it has stored as applied", "Node/Follower/HeartbeatHandler.cs",
+            "health.StateMachine.CompareWith(heartbeat.LeaderApplied);",
             "machine.Lag.Compare(state.Log.LastIndex, heartbeat.LeaderApplied);"),
-        ForProduct("availability: a blocked leader keeps leading", "Node/Leader/LeadershipTransfers/LeadershipTransferInitiator.cs",
+        ForProduct("availability: a blocked leader keeps leading",
+            "Node/Leader/LeadershipTransfers/LeadershipTransferInitiator.cs",
             "if (isLagging && ", "if (isLagging && state.Term < 0 && "),
         ForProduct("availability: entries lost in a reset wait for the response timeout", "Replication/ReplicatorActor.cs",
             "is null || _consecutiveFailures > 0)", "is null || _consecutiveFailures >= 0)"),
