@@ -9,7 +9,6 @@ using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Actors.Transport.Peers;
 using Raft.Settings;
 
 namespace Raft.Actors.Node;

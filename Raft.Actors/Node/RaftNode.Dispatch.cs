@@ -5,7 +5,6 @@ using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Node;
 

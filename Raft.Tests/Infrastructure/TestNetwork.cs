@@ -1,5 +1,4 @@
 using Akka.Serialization;
-using Raft.Actors.Transport.Peers;
 
 namespace Raft.Tests.Infrastructure;
 

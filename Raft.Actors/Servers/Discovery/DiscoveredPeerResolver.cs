@@ -1,5 +1,3 @@
-using Raft.Actors.Transport.Peers;
-
 namespace Raft.Actors.Servers.Discovery;
 
 /// <summary>

@@ -1,5 +1,4 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Transport.FastPath;
 

@@ -1,6 +1,5 @@
 using Akka.Serialization;
 using Raft.Actors.Replication.Quiescence;
-using Raft.Actors.Transport.Peers;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 

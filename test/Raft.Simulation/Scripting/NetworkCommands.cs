@@ -1,5 +1,3 @@
-using Raft.Actors.Transport.Peers;
-
 namespace Raft.Simulation.Scripting;
 
 /// <summary>The scenario commands that inject network faults.</summary>

@@ -1,6 +1,5 @@
 using Akka.TestKit;
 using Raft.Actors.Servers.Discovery;
-using Raft.Actors.Transport.Peers;
 using Raft.Settings;
 
 namespace Raft.Tests.Actors.Servers.Discovery;

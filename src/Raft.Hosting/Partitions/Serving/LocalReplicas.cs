@@ -5,7 +5,6 @@ using Raft.Actors.Servers;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Restore;
-using Raft.Actors.Transport.Peers;
 using Raft.Actors.Typed;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Schemas;

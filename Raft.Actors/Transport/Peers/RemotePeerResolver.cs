@@ -3,16 +3,6 @@ using Raft.Actors.Common.Dispatch;
 namespace Raft.Actors.Transport.Peers;
 
 /// <summary>
-/// Resolves the actor reference through which a peer's node is reached. It is called whenever a leader starts replicating or
-/// a candidate requests votes, so a server can come back at a different address.
-/// </summary>
-internal interface IPeerResolver
-{
-    /// <summary>Returns a reference that delivers messages to the server's node. Must not block.</summary>
-    IActorRef Resolve(Server server);
-}
-
-/// <summary>
 /// Reaches peers over Akka.Remote at <c>{address}/user/raft-{group}</c>. The reference has no actor UID, so it survives
 /// restarts of either side. It is never watched, because a death watch across a long network partition would quarantine the
 /// other actor system until it restarts.
