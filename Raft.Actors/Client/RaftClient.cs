@@ -5,7 +5,7 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Restore;
-using Raft.Actors.Transport.FastPath;
+using Raft.Actors.Transport.Classic.FastPath;
 using Raft.Actors.Transport.Peers;
 
 namespace Raft;

@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Transport.FastPath;
+using Raft.Actors.Transport.Classic.FastPath;
 using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Client;

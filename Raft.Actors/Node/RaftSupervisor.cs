@@ -9,7 +9,7 @@ using Raft.Actors.Node.Supervision;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Watching;
-using Raft.Actors.Transport.FastPath;
+using Raft.Actors.Transport.Classic.FastPath;
 using Raft.Settings;
 
 namespace Raft.Actors.Node;

@@ -6,7 +6,7 @@ using Akka.Annotations;
 using Akka.Configuration;
 using Raft.Actors.Common;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Transport.FastPath;
+using Raft.Actors.Transport.Classic.FastPath;
 using Raft.Settings;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Raft.Tests.Actors.Transport.Filtering;
+using Raft.Tests.Actors.Transport.Classic.Filtering;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;

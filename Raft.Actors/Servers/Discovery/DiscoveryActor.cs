@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Transport.FastPath;
+using Raft.Actors.Transport.Classic.FastPath;
 using Raft.Actors.Transport.Peers;
 using Raft.Settings;
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Raft.Actors.Transport.Classic;
 
 namespace Raft.Actors.Transport.Peers;
 

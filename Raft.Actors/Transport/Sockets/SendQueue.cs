@@ -1,5 +1,4 @@
 using System.Buffers;
-using Raft.Actors.Transport.Frames;
 
 namespace Raft.Actors.Transport.Sockets;
 

@@ -5,7 +5,6 @@ using Akka.Remote.Transport;
 using Google.Protobuf;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Transport.Errors;
-using Raft.Actors.Transport.Frames;
 
 namespace Raft.Actors.Transport.Sockets;
 

@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Raft.Actors.Transport.FastPath;
+using Raft.Actors.Transport.Classic.FastPath;
 using Raft.Messages;
 
 namespace Raft.AspNetCore.Dashboard;

@@ -3,7 +3,7 @@ using Akka.Actor;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol;
-using Raft.Actors.Transport.FastPath;
+using Raft.Actors.Transport.Classic.FastPath;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
 

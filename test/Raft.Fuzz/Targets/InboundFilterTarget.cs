@@ -1,7 +1,7 @@
 using System.Text;
 using Google.Protobuf;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Transport.Filtering;
+using Raft.Actors.Transport.Classic.Filtering;
 using Raft.Fuzz.Inputs;
 using Raft.Fuzz.Running;
 

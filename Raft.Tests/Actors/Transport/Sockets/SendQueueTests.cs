@@ -1,6 +1,5 @@
 using CsCheck;
 using Google.Protobuf;
-using Raft.Actors.Transport.Frames;
 using Raft.Actors.Transport.Sockets;
 using Raft.Tests.Infrastructure;
 
