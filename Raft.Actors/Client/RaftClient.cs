@@ -5,7 +5,7 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Restore;
-using Raft.Actors.Transport.Classic.FastPath;
+using Raft.Actors.Transport;
 using Raft.Actors.Transport.Peers;
 
 namespace Raft;
@@ -113,7 +113,7 @@ public sealed partial class RaftClient
     internal static IActorRef ResolveServer(ActorSystem system, string address, string group)
     {
         var provider = ((ExtendedActorSystem)system).Provider;
-        return FastPathActorRef.Wrap(system, ClientEnvironment.Of(system).Resolve(provider, address, ServerPath.NameOf(group)));
+        return Remoting.Of(system).Wrap(ClientEnvironment.Of(system).Resolve(provider, address, ServerPath.NameOf(group)));
     }
 
     private static Func<ImmutableArray<string>>? CreateContactProvider(ActorSystem system, RaftClientSettings settings)

@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Transport.Peers;
+using Raft.Actors.Transport;
 
 namespace Raft.Actors.Client;
 
@@ -64,7 +64,7 @@ internal sealed partial class RaftClientActor
         if (_servers.Leader is { } leader && leader != _watched)
         {
             _watched = leader;
-            PeerWatch.Of(Context.System).Watch(Self, leader);
+            Remoting.Of(Context.System).Watch(Self, leader);
         }
     }
 

@@ -1,8 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Transport.Classic.FastPath;
-using Raft.Actors.Transport.Peers;
+using Raft.Actors.Transport;
 
 namespace Raft.Actors.Client;
 
@@ -151,7 +150,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     /// <inheritdoc />
     protected override void PostStop()
     {
-        PeerWatch.Of(Context.System).Unwatch(Self);
+        Remoting.Of(Context.System).Unwatch(Self);
         foreach (var call in _calls.All)
         {
             if (call.WasSeenRunning)
@@ -276,7 +275,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
 
         var server = _resolve(address);
-        if (server is FastPathActorRef)
+        if (server is IActorRefScope { IsLocal: false })
         {
             _lastRemote = (address, server);
         }

@@ -29,6 +29,9 @@ internal sealed record RaftEnvironment(
     PayloadCodec Codec,
     int Seed)
 {
+    /// <summary>Reports lost connections, and bounds the responses to remote clients.</summary>
+    public required IRemoting Remoting { get; init; }
+
     /// <summary>The state machine's change feed for watchers; null if it publishes no changes.</summary>
     public ChangeFeed? Changes { get; init; }
 

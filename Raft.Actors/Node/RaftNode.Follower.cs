@@ -2,7 +2,6 @@ using Akka.Event;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Storage.Log;
-using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Node;
 
@@ -273,7 +272,7 @@ internal sealed partial class RaftNode
             _logger.Info("{Server} became a follower of {Leader} in term {Term}", PersistenceId, leader.From, leader.Term);
             BecomeFollower(leader.From, Sender.Path.Address is { HasGlobalScope: true } address ? address.ToString() : null);
             _links.OnLeaderChanged();
-            PeerWatch.Of(Context.System).Watch(Self, _state.Leader.ObservedAddress ?? _state.LeaderAddress);
+            _environment.Remoting.Watch(Self, _state.Leader.ObservedAddress ?? _state.LeaderAddress);
         }
 
         _state.Leader.RecordContact(_state.Now);

@@ -1,7 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Storage.Log;
-using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Node;
 
@@ -111,7 +110,7 @@ internal sealed partial class RaftNode
         FailAllPending();
         _forwarder.FailAll();
         _eviction.Stop();
-        PeerWatch.Of(Context.System).Unwatch(Self);
+        _environment.Remoting.Unwatch(Self);
         base.PostStop();
     }
 

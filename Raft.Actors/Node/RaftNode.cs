@@ -232,6 +232,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         public override IActorRef? HeartbeatCoalescer =>
             node._state.Settings.QuiesceAfter > TimeSpan.Zero ? node._environment.HeartbeatCoalescer : null;
 
+        public override IRemoting Remoting => node._environment.Remoting;
+
         public override ILoggingAdapter Logger => node._logger;
 
         public override ITimerScheduler Timers => node.Timers;

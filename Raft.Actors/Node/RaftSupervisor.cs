@@ -9,7 +9,6 @@ using Raft.Actors.Node.Supervision;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Watching;
-using Raft.Actors.Transport.Classic.FastPath;
 using Raft.Settings;
 
 namespace Raft.Actors.Node;
@@ -246,7 +245,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         var encoded = _encoder?.Encode(message, out refusal) ?? message;
         if (refusal is null)
         {
-            _node?.Tell(encoded, BoundedRemoteRef.Wrap(Sender, encoded, Context.System));
+            _node?.Tell(encoded, _environment.Remoting.WrapSender(Sender, encoded));
         }
         else
         {

@@ -4,7 +4,6 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Actors.Transport.Peers;
 using Raft.Settings;
 
 namespace Raft.Actors.Replication;
@@ -19,6 +18,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private readonly InvalidResponseLog _invalidResponses = new();
     private readonly FollowerLink _link;
+    private readonly IRemoting _remoting;
     private readonly ReplicationSettings _settings;
     private readonly TimeSpan _commitTimeout;
     private readonly Random _random;
@@ -42,9 +42,11 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private long _finishAt = long.MaxValue;
     private long _finishSequence = long.MaxValue;
 
-    public ReplicatorActor(FollowerLink link, RaftSettings settings, Random random, LogAdvanced log, long firstIndex)
+    public ReplicatorActor(
+        FollowerLink link, IRemoting remoting, RaftSettings settings, Random random, LogAdvanced log, long firstIndex)
     {
         _link = link;
+        _remoting = remoting;
         _settings = settings.Replication;
         _commitTimeout = settings.CommitTimeout;
         _random = random;
@@ -62,11 +64,11 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     protected override void PreStart()
     {
         Timers.StartPeriodicTimer(Tick.Idle, Tick.Idle, _settings.ResponseTimeout);
-        PeerWatch.Of(Context.System).Watch(Self, _link.Address, onlyResets: true);
+        _remoting.Watch(Self, _link.Address, onlyResets: true);
         SendPending();
     }
 
-    protected override void PostStop() => PeerWatch.Of(Context.System).Unwatch(Self);
+    protected override void PostStop() => _remoting.Unwatch(Self);
 
     protected override void OnReceive(object message)
     {

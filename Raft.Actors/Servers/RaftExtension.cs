@@ -12,8 +12,7 @@ using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Restore;
-using Raft.Actors.Transport.Classic;
-using Raft.Actors.Transport.Classic.FastPath;
+using Raft.Actors.Transport;
 using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Peers;
 using Raft.Actors.Typed;
@@ -128,6 +127,7 @@ public sealed class RaftExtension : IExtension
         var directory = RaftStorage.DirectoryOf(_system.Settings.Config, settings.Group);
         var environment = new RaftEnvironment(settings, CreatePeerResolver(settings.Group), CreateStateMachine, _codec, NewSeed())
         {
+            Remoting = Remoting.Of(_system),
             Changes = changes,
             Layer = TypedLayer.OfProcess with { Outbox = outbox },
             HeartbeatCoalescer = GetHeartbeatCoalescer(settings),
@@ -178,8 +178,7 @@ public sealed class RaftExtension : IExtension
         .Select(static server => server.Metrics)
         .OfType<ServerMetrics>();
 
-    internal IPeerResolver CreatePeerResolver(string group) =>
-        new FastPathResolver(new RemotePeerResolver(_system, group), FastPathConnections.Of(_system, group), _codec);
+    internal IPeerResolver CreatePeerResolver(string group) => Remoting.Of(_system).CreatePeerResolver(group);
 
     /// <summary>
     /// Returns the actor that sends this process's coalesced heartbeats, or null if the group cannot use it. The actor runs
@@ -198,9 +197,7 @@ public sealed class RaftExtension : IExtension
         }
 
         IActorRef ResolveCoalescer(Address process) =>
-            new FastPathActorRef(
-                _system.Provider.ResolveCurrent($"{process}/system/{CoalescedHeartbeatActor.Name}"),
-                FastPathConnections.Of(_system), _codec);
+            Remoting.Of(_system).Wrap(_system.Provider.ResolveCurrent($"{process}/system/{CoalescedHeartbeatActor.Name}"));
     }
 
     /// <summary>
@@ -267,23 +264,13 @@ public sealed class RaftExtension : IExtension
     /// </summary>
     private void WarnIfNoInboundFilter()
     {
-        var config = _system.Settings.Config;
-        if (_system.Provider is not Akka.Remote.IRemoteActorRefProvider)
+        foreach (var (transport, type) in Remoting.Of(_system).FindUnfilteredTransports())
         {
-            return;
-        }
-
-        foreach (var transport in config.GetStringList("akka.remote.enabled-transports", []))
-        {
-            var type = config.GetString($"{transport}.transport-class", string.Empty);
-            if (Type.GetType(type) != typeof(RaftTransport))
-            {
-                Logging.GetLogger(_system, typeof(RaftExtension)).Warning(
-                    "{Transport}.transport-class = '{TransportClass}': Akka.Remote has no inbound filter, so anyone who can "
-                    + "reach the port can make this process instantiate any type. Use RaftRemoting.Defaults as a fallback of "
-                    + "the actor system's configuration (docs/operations/security.md, Inbound filter)",
-                    transport, type);
-            }
+            Logging.GetLogger(_system, typeof(RaftExtension)).Warning(
+                "{Transport}.transport-class = '{TransportClass}': Akka.Remote has no inbound filter, so anyone who can "
+                + "reach the port can make this process instantiate any type. Use RaftRemoting.Defaults as a fallback of "
+                + "the actor system's configuration (docs/operations/security.md, Inbound filter)",
+                transport, type);
         }
     }
 

@@ -4,6 +4,7 @@ using System.Text;
 using Akka.Event;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Transport;
 using Raft.Actors.Typed;
 using Raft.Settings;
 
@@ -123,6 +124,7 @@ public abstract class GroupTest : IDisposable
             codec ?? RaftSerialization.CodecOf(Sys),
             settings.ServerId.GetHashCode())
         {
+            Remoting = Remoting.Of(Sys),
             Changes = ChangesOf(settings.ServerId),
             Layer = new TypedLayer(),
             ArePeersAuthenticated = ArePeersAuthenticated,

@@ -26,6 +26,9 @@ internal abstract class NodeEffects(NodeState state)
     /// <summary>The process's coalesced heartbeat actor; null if the group never quiesces.</summary>
     public abstract IActorRef? HeartbeatCoalescer { get; }
 
+    /// <summary>The process's remoting, which reports lost connections to the replicators.</summary>
+    public abstract IRemoting Remoting { get; }
+
     /// <summary>The node's logger.</summary>
     public abstract ILoggingAdapter Logger { get; }
 

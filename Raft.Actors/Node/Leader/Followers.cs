@@ -102,7 +102,8 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
         var last = log.Log.LastIndex;
         var interval = settings.HeartbeatInterval;
         var timeout = settings.HeartbeatTimeout;
-        var replicator = Props.Create(() => new ReplicatorActor(link, settings, random, log, last));
+        var remoting = effects.Remoting;
+        var replicator = Props.Create(() => new ReplicatorActor(link, remoting, settings, random, log, last));
         var wantsReports = settings.AreChecksEnabled || state.Identity.Build is not null;
         var report = announced;
         var heartbeat = Props.Create(() => new HeartbeatActor(link, interval, timeout, wantsReports, report));

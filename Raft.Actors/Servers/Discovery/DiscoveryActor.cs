@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Transport.Classic.FastPath;
+using Raft.Actors.Transport;
 using Raft.Actors.Transport.Peers;
 using Raft.Settings;
 
@@ -225,7 +225,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
 
     private ICanTell DiscoveryActorAt(string address) =>
         address == _view.Self ? Self : _environment.Resolve?.Invoke(address)
-            ?? FastPathActorRef.Select(Context.System, $"{address}/user/{NameOf(_environment.Settings.Group)}");
+            ?? Remoting.Of(Context.System).Select($"{address}/user/{NameOf(_environment.Settings.Group)}");
 
     private enum Tick
     {

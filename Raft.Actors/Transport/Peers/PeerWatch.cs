@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Raft.Actors.Transport.Classic;
 
 namespace Raft.Actors.Transport.Peers;
 
@@ -7,7 +6,7 @@ namespace Raft.Actors.Transport.Peers;
 /// Sends <see cref="PeerUnreachable"/> to the followers and clients of a leader whose process seems to be gone, and
 /// <see cref="ConnectionReset"/> to them and to the replicators.
 /// </summary>
-internal sealed class PeerWatch(ExtendedActorSystem system) : IExtension
+internal sealed class PeerWatch : IExtension
 {
     public const int Attempts = 5;
 
@@ -20,18 +19,11 @@ internal sealed class PeerWatch(ExtendedActorSystem system) : IExtension
 
     public static TimeSpan PauseAfter(int attempt) => TimeSpan.FromMilliseconds(20 << attempt);
 
-    /// <summary>Sets the one address that an actor watches.</summary>
-    /// <param name="watcher">The actor.</param>
-    /// <param name="address">The address of an actor system.</param>
-    /// <param name="onlyResets">Whether the actor gets no <see cref="PeerUnreachable"/>, which takes connections to find.</param>
+    /// <inheritdoc cref="IRemoting.Watch"/>
     public void Watch(IActorRef watcher, string? address, bool onlyResets = false)
     {
         var order = Interlocked.Increment(ref _registrations);
         _watchers[watcher] = new Registration(watcher, address, order, onlyResets);
-        if (order == 1 && system.Provider is Akka.Remote.IRemoteActorRefProvider)
-        {
-            system.SystemActorOf(Props.Create(static () => new ConnectionWatcher()), "raft-connection-watcher");
-        }
     }
 
     public void Unwatch(IActorRef watcher) => _watchers.TryRemove(watcher, out _);
@@ -78,6 +70,6 @@ internal sealed class PeerWatch(ExtendedActorSystem system) : IExtension
 
     private sealed class Provider : ExtensionIdProvider<PeerWatch>
     {
-        public override PeerWatch CreateExtension(ExtendedActorSystem system) => new(system);
+        public override PeerWatch CreateExtension(ExtendedActorSystem system) => new();
     }
 }

@@ -32,6 +32,9 @@ internal sealed class RecordingEffects(NodeState state) : NodeEffects(state), IT
 
     public override IActorRef? HeartbeatCoalescer => Address("pulse");
 
+    // Only a replicator would use it, and Spawn starts no actor.
+    public override IRemoting Remoting => null!;
+
     public override ILoggingAdapter Logger => _log;
 
     public override ITimerScheduler Timers => this;

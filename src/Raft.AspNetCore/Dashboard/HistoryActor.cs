@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Raft.Actors.Transport.Classic.FastPath;
+using Raft.Actors.Transport;
 using Raft.Messages;
 
 namespace Raft.AspNetCore.Dashboard;
@@ -90,7 +90,7 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
             // Poll a quiescent leader only on demand: its status does not change, and a process may have a thousand groups.
             if (status is { Role: not RaftRole.Leader, LeaderAddress: { } leader } && (!status.IsQuiescent || _waiting.Count > 0))
             {
-                FastPathActorRef.Select(Context.System, $"{leader}/user/raft-{_group}").Tell(new GetStatus(), Self);
+                Remoting.Of(Context.System).Select($"{leader}/user/raft-{_group}").Tell(new GetStatus(), Self);
                 return;
             }
         }

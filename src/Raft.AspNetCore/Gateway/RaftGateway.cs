@@ -3,7 +3,7 @@ using Akka.Actor;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol;
-using Raft.Actors.Transport.Classic.FastPath;
+using Raft.Actors.Transport;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
 
@@ -174,7 +174,7 @@ internal sealed class RaftGateway(
             if (FollowsRedirects && reply is NotLeader { LeaderAddress: { } address })
             {
                 // NotLeader guarantees that the request was not applied, so resending it cannot cause a duplicate.
-                var leader = FastPathActorRef.Select(system, address + raft.Path.ToStringWithoutAddress());
+                var leader = Remoting.Of(system).Select(address + raft.Path.ToStringWithoutAddress());
                 reply = await _ask.AskAsync(leader, request, client, deadline.Remaining, aborted);
             }
         }

@@ -1,6 +1,7 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.Transport;
 using Raft.Actors.Typed;
 using Raft.Actors.Typed.Outbox;
 using Raft.Settings;
@@ -118,6 +119,7 @@ internal sealed class SimulatedGroup
             Changes = _plan.NewFeed(server),
             Layer = new TypedLayer { Outbox = _plan.Outbox },
             StateDirectory = () => CreateStateDirectory(server),
+            Remoting = Remoting.Of(_world.System),
             Files = _files[server],
             HeartbeatCoalescer = _plan.CanQuiesce ? Network.StartCoalescedHeartbeat(server, incarnation) : null,
         };

@@ -1,6 +1,7 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication.Quiescence;
+using Raft.Actors.Transport;
 using Raft.Actors.Typed;
 using Raft.Actors.Typed.Schemas;
 using Raft.Partitions;
@@ -194,6 +195,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             RaftSerialization.CodecOf(state.World.System),
             SeededRandom.Stream(state.World.Seed, incarnation.Name).Next(int.MaxValue))
         {
+            Remoting = Remoting.Of(state.World.System),
             HeartbeatCoalescer = _coalescedHeartbeat,
             Layer = new TypedLayer { Approval = partition == Partition.MapId ? null : _approval },
             MeasureDisk = () => (IsDiskFull ? reserve / 2 : 10 * reserve, 20 * reserve),

@@ -1,5 +1,6 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Transport;
 using Raft.Simulation.Entities;
 using Raft.Simulation.Invariants;
 using Raft.Simulation.Registers;
@@ -155,6 +156,7 @@ internal sealed class CheckedGroup
             HeartbeatCoalescer = _swarm.Settings.QuiesceAfter > TimeSpan.Zero
                 ? Network.StartCoalescedHeartbeat(server, incarnation)
                 : null,
+            Remoting = Remoting.Of(_world.System),
             ArePeersAuthenticated = _arePeersAuthenticated,
             StateDirectory = static () => "simulated",
             MeasureDisk = () => MeasureDisk(server.Id),

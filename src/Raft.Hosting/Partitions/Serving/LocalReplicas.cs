@@ -5,6 +5,7 @@ using Raft.Actors.Servers;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Restore;
+using Raft.Actors.Transport;
 using Raft.Actors.Typed;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Schemas;
@@ -107,6 +108,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
                 Layer = TypedLayer.OfProcess with { Outbox = Outbox, Approval = _approval },
                 StateDirectory = () => _directories.CreateStateDirectory(partition),
                 HeartbeatCoalescer = RaftExtension.Get(_system).GetHeartbeatCoalescer(_settings),
+                Remoting = Remoting.Of(_system),
                 Elections = RaftExtension.Get(_system).Process.Elections,
                 LogCache = RaftExtension.Get(_system).Process.LogCache,
                 ArePeersAuthenticated = _arePeersAuthenticated,
