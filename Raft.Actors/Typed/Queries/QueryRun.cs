@@ -33,6 +33,67 @@ internal abstract record QueryOutcome
     public sealed record Preempted : QueryOutcome;
 }
 
+/// <summary>A running query's standing with the limit on the long queries of its type.</summary>
+internal enum QueryState
+{
+    /// <summary>It has read few rows so far, and does not count toward the limit.</summary>
+    Short,
+
+    /// <summary>It counts toward the limit.</summary>
+    Long,
+
+    /// <summary>It became long when the limit was reached, and must run again later. This state is final.</summary>
+    Preempted,
+
+    /// <summary>It has ended or was cancelled, and no longer counts. This state is final.</summary>
+    Released,
+}
+
+/// <summary>
+/// Holds the <see cref="QueryState"/> of one run, and all of its transitions. Thread-safe, because the state machine's actor
+/// may cancel a query at the moment when its worker finds that it is long.
+/// </summary>
+/// <param name="queue">Counts the long queries of this type.</param>
+/// <param name="isLong">Whether the query already counts as long, because an earlier run of it was preempted.</param>
+internal sealed class QueryAdmission(QueryTypeQueue queue, bool isLong)
+{
+    private readonly Lock _lock = new();
+    private volatile QueryState _state = isLong ? QueryState.Long : QueryState.Short;
+
+    public QueryState State => _state;
+
+    /// <summary>Counts a short query as long, or preempts it if the limit is reached. Returns the new state.</summary>
+    public QueryState OnLongRead()
+    {
+        lock (_lock)
+        {
+            if (_state == QueryState.Short)
+            {
+                _state = queue.TryEnterLong() ? QueryState.Long : QueryState.Preempted;
+            }
+
+            return _state;
+        }
+    }
+
+    /// <summary>Stops counting the query. Idempotent.</summary>
+    public void Release()
+    {
+        lock (_lock)
+        {
+            if (_state == QueryState.Long)
+            {
+                queue.ExitLong();
+            }
+
+            if (_state != QueryState.Preempted)
+            {
+                _state = QueryState.Released;
+            }
+        }
+    }
+}
+
 /// <summary>One run of a query's handler, on one view of the state.</summary>
 /// <param name="query">The query.</param>
 /// <param name="view">The rows.</param>
@@ -40,14 +101,9 @@ internal abstract record QueryOutcome
 /// <param name="response">The response, but for its result. Its revision is that of the view.</param>
 internal sealed class QueryRun(PendingQuery query, CheckedView view, QueryOrigin origin, ReadResult response)
 {
-    private const int Short = 0;
-    private const int Long = 1;
-    private const int Released = 2;
-
+    private readonly QueryAdmission _admission = new(query.Queue, query.IsLong);
     private volatile Transaction? _transaction;
     private volatile QueryOutcome? _outcome;
-    private int _admission = query.IsLong ? Long : Short;
-    private bool _isPreempted;
 
     public PendingQuery Query => query;
 
@@ -109,10 +165,7 @@ internal sealed class QueryRun(PendingQuery query, CheckedView view, QueryOrigin
     public void Release()
     {
         _transaction?.End();
-        if (Interlocked.Exchange(ref _admission, Released) == Long)
-        {
-            query.Queue.ExitLong();
-        }
+        _admission.Release();
     }
 
     private IRaftReply Run(TypedStateMachine reader, QueryServices services)
@@ -146,9 +199,12 @@ internal sealed class QueryRun(PendingQuery query, CheckedView view, QueryOrigin
 
     private void OnLongRead(Transaction transaction, HeapGuard? heap)
     {
-        if (Volatile.Read(ref _admission) == Short)
+        if (_admission.OnLongRead() == QueryState.Preempted)
         {
-            EnterLong(transaction);
+            // A handler is synchronous code of the application, so only an exception stops it. It may catch that one, which
+            // is why the outcome follows from the state instead.
+            transaction.End();
+            throw transaction.Abort(new OperationCanceledException("the query will run again, once fewer long ones do"));
         }
 
         if (heap?.FindShortage() is { } shortage)
@@ -158,24 +214,9 @@ internal sealed class QueryRun(PendingQuery query, CheckedView view, QueryOrigin
         }
     }
 
-    private void EnterLong(Transaction transaction)
-    {
-        if (!query.Queue.TryEnterLong())
-        {
-            _isPreempted = true;
-            transaction.End();
-            throw transaction.Abort(new OperationCanceledException("the query will run again, once fewer long ones do"));
-        }
-
-        if (Interlocked.CompareExchange(ref _admission, Long, Short) == Released)
-        {
-            query.Queue.ExitLong();
-        }
-    }
-
     private QueryOutcome Classify(Exception cause, IActorRef self)
     {
-        if (_isPreempted)
+        if (_admission.State == QueryState.Preempted)
         {
             return new QueryOutcome.Preempted();
         }
