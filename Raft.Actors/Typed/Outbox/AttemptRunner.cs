@@ -24,7 +24,6 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes,
     /// <summary>Logs the start of an attempt, because a handler that kills its process leaves no other trace.</summary>
     public void Claim(DeliveryAttempt attempt)
     {
-        attempt.State = AttemptState.Claiming;
         var before = attempt.Message.Record;
         outcomes.AddRecord(attempt, before with { Attempts = attempt.Number, Unfinished = before.Unfinished + 1 });
         if (attempt.IsSuspect)
@@ -57,7 +56,7 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes,
             Recalled = attempt.Recalling.Token,
             HasLease = () => replica.DeliveryLease.IsHeld(term, clock),
         };
-        attempt.State = AttemptState.Running;
+        attempt.MoveTo(AttemptState.Running);
         Running++;
         attempt.Cancellation = new CancellationTokenSource();
         replica.Timers.StartSingleTimer(attempt, new AttemptTimedOut(attempt), delivery.Timeout);

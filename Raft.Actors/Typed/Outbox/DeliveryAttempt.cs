@@ -1,7 +1,9 @@
+using System.Diagnostics;
 using Raft.Actors.Typed.Formats;
 
 namespace Raft.Actors.Typed.Outbox;
 
+/// <summary>The states of an attempt. <see cref="DeliveryAttempt.MoveTo"/> lists the transitions.</summary>
 internal enum AttemptState
 {
     /// <summary>It has ended, or has not begun.</summary>
@@ -45,7 +47,7 @@ internal sealed class DeliveryAttempt(OrderingKey key, QueuedMessage message, Bu
     /// <summary>Whether a leader was lost during the last attempt.</summary>
     public bool IsSuspect => message.Record.Unfinished > 0;
 
-    public AttemptState State { get; set; }
+    public AttemptState State { get; private set; }
 
     /// <summary>The newest record, which may not be applied yet.</summary>
     public AttemptRecord Record { get; set; } = message.Record;
@@ -62,6 +64,45 @@ internal sealed class DeliveryAttempt(OrderingKey key, QueuedMessage message, Bu
     public CancellationTokenSource? Recalling { get; set; }
 
     public bool HasTimedOut { get; set; }
+
+    /// <summary>
+    /// Changes the state, and the bulkhead's counts with it. An attempt normally goes from idle through ready, claiming and
+    /// running back to idle. It returns to idle early if its message changes, or if the leadership ends.
+    /// </summary>
+    public void MoveTo(AttemptState next)
+    {
+        switch (State, next)
+        {
+            case (AttemptState.Idle, AttemptState.Parked):
+                bulkhead.Fatal += Record.IsFatal ? 1 : 0;
+                break;
+            case (AttemptState.Idle, AttemptState.BackingOff):
+                break;
+            case (AttemptState.Idle or AttemptState.BackingOff, AttemptState.Ready):
+                bulkhead.Add(this);
+                break;
+            case (AttemptState.Ready, AttemptState.Claiming):
+                // Bulkhead.TakeNext has chosen it, and already counts it as running.
+                break;
+            case (AttemptState.Claiming, AttemptState.Running):
+                break;
+            case (AttemptState.Claiming or AttemptState.Running, AttemptState.Idle):
+                bulkhead.Release(this);
+                break;
+            case (AttemptState.Ready, AttemptState.Idle):
+                bulkhead.Remove(this);
+                break;
+            case (AttemptState.Parked, AttemptState.Idle):
+                bulkhead.Fatal -= Record.IsFatal ? 1 : 0;
+                break;
+            case (AttemptState.BackingOff, AttemptState.Idle):
+                break;
+            default:
+                throw new UnreachableException($"the attempt for outbox message {Name} cannot go from {State} to {next}");
+        }
+
+        State = next;
+    }
 
     /// <summary>Cancels the handler's token. Its callbacks do not run on this thread, which is the state machine's.</summary>
     public void Cancel() => _ = Cancellation?.CancelAsync();

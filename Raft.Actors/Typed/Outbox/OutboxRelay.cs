@@ -85,7 +85,7 @@ internal sealed class OutboxRelay
                 EndSuspicion(attempt);
                 break;
             case BackoffEnded(var attempt):
-                MakeReady(attempt);
+                attempt.MoveTo(AttemptState.Ready);
                 break;
             case CoolDownEnded(var bulkhead):
                 bulkhead.EndCoolDown();
@@ -210,19 +210,18 @@ internal sealed class OutboxRelay
         _attempts.Add(key, attempt);
         if (record.IsParked)
         {
-            attempt.State = AttemptState.Parked;
-            attempt.Bulkhead.Fatal += record.IsFatal ? 1 : 0;
+            attempt.MoveTo(AttemptState.Parked);
         }
         else if (mustBackOff && record.LastError is not null)
         {
             var policy = attempt.Bulkhead.Policy;
             var pause = Backoff.Exponential(policy.MinBackoff, policy.MaxBackoff, record.Attempts, _replica.Random);
-            attempt.State = AttemptState.BackingOff;
+            attempt.MoveTo(AttemptState.BackingOff);
             _replica.Timers.StartSingleTimer(attempt, new BackoffEnded(attempt), pause);
         }
         else
         {
-            MakeReady(attempt);
+            attempt.MoveTo(AttemptState.Ready);
         }
     }
 
@@ -290,12 +289,6 @@ internal sealed class OutboxRelay
         return bulkhead;
     }
 
-    private static void MakeReady(DeliveryAttempt attempt)
-    {
-        attempt.State = AttemptState.Ready;
-        attempt.Bulkhead.Add(attempt);
-    }
-
     private void StartAttempts()
     {
         if (_attempts.Count == 0)
@@ -357,7 +350,7 @@ internal sealed class OutboxRelay
 
     private void Begin(DeliveryAttempt attempt)
     {
-        attempt.State = AttemptState.Claiming;
+        attempt.MoveTo(AttemptState.Claiming);
         if (!IsNext(attempt))
         {
             // Its key has changed, and still waits for its visit.
@@ -386,21 +379,12 @@ internal sealed class OutboxRelay
 
     private void Discard(DeliveryAttempt attempt)
     {
-        switch (attempt.State)
+        if (attempt.State is AttemptState.Claiming or AttemptState.Running)
         {
-            case AttemptState.Parked when attempt.Record.IsFatal:
-                attempt.Bulkhead.Fatal--;
-                break;
-            case AttemptState.Ready:
-                attempt.Bulkhead.Remove(attempt);
-                break;
-            case AttemptState.Claiming or AttemptState.Running:
-                attempt.Bulkhead.Release(attempt);
-                _runner.WithdrawClaim(attempt);
-                break;
+            _runner.WithdrawClaim(attempt);
         }
 
-        attempt.State = AttemptState.Idle;
+        attempt.MoveTo(AttemptState.Idle);
         _replica.Timers.Cancel(attempt);
         EndSuspicion(attempt);
         if (_attempts.GetValueOrDefault(attempt.Key) == attempt)
