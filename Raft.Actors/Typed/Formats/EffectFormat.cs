@@ -9,6 +9,19 @@ internal readonly record struct TimerId(long Number, int Position);
 /// <summary>What a watcher must know of a table: its name, and the ID of each version's schema.</summary>
 internal sealed record TableListEntry(string Name, List<(int Version, ulong Id)> Schemas);
 
+/// <summary>The kinds of the library's own commands.</summary>
+internal enum LibraryCommandKind
+{
+    Unknown,
+    EditRows,
+    FireTimer,
+    ChangeEffects,
+    PauseEffects,
+    Backfill,
+    StartEpoch,
+    SweepKeys,
+}
+
 /// <summary>
 /// Encodes the library's own commands and queries for timers, the outbox and tables. They are bytes, whereas all commands of a
 /// typed state machine are objects, so the two cannot be confused.
@@ -29,33 +42,43 @@ internal static class EffectFormat
 
     public static byte[] WriteKeySweep() => [KeySweepTag];
 
-    public static bool IsKeySweep(ReadOnlySpan<byte> command) => command is [KeySweepTag];
-
     /// <summary>Writes the query for the bytes of a stored or declared schema. Its result is null if there is none.</summary>
     public static ReadOnlyMemory<byte> WriteSchemaQuery(ulong id) => Write(SchemaTag, writer => writer.Write(id));
 
     public static ulong? ReadSchemaQuery(object query) =>
         query is ReadOnlyMemory<byte> bytes ? TryRead<ulong?>(SchemaTag, bytes, static reader => reader.ReadUInt64()) : null;
 
-    public static bool IsCommand(ReadOnlySpan<byte> bytes) => bytes switch
+    /// <summary>Returns a command's kind by its tag. Its remaining bytes may still be malformed.</summary>
+    public static LibraryCommandKind KindOf(ReadOnlySpan<byte> command) => command switch
     {
-        [KeySweepTag] or [RowEditFormat.Tag, ..] => true,
-        [FireTimerTag, ..] => ReadFireTimer(bytes.ToArray()) is not null,
-        [EffectChangeFormat.ChangeTag, ..] => EffectChangeFormat.ReadChanges(bytes.ToArray()) is not null,
-        [EffectChangeFormat.PauseTag, ..] => EffectChangeFormat.ReadPause(bytes) is not null,
-        [MaintenanceTag, 0 or 1] => true,
-        _ => false,
+        [RowEditFormat.Tag, ..] => LibraryCommandKind.EditRows,
+        [FireTimerTag, ..] => LibraryCommandKind.FireTimer,
+        [EffectChangeFormat.ChangeTag, ..] => LibraryCommandKind.ChangeEffects,
+        [EffectChangeFormat.PauseTag, ..] => LibraryCommandKind.PauseEffects,
+        [MaintenanceTag, 1] => LibraryCommandKind.Backfill,
+        [MaintenanceTag, 0] => LibraryCommandKind.StartEpoch,
+        [KeySweepTag] => LibraryCommandKind.SweepKeys,
+        _ => LibraryCommandKind.Unknown,
+    };
+
+    public static bool IsCommand(ReadOnlySpan<byte> bytes) => KindOf(bytes) switch
+    {
+        LibraryCommandKind.Unknown => false,
+        LibraryCommandKind.FireTimer => ReadFireTimer(bytes.ToArray()) is not null,
+        LibraryCommandKind.ChangeEffects => EffectChangeFormat.ReadChanges(bytes.ToArray()) is not null,
+        LibraryCommandKind.PauseEffects => EffectChangeFormat.ReadPause(bytes) is not null,
+        _ => true,
     };
 
     /// <summary>Returns the name under which one of the library's commands is logged.</summary>
-    public static string NameOf(ReadOnlyMemory<byte> command) => command.Span switch
+    public static string NameOf(ReadOnlyMemory<byte> command) => KindOf(command.Span) switch
     {
-        [KeySweepTag] => "(expired idempotency keys)",
-        [RowEditFormat.Tag, ..] => "(operator)",
-        [FireTimerTag, ..] => "(timer)",
-        [EffectChangeFormat.ChangeTag, ..] => "(attempts)",
-        [EffectChangeFormat.PauseTag, ..] => "(pause or resume)",
-        [MaintenanceTag, 1] => "(backfill)",
+        LibraryCommandKind.SweepKeys => "(expired idempotency keys)",
+        LibraryCommandKind.EditRows => "(operator)",
+        LibraryCommandKind.FireTimer => "(timer)",
+        LibraryCommandKind.ChangeEffects => "(attempts)",
+        LibraryCommandKind.PauseEffects => "(pause or resume)",
+        LibraryCommandKind.Backfill => "(backfill)",
         _ => "(epoch)",
     };
 
@@ -70,10 +93,6 @@ internal static class EffectFormat
 
     /// <summary>Writes the command for the next step of the backfill, or else for a due epoch and new schemas.</summary>
     public static byte[] WriteMaintenance(bool isBackfill) => [MaintenanceTag, isBackfill ? (byte)1 : (byte)0];
-
-    /// <summary>Returns whether such a command is for the backfill; null for any other command.</summary>
-    public static bool? ReadMaintenance(ReadOnlyMemory<byte> bytes) =>
-        bytes.Span is [MaintenanceTag, var kind] ? kind == 1 : null;
 
     public static ReadOnlyMemory<byte> WriteTables(IReadOnlyCollection<TableListEntry> tables) =>
         Write(ListTablesTag, writer => WriteAll(writer, tables, static (writer, table) =>

@@ -51,9 +51,7 @@ internal static class RowEditFormat
 
     private const int MinimumEditSize = 4;
 
-    public static bool IsCommand(ReadOnlySpan<byte> command) => command is [Tag, ..];
-
-    /// <summary>Returns whether this is such a command, and has values. Only one with a mark can have them.</summary>
+    /// <summary>Returns whether a command edits rows, and has values. Only one with a mark can have them.</summary>
     public static bool MayAddData(ReadOnlySpan<byte> command) => command is [Tag, 1, ..];
 
     public static byte[] Write(IReadOnlyCollection<RowEdit> edits, RowEditOptions options)

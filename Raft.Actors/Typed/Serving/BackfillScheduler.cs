@@ -171,7 +171,7 @@ internal sealed class BackfillScheduler(
     private void Propose(Apply step)
     {
         var attempt = ++_attempt;
-        _isBackfilling = EffectFormat.ReadMaintenance((byte[])step.Command) == true;
+        _isBackfilling = EffectFormat.KindOf((byte[])step.Command) == LibraryCommandKind.Backfill;
         var replyTo = new WrappingRef(
             replica.Self, "maintenance", response => new MaintenanceEnded(Identify(step), attempt, response));
         replica.Node.Tell(new CommandDue(step), replyTo);

@@ -119,7 +119,8 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
         var settings = replica.Settings;
 
         // A row of the maximum size must fit into a step of the backfill, beside earlier rows and its new index entries.
-        var isBackfill = proposal.Data.Format == PayloadFormat.Bytes && EffectFormat.ReadMaintenance(proposal.Data.Bytes) == true;
+        var isBackfill = proposal.Data.Format == PayloadFormat.Bytes
+            && EffectFormat.KindOf(proposal.Data.Bytes.Span) == LibraryCommandKind.Backfill;
         var limit = (isBackfill ? 2L : 1L) * settings.Transactions.MaxBytes;
         var maxBytes = (int)Math.Min(isBookkeeping ? int.MaxValue : limit, fitting);
         var rows = _pending.GetRows(target);

@@ -71,22 +71,16 @@ internal sealed class CommandRun
             return open.Input.IdempotencyKey is { } key ? new KeyedCommand(open, key) : new ApplicationCommand(open);
         }
 
-        if (RowEditFormat.IsCommand(open.Input.Command.Bytes.Span))
+        return EffectFormat.KindOf(open.Input.Command.Bytes.Span) switch
         {
-            return new RowImport(open);
-        }
-
-        if (TimerFiring.FindDue(open) is { } timer)
-        {
-            return new TimerFiring(open, timer);
-        }
-
-        if (EffectFormat.ReadMaintenance(open.Input.Command.Bytes) is { } isBackfill)
-        {
-            return isBackfill ? new BackfillStep(open) : new EpochStart(open);
-        }
-
-        return EffectFormat.IsKeySweep(open.Input.Command.Bytes.Span) ? new KeySweep(open) : new EffectUpdate(open);
+            LibraryCommandKind.EditRows => new RowImport(open),
+            LibraryCommandKind.FireTimer when TimerFiring.FindDue(open) is { } timer => new TimerFiring(open, timer),
+            LibraryCommandKind.ChangeEffects or LibraryCommandKind.PauseEffects => new EffectUpdate(open),
+            LibraryCommandKind.Backfill => new BackfillStep(open),
+            LibraryCommandKind.StartEpoch => new EpochStart(open),
+            LibraryCommandKind.SweepKeys => new KeySweep(open),
+            _ => new IgnoredCommand(open),
+        };
     }
 
     private Evaluation Run()

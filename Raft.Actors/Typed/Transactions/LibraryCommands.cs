@@ -38,7 +38,7 @@ internal sealed class BackfillStep(OpenTransaction open) : LibraryCommand(open)
     }
 }
 
-/// <summary>Records attempts, or an operator's retry, drop or pause. The firing of an obsolete timer changes nothing.</summary>
+/// <summary>Records attempts, or an operator's retry, drop or pause.</summary>
 internal sealed class EffectUpdate(OpenTransaction open) : LibraryCommand(open)
 {
     public override WriteKind Kind => WriteKind.Bookkeeping;
@@ -57,6 +57,14 @@ internal sealed class EffectUpdate(OpenTransaction open) : LibraryCommand(open)
 
         return null;
     }
+}
+
+/// <summary>Changes nothing. It stands for the command of a timer that was cancelled, replaced or fired meanwhile.</summary>
+internal sealed class IgnoredCommand(OpenTransaction open) : LibraryCommand(open)
+{
+    public override WriteKind Kind => WriteKind.Bookkeeping;
+
+    public override object? Run() => null;
 }
 
 /// <summary>Deletes the oldest idempotency keys that have expired.</summary>
