@@ -155,12 +155,13 @@ internal sealed class ApplicationGroups
 
         var built = from definition in runtime?.Builder.Groups ?? []
                     where definition.IsTyped
+                    let name = definition.Name
                     select definition.IsPartitioned
-                        ? new DataGroup(definition.Name, client: null, runtime!.GetPartitionClient(definition.Name))
-                        : new DataGroup(definition.Name, runtime!.GetClient(definition.Name), partitions: null);
+                        ? new DataGroup(name, new PartitionedDataClient(name, runtime!.GetPartitionClient(name)))
+                        : new DataGroup(name, new SingleDataClient(runtime!.GetClient(name)));
         var started = from other in others
                       where other.IsTyped()
-                      select new DataGroup(other.Server.Settings.Group, other.Client.Value, partitions: null);
+                      select new DataGroup(other.Server.Settings.Group, new SingleDataClient(other.Client.Value));
         return new(context, [.. built.Concat(started).Where(group => named is null || group.Name == named)]);
     }
 

@@ -3,7 +3,6 @@ using Raft.Actors.Typed.Inspection;
 using Raft.Actors.Typed.Outbox;
 using Raft.Actors.Typed.Timers;
 using Raft.Messages;
-using Raft.Partitions;
 
 namespace Raft.AspNetCore.Gateway;
 
@@ -16,9 +15,8 @@ internal sealed class IncompleteChangeException(string group, RaftRequestExcepti
 /// <see cref="IncompleteChangeException"/>.
 /// </summary>
 /// <param name="name">The group's name.</param>
-/// <param name="client">Its client; null if it is partitioned.</param>
-/// <param name="partitions">Its client if it is partitioned.</param>
-internal sealed class DataGroup(string name, RaftClient? client, PartitionClient? partitions)
+/// <param name="client">Its client.</param>
+internal sealed class DataGroup(string name, IDataClient client)
 {
     private const int MaxQueriesPerPage = 64;
     private const int MaxPageBytes = 1024 * 1024;
@@ -29,18 +27,17 @@ internal sealed class DataGroup(string name, RaftClient? client, PartitionClient
 
     public string Name => name;
 
-    public int SlotCount => partitions is null ? 1 : Slots.Count;
+    public int SlotCount => client.SlotCount;
 
-    public RaftClient ClientOf(int slot) => client ?? partitions!.ForSlot(slot);
+    public RaftClient ClientOf(int slot) => client.ClientOf(slot);
 
     public async Task<DataSummary> SummarizeAsync(CancellationToken cancellationToken)
     {
-        var map = await GetMapAsync(cancellationToken);
         var parts = new List<DataSummary>();
-        for (var first = 0; first < SlotCount; first = FindRunEnd(map, first) + 1)
+        foreach (var slots in await client.GetOwnersAsync(cancellationToken))
         {
-            var query = new DataQuery(DataSubject.Summary) { FirstSlot = first, LastSlot = FindRunEnd(map, first) };
-            parts.Add(DataFormat.Read<DataSummary>(await QueryAsync(map, query, cancellationToken)));
+            var query = new DataQuery(DataSubject.Summary) { FirstSlot = slots.First, LastSlot = slots.Last };
+            parts.Add(DataFormat.Read<DataSummary>(await QueryAsync(slots, query, cancellationToken)));
         }
 
         return DataSummary.Sum(parts);
@@ -49,7 +46,7 @@ internal sealed class DataGroup(string name, RaftClient? client, PartitionClient
     /// <summary>Reads a page in the order of the slots, so that its cursor stays valid when they move.</summary>
     public async Task<DataPage<T>> ReadAsync<T>(DataQuery query, CancellationToken cancellationToken)
     {
-        var map = await GetMapAsync(cancellationToken);
+        var owners = await client.GetOwnersAsync(cancellationToken);
         var lastSlot = Math.Min(query.LastSlot, SlotCount - 1);
         var page = new DataPage<T>([], Next: null);
         var next = new DataCursor(query.FirstSlot, query.After);
@@ -61,9 +58,10 @@ internal sealed class DataGroup(string name, RaftClient? client, PartitionClient
                 return page with { Next = next };
             }
 
-            var end = Math.Min(lastSlot, FindRunEnd(map, next.Slot));
+            var slots = owners.First(owned => next.Slot <= owned.Last);
+            var end = Math.Min(lastSlot, slots.Last);
             var rest = query with { FirstSlot = next.Slot, LastSlot = end, After = next.After };
-            var result = await QueryAsync(map, rest with { Limit = query.Limit - page.Items.Count }, cancellationToken);
+            var result = await QueryAsync(slots, rest with { Limit = query.Limit - page.Items.Count }, cancellationToken);
             var part = DataFormat.Read<DataPage<T>>(result);
             bytes += DataFormat.BytesOf(result).Length;
             page.Items.AddRange(part.Items);
@@ -115,9 +113,11 @@ internal sealed class DataGroup(string name, RaftClient? client, PartitionClient
     public Task SetPausedAsync(EffectKinds kinds, bool isPaused, CancellationToken cancellationToken) => ApplyAllAsync(
         Enumerable.Range(0, SlotCount).Select(slot => (slot, EffectChangeFormat.WritePause(kinds, isPaused))), cancellationToken);
 
-    /// <summary>Returns the last of the consecutive slots that have one owner.</summary>
-    private static int FindRunEnd(PartitionMap? map, int first) =>
-        first + (map?.Owners.Skip(first + 1).TakeWhile(owner => owner == map.Owners[first]).Count() ?? 0);
+    private static async Task<object?> QueryAsync(OwnedSlots slots, DataQuery query, CancellationToken cancellationToken)
+    {
+        var read = await slots.ReadAsync(DataFormat.WriteQuery(query), cancellationToken);
+        return read.Result;
+    }
 
     private async Task<int> ApplyAllAsync(IEnumerable<(int Slot, byte[] Command)> commands, CancellationToken cancellationToken)
     {
@@ -136,21 +136,5 @@ internal sealed class DataGroup(string name, RaftClient? client, PartitionClient
         {
             throw new IncompleteChangeException(name, failed);
         }
-    }
-
-    private async Task<PartitionMap?> GetMapAsync(CancellationToken cancellationToken)
-    {
-        var map = partitions is null ? null : await partitions.GetMapAsync(cancellationToken);
-        return map is { Owners.IsEmpty: true }
-            ? throw new RaftRequestException(new Unavailable($"group '{name}' has no partitions yet; see 'raftctl partition'"))
-            : map;
-    }
-
-    private async Task<object?> QueryAsync(PartitionMap? map, DataQuery query, CancellationToken cancellationToken)
-    {
-        using var partition = partitions?.Connect(map!, map!.Owners[query.FirstSlot]);
-        var owner = partition?.Client ?? client!;
-        var read = await owner.ReadAsync(DataFormat.WriteQuery(query), cancellationToken: cancellationToken);
-        return read.Result;
     }
 }
