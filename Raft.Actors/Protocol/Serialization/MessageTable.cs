@@ -184,10 +184,17 @@ internal static class MessageTable
             "s.c", SnapshotFormat.Write, SnapshotFormat.ReadChunk, static message => message.Bytes.Length + 64),
     ];
 
+    /// <summary>
+    /// A command from a client that is not an operator. No process sends this manifest. The inbound filter puts it in place of
+    /// a command's own, so both must have the same length.
+    /// </summary>
+    public static readonly MessageFormat RestrictedApply =
+        Request<Apply>("q.u", RequestFormat.Write, static (ref reader, _) => RequestFormat.ReadRestrictedApply(ref reader));
+
     public static readonly FrozenDictionary<Type, MessageFormat> ByType = All.ToFrozenDictionary(static format => format.Type);
 
     public static readonly FrozenDictionary<string, MessageFormat> ByManifest =
-        All.ToFrozenDictionary(static format => format.Manifest, StringComparer.Ordinal);
+        All.Append(RestrictedApply).ToFrozenDictionary(static format => format.Manifest, StringComparer.Ordinal);
 
     private static readonly Dictionary<string, MessageFormat>.AlternateLookup<ReadOnlySpan<char>> ByText =
         new Dictionary<string, MessageFormat>(ByManifest, StringComparer.Ordinal).GetAlternateLookup<ReadOnlySpan<char>>();

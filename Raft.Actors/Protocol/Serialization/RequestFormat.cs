@@ -16,20 +16,9 @@ internal static class RequestFormat
     // The key precedes the payload's marker. A server that lacks keys then refuses the command, but would skip a trailing field.
     private const byte WithIdempotencyKey = 2;
 
-    /// <summary>Returns whether a serialized command has <see cref="Apply.IsRestricted"/>.</summary>
-    public static bool IsRestricted(ReadOnlySpan<byte> apply) => apply is [_, 1, ..];
-
-    /// <summary>Sets <see cref="Apply.IsRestricted"/> in a serialized command.</summary>
-    public static void Restrict(Span<byte> apply)
-    {
-        if (apply is [_, _, ..])
-        {
-            apply[1] = 1;
-        }
-    }
-
     public static void Write(ref WireWriter writer, Apply message, PayloadCodec codec)
     {
+        // A follower that forwards a command reports its client's role to the leader.
         writer.Bool(message.IsRestricted);
         writer.Index(message.MinimumVersion);
         if (message.IdempotencyKey is { } key)
@@ -72,6 +61,13 @@ internal static class RequestFormat
             TraceParent = reader.TraceParent(),
             IsFromEffect = reader.Bool(),
         };
+    }
+
+    /// <summary>Reads a command whose sender is not an operator, whatever the command itself claims.</summary>
+    public static IRaftRequest ReadRestrictedApply(ref WireReader reader)
+    {
+        var request = ReadApply(ref reader);
+        return request is Apply apply ? apply with { IsRestricted = true } : request;
     }
 
     public static void Write(ref WireWriter writer, Read message, PayloadCodec codec)

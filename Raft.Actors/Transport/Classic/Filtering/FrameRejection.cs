@@ -39,7 +39,7 @@ internal enum FrameRejectionKind
     /// <summary>A request that the role of the client's certificate does not allow.</summary>
     Forbidden,
 
-    /// <summary>A command without <see cref="Apply.IsRestricted"/>, from a client that is not an operator.</summary>
+    /// <summary>A command from a client that is not an operator, in an envelope that does not say so yet.</summary>
     Unrestricted,
 }
 

@@ -82,20 +82,21 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
     }
 
     /// <summary>
-    /// Checks a frame, and replaces the command of a client that is not an operator by a restricted copy. Only the state machine
-    /// knows which commands need that role, and the bytes are all that Akka.Remote carries there. The copy is checked like any
-    /// frame, so a command that is not restricted never passes.
+    /// Checks a frame, and records in its envelope if a command is from a client that is not an operator. Only the state
+    /// machine knows which commands need that role, and Akka.Remote passes on nothing of a connection but its frames. So the
+    /// frame is replaced by a copy with the manifest of <see cref="MessageTable.RestrictedApply"/>, beside the unchanged
+    /// command. The copy is checked like any frame, so a command that is not restricted never passes.
     /// </summary>
     public FrameRejection? RestrictAndCheck(scoped ref ByteString frame, CertificateIdentity? peer, out PeerFrame parts)
     {
         var rejection = Check(frame.Span, peer, out parts);
-        if (rejection?.Kind != FrameRejectionKind.Unrestricted || !frame.Span.Overlaps(parts.Message, out var offset))
+        if (rejection?.Kind != FrameRejectionKind.Unrestricted || !frame.Span.Overlaps(parts.Manifest, out var offset))
         {
             return rejection;
         }
 
         var copy = frame.ToByteArray();
-        RequestFormat.Restrict(copy.AsSpan(offset, parts.Message.Length));
+        Encoding.ASCII.GetBytes(MessageTable.RestrictedApply.Manifest, copy.AsSpan(offset, parts.Manifest.Length));
         frame = UnsafeByteOperations.UnsafeWrap(copy);
         return Check(frame.Span, peer, out parts);
     }
@@ -223,9 +224,13 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
         {
             parts = found with { Recipient = to, Sender = from };
         }
-        else if (refusal?.Kind is FrameRejectionKind.Forbidden or FrameRejectionKind.Unrestricted)
+        else if (refusal?.Kind == FrameRejectionKind.Forbidden)
         {
-            parts = new PeerFrame { Sender = from, Message = found.Message };
+            parts = new PeerFrame { Sender = from };
+        }
+        else if (refusal?.Kind == FrameRejectionKind.Unrestricted)
+        {
+            parts = new PeerFrame { Manifest = found.Manifest };
         }
 
         return refusal;

@@ -96,7 +96,8 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
             return null;
         }
 
-        var request = MessageTable.ByManifest.GetValueOrDefault(MessageTable.DecodeManifest(manifest))?.Type;
+        var format = MessageTable.ByManifest.GetValueOrDefault(MessageTable.DecodeManifest(manifest));
+        var request = format?.Type;
         if (request == typeof(Read) && OperatorQuery.MayBeIn(message))
         {
             request = typeof(OperatorQuery);
@@ -111,7 +112,7 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
                 Holder: $"{holder}, which has the role {NameOf(role)}");
         }
 
-        if (request == typeof(Apply) && Mode == IdentityMode.On && !RequestFormat.IsRestricted(message))
+        if (request == typeof(Apply) && Mode == IdentityMode.On && format != MessageTable.RestrictedApply)
         {
             return new FrameRejection(FrameRejectionKind.Unrestricted);
         }

@@ -69,20 +69,26 @@ public sealed class VersionTests
         Assert.Contains("later version", failure.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void Marking_a_serialized_command_as_restricted_changes_nothing_else()
+    [Theory]
+    [InlineData("q.a", false, false)]
+    [InlineData("q.a", true, true)]
+    [InlineData("q.u", false, true)]
+    [InlineData("q.u", true, true)]
+    public void Command_is_restricted_by_its_manifest_or_its_field_and_otherwise_unchanged(
+        string manifest, bool hasField, bool isRestricted)
     {
-        var sent = new Apply(new byte[] { 1 }) { MinimumVersion = 3 };
-        var bytes = Serializer.ToBinary(sent);
+        var sent = new Apply(new byte[] { 1 }) { MinimumVersion = 3, IdempotencyKey = "key", IsRestricted = hasField };
 
-        RequestFormat.Restrict(bytes);
+        var received = Assert.IsType<Apply>(Serializer.Read(Serializer.ToBinary(sent), manifest));
 
-        Assert.Equal(Serializer.ToBinary(sent with { IsRestricted = true }), bytes);
-        Assert.True(Serializer.Read(bytes, "q.a") is Apply { IsRestricted: true, MinimumVersion: 3 });
+        Assert.Equal(isRestricted, received.IsRestricted);
+        Assert.Equal("q.a", Serializer.Manifest(received));
+        Assert.Equal(Serializer.ToBinary(sent with { IsRestricted = isRestricted }), Serializer.ToBinary(received));
     }
 
     [Theory]
     [InlineData("q.a", "01")]
+    [InlineData("q.u", "01")]
     [InlineData("q.b", "")]
     [InlineData("q.later", "01")]
     public void Request_of_an_unknown_version_deserializes_to_UnreadableRequest(string manifest, string hex) =>

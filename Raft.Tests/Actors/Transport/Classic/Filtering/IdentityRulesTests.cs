@@ -92,22 +92,35 @@ public sealed class IdentityRulesTests : IDisposable
     public void Command_of_a_writer_passes_only_as_a_restricted_copy(bool isSelection)
     {
         var holder = Holder("raft://bank/client/app");
-        var received = FrameOf(isRestricted: false);
+        var received = FrameOf("q.a");
         var passed = received;
 
         Assert.Null(Rules().RestrictAndCheck(ref passed, holder, out var parts));
 
-        Assert.Equal(FrameOf(isRestricted: true), passed);
+        Assert.Equal(FrameOf("q.u"), passed);
         Assert.Equal(isSelection, parts.Message.IsEmpty);
         Assert.Equal(FrameRejectionKind.Unrestricted, Rules().Check(received.Span, holder)?.Kind);
 
-        ByteString FrameOf(bool isRestricted)
+        ByteString FrameOf(string manifest)
         {
-            var command = Serializer.ToBinary(new Apply("set") { IsRestricted = isRestricted });
-            var direct = Payload(RaftMessageSerializer.FixedIdentifier, "q.a", command);
+            var command = Serializer.ToBinary(new Apply("set"));
+            var direct = Payload(RaftMessageSerializer.FixedIdentifier, manifest, command);
             var selected = Payload(AkkaSerializers.Selection, string.Empty, Selection(direct, (2, "user"), (2, "raft-bank")));
             return ByteString.CopyFrom(Frame(Envelope(isSelection ? selected : direct)));
         }
+    }
+
+    [Theory]
+    [InlineData("q.a")]
+    [InlineData("q.u")]
+    public void Command_of_a_reader_is_forbidden_under_either_manifest(string manifest)
+    {
+        var command = Serializer.ToBinary(new Apply("set"));
+        var frame = ByteString.CopyFrom(Frame(RaftMessageSerializer.FixedIdentifier, manifest, command));
+
+        var refusal = Rules("roles.app = read").RestrictAndCheck(ref frame, Holder("raft://bank/client/app"), out _);
+
+        Assert.Equal(FrameRejectionKind.Forbidden, refusal?.Kind);
     }
 
     [Fact]
