@@ -8,6 +8,10 @@ namespace Raft.Actors.Common.Dispatch;
 /// JIT-compiles the code for elections and connection failures in advance. Otherwise .NET compiles about 500 methods when a
 /// process first loses a leader, which delays the election.
 /// </summary>
+/// <remarks>
+/// The code is selected by the names of its namespaces, because this layer may not refer to the layers above it.
+/// <c>EarlyCompilationTests</c> fails if a name selects nothing, or if a step of a failover has moved out of the selection.
+/// </remarks>
 internal static class EarlyCompilation
 {
     private const BindingFlags DeclaredMembers = BindingFlags.DeclaredOnly
@@ -20,14 +24,14 @@ internal static class EarlyCompilation
     private static readonly (TimeSpan Delay, Func<IEnumerable<Type>> FindTypes)[] Stages =
         [(TimeSpan.FromSeconds(1), FindLeaderTypes), (TimeSpan.FromSeconds(5), FindOtherTypes)];
 
-    private static readonly string[] LeaderNamespaces =
+    internal static readonly string[] LeaderNamespaces =
     [
         "Raft.Actors.Node.Elections", "Raft.Actors.Node.Leader", "Raft.Actors.Replication",
         "Raft.Actors.StateMachine.Proposing", "Raft.Actors.Typed.Serving", "Raft.Actors.Typed.Transactions",
         "Raft.Actors.Typed.Tables", "Raft.Actors.Typed.Timers", "Raft.Actors.Typed.Outbox",
     ];
 
-    private static readonly string[] OtherNamespaces =
+    internal static readonly string[] OtherNamespaces =
     [
         "Raft.Messages", "Raft.Actors.Protocol", "Raft.Actors.Storage.Log", "Raft.Actors.Transport", "Raft.Actors.Node",
         "Akka.Actor", "Akka.Dispatch", "Akka.Event", "Akka.Remote",
@@ -83,13 +87,13 @@ internal static class EarlyCompilation
         return compiled;
     }
 
-    private static IEnumerable<Type> FindLeaderTypes()
+    internal static IEnumerable<Type> FindLeaderTypes()
     {
         var types = TypesIn(LeaderNamespaces, typeof(EarlyCompilation)).ToList();
         return types.Concat(types.SelectMany(CollectionsOf).Distinct());
     }
 
-    private static IEnumerable<Type> FindOtherTypes() =>
+    internal static IEnumerable<Type> FindOtherTypes() =>
         TypesIn(OtherNamespaces, typeof(EarlyCompilation), typeof(Akka.Remote.RemoteActorRef), typeof(IActorRef));
 
     private static IEnumerable<Type> TypesIn(string[] namespaces, params Type[] oneOfEachAssembly) =>

@@ -1,5 +1,17 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Node;
+using Raft.Actors.Node.Elections;
+using Raft.Actors.Node.Leader;
+using Raft.Actors.Replication;
+using Raft.Actors.StateMachine.Proposing;
+using Raft.Actors.Storage.Log;
+using Raft.Actors.Transport.Peers;
+using Raft.Actors.Typed.Outbox;
+using Raft.Actors.Typed.Serving;
+using Raft.Actors.Typed.Tables;
+using Raft.Actors.Typed.Timers;
+using Raft.Actors.Typed.Transactions;
 
 namespace Raft.Tests.Actors.Common.Dispatch;
 
@@ -12,6 +24,38 @@ public sealed class EarlyCompilationTests
 
         Assert.InRange(EarlyCompilation.Compile(log), 5_000, 50_000);
         Assert.Equal(0, log.Count);
+    }
+
+    [Fact]
+    public void Each_listed_namespace_selects_a_type()
+    {
+        Assert.Empty(FindUnmatched(EarlyCompilation.LeaderNamespaces, [.. EarlyCompilation.FindLeaderTypes()]));
+        Assert.Empty(FindUnmatched(EarlyCompilation.OtherNamespaces, [.. EarlyCompilation.FindOtherTypes()]));
+
+        static IEnumerable<string> FindUnmatched(string[] namespaces, List<Type> selected) => namespaces.Where(
+            name => !selected.Exists(type => type.Namespace!.StartsWith(name, StringComparison.Ordinal)));
+    }
+
+    // The compiler and refactoring tools follow these types to another namespace or assembly, but not EarlyCompilation's names.
+    [Fact]
+    public void Code_of_a_new_leader_is_compiled_first()
+    {
+        Type[] steps =
+        [
+            typeof(Ballot), typeof(LeaderRole), typeof(AdmissionController), typeof(ReplicatorActor), typeof(HeartbeatActor),
+            typeof(Commitment), typeof(TransactionChain), typeof(Evaluator), typeof(CommandRun), typeof(Transaction),
+            typeof(TimerClaims), typeof(OutboxRelay),
+        ];
+
+        Assert.Empty(steps.Except(EarlyCompilation.FindLeaderTypes()));
+    }
+
+    [Fact]
+    public void Code_that_detects_a_lost_leader_is_compiled_later()
+    {
+        Type[] steps = [typeof(PeerWatch), typeof(RaftNode), typeof(RequestVote), typeof(JournalQueue), typeof(NotLeader)];
+
+        Assert.Empty(steps.Except(EarlyCompilation.FindOtherTypes()));
     }
 
     private sealed class CountingLogger() : LoggingAdapterBase(DefaultLogMessageFormatter.Instance)
