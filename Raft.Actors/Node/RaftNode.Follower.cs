@@ -3,7 +3,6 @@ using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.Health;
 using Raft.Actors.Storage.Log;
-using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Node;
 
@@ -150,7 +149,7 @@ internal sealed partial class RaftNode
             _logger.Info("{Server} became a follower of {Leader} in term {Term}", PersistenceId, leader.From, leader.Term);
             BecomeFollower(leader.From, Sender.Path.Address is { HasGlobalScope: true } address ? address.ToString() : null);
             _links.OnLeaderChanged();
-            PeerWatch.Of(Context.System).Watch(Self, _state.Leader.ObservedAddress ?? _state.LeaderAddress);
+            _environment.Remoting.Watch(Self, _state.Leader.ObservedAddress ?? _state.LeaderAddress);
         }
 
         _state.Leader.RecordContact(_state.Now);
