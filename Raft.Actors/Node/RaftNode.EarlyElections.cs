@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Node.Elections;
-using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Node;
 
