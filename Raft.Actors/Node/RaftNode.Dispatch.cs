@@ -110,7 +110,7 @@ internal sealed partial class RaftNode
             case RecoveryDiscovered discovered:
                 OnRecoveryDiscovered(discovered);
                 break;
-            case NodeTick.Transfer:
+            case NodeTick.LeadershipTransfer:
                 _leadershipTransfer.OnTick();
                 break;
             case NodeTick.Retry:

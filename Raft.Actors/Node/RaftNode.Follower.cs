@@ -88,7 +88,10 @@ internal sealed partial class RaftNode
         _appendHandler.OnAppendEntries(request);
     }
 
-    /// <summary>Receives a heartbeat. In the paper, that is an AppendEntries without entries.</summary>
+    /// <summary>
+    /// Receives a heartbeat. Unlike the paper's, it has no log position and no commit index, so only rule 1 applies. For those,
+    /// the leader's replicator sends an AppendEntries without entries.
+    /// </summary>
     private void OnHeartbeat(Heartbeat heartbeat)
     {
         if (!TryFollow(heartbeat.Header))
@@ -160,9 +163,13 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Becomes a follower that knows no leader. A server that sees a later term in any request or response adopts it and does
-    /// this (figure 2, all servers).
+    /// Becomes a follower that knows no leader, in the current term or a later one (figure 2, all servers).
     /// </summary>
+    /// <remarks>
+    /// A later term leads here from a vote request, and from a response to this server's current election or leadership. One from
+    /// a leader goes to <see cref="TryFollow"/>. Unlike in figure 2, some later terms are ignored: those of pre-vote requests,
+    /// late responses and TimeoutNow, and those of the candidates in <see cref="FindReasonToIgnore"/>.
+    /// </remarks>
     private void StepDownTo(long term)
     {
         var isLaterTerm = term > _state.Term;

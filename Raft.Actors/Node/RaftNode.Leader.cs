@@ -13,7 +13,8 @@ namespace Raft.Actors.Node;
 /// <remarks>
 /// The leader starts two actors per follower, which carry out the rules that concern that follower alone. Its
 /// <see cref="HeartbeatActor"/> sends a heartbeat at once, and then periodically. Its <see cref="ReplicatorActor"/> sends
-/// AppendEntries from nextIndex on. It advances nextIndex and matchIndex after a success, and goes back after a mismatch. Both
+/// AppendEntries from nextIndex on, and keeps the indexes in a <see cref="Progress"/>. A success advances matchIndex, and a
+/// mismatch moves nextIndex back. Once the logs match, nextIndex advances on sending, so that requests are pipelined. Both actors
 /// receive the follower's responses, and report to the node.
 /// </remarks>
 internal sealed partial class RaftNode
@@ -38,7 +39,8 @@ internal sealed partial class RaftNode
         var leader = _leader!;
         switch (message)
         {
-            // A client's command is appended to the log. The state machine's actor responds once it has applied the entry.
+            // AdmissionController appends a client's command to the log in memory. After this message, Settle requests a flush,
+            // and OnFlush writes the entry and passes it to the replicators. Once it is committed, EntryApplier responds.
             case IRaftRequest request:
                 if (!leader.TryHandle(request))
                 {
@@ -59,9 +61,12 @@ internal sealed partial class RaftNode
                 leader.OnHeartbeatAcknowledged(acknowledged);
                 break;
 
-            // A follower's nextIndex lies before the start of the log, so it needs InstallSnapshot.
+            // A follower's nextIndex lies before the start of the log, so it gets the snapshot, and then entries again.
             case SnapshotNeeded needed:
                 leader.SnapshotTransfers.OnSnapshotNeeded(needed);
+                break;
+            case SnapshotTransferEnded ended:
+                leader.SnapshotTransfers.OnEnded(ended);
                 break;
 
             // A response had a later term, so the leader steps down. It also does if no majority responds any more.

@@ -48,7 +48,8 @@ internal sealed partial class RaftNode
             RefuseVote(request.Header, refused);
             if (refused == VoteRefusal.LogIsBehind)
             {
-                // This server may be the only one that can win, so it must campaign before that candidate does again.
+                // Stepping down has extended the timer, to give this election time. Take that back: this server may be the only
+                // one that can win, so it must campaign before that candidate does again.
                 _campaign.ResetElectionTimer();
             }
 

@@ -36,8 +36,11 @@ namespace Raft.Actors.Node;
 /// <item><term>Candidates</term><description>RaftNode.PreCandidate.cs, then RaftNode.Candidate.cs</description></item>
 /// <item><term>Leaders</term><description>RaftNode.Leader.cs</description></item>
 /// </list>
-/// The node is deterministic: it uses no async code, no locks, only the scheduler's clock and only seeded randomness. A
+/// Figure 13, InstallSnapshot, is in <see cref="SnapshotInstaller"/>. A handler only changes the state: after each message,
+/// <see cref="Settle"/> commits, applies, writes and sends.
+/// <para>The node is deterministic: it uses no async code, no locks, only the scheduler's clock and only seeded randomness. A
 /// message that asserts durability is never sent before the journal has acknowledged the write (<see cref="JournalQueue"/>).
+/// </para>
 /// </remarks>
 internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
 {
@@ -142,8 +145,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _reports = new NodeStatusReporter(state, _machine, _health, _retainedSnapshots, _proposals, _links);
         JournalPluginId = _state.Settings.Journal.Plugin;
 
-        // The node does not use Akka.Persistence's snapshot recovery (see Snapshots/), and the default store would create an
-        // unused directory.
+        // The node does not use Akka.Persistence's snapshot recovery (see Storage/Snapshots/), and the default store would
+        // create an unused directory.
         SnapshotPluginId = "akka.persistence.no-snapshot-store";
         environment.Observer?.Invoke(this);
     }
@@ -199,7 +202,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     protected override SupervisorStrategy SupervisorStrategy() =>
         new OneForOneStrategy(static _ => Directive.Escalate);
 
-    /// <inheritdoc />
+    /// <summary>Gets no messages, because recovery ends in <c>Become</c>. Begin to read at <see cref="Follower"/>.</summary>
     protected override void OnCommand(object message) => Unhandled(message);
 
     /// <summary>Returns the state that the simulation checks against Raft's invariants after every step.</summary>

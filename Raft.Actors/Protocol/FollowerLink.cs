@@ -44,7 +44,7 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
     /// Returns whether a response is from the leader's term. If its term is higher, notifies the leader's node so that it
     /// steps down.
     /// </summary>
-    public bool CheckTerm(PeerHeader response, IActorRef node)
+    public bool IsCurrentOrReportLaterTerm(PeerHeader response, IActorRef node)
     {
         if (response.Term > Term)
         {

@@ -5,6 +5,7 @@ namespace Raft.Actors.Replication;
 /// <summary>
 /// Sends heartbeats to one follower and reports its responses to the leader. It is a child of the leader's node for one term
 /// and has its own timer, so heartbeats never wait for entries or for the leader's disk.
+/// hashicorp/raft: <c>heartbeat</c>.
 /// </summary>
 internal sealed class HeartbeatActor(
     FollowerLink link, TimeSpan interval, TimeSpan silenceThreshold, bool wantsReports, LeaderReport leader)
@@ -101,7 +102,7 @@ internal sealed class HeartbeatActor(
         }
 
         var sent = _sent[response.Sequence % HistorySize];
-        if (sent.Sequence != response.Sequence || !link.CheckTerm(response.Header, Context.Parent))
+        if (sent.Sequence != response.Sequence || !link.IsCurrentOrReportLaterTerm(response.Header, Context.Parent))
         {
             return;
         }

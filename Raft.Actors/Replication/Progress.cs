@@ -19,7 +19,7 @@ internal sealed class Progress
     private Message? _lostProbe;
 
     /// <summary>Starts probing a follower whose log is unknown.</summary>
-    /// <param name="nextIndex">The first index to try. A new leader starts after its last entry.</param>
+    /// <param name="nextIndex">The first index to try. A new leader starts with its no-op.</param>
     /// <param name="maxInFlight">The maximum number of unacknowledged messages once the logs match.</param>
     public Progress(long nextIndex, int maxInFlight)
     {

@@ -12,6 +12,7 @@ namespace Raft.Actors.Replication;
 /// Replicates the leader's log to one follower (figure 2, third rule for leaders). It probes for the index at
 /// which the logs match, then pipelines entries without waiting for responses. It is a child of the leader's node for one
 /// term.
+/// hashicorp/raft: <c>replicate</c> and <c>pipelineReplicate</c>.
 /// </summary>
 internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 {
@@ -43,7 +44,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private long _finishSequence = long.MaxValue;
 
     public ReplicatorActor(
-        FollowerLink link, IRemoting remoting, RaftSettings settings, Random random, LogAdvanced log, long firstIndex)
+        FollowerLink link, IRemoting remoting, RaftSettings settings, Random random, LogAdvanced log, long nextIndex)
     {
         _link = link;
         _remoting = remoting;
@@ -52,9 +53,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _random = random;
         _reader = new LogReader(settings, Context.Parent, Context.ActorOf);
         (_log, _commitIndex, _skips) = log;
-        _progress = new Progress(firstIndex, settings.Replication.MaxMessagesInFlight);
+        _progress = new Progress(nextIndex, settings.Replication.MaxMessagesInFlight);
         _rateLimiter = new ByteRateLimiter(link.CatchUpBytesPerSecond);
-        _rateLimitUpTo = firstIndex;
+        _rateLimitUpTo = nextIndex;
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -160,7 +161,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (!_link.CheckTerm(response.Header, Context.Parent))
+        if (!_link.IsCurrentOrReportLaterTerm(response.Header, Context.Parent))
         {
             return;
         }

@@ -13,6 +13,7 @@ namespace Raft.Actors.Replication;
 /// Sends one stored snapshot to one follower, alongside its replicator and heartbeat actor, and then stops. It keeps one
 /// chunk in memory and loads the next when the send window has room. If the follower does not respond, it retries with
 /// backoff and resumes at the acknowledged offset.
+/// hashicorp/raft: <c>sendLatestSnapshot</c>.
 /// </summary>
 internal sealed class SnapshotSender : UntypedActor, IWithTimers
 {
@@ -107,7 +108,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
             return;
         }
 
-        if (!_link.CheckTerm(response.Header, Context.Parent))
+        if (!_link.IsCurrentOrReportLaterTerm(response.Header, Context.Parent))
         {
             return;
         }
@@ -143,7 +144,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     /// </summary>
     private void OnStateTransferRequest(StateTransferRequest request)
     {
-        if (Checkpoint.Is(_snapshot.Content) && _link.CheckTerm(request.Header, Context.Parent))
+        if (Checkpoint.Is(_snapshot.Content) && _link.IsCurrentOrReportLaterTerm(request.Header, Context.Parent))
         {
             _consecutiveTimeouts = 0;
             _stateBytes = request.Offset;
@@ -276,7 +277,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
             ? new SnapshotTransfer(_snapshot.Index, Math.Max(_window.Acknowledged, _stateBytes), 0)
             : new SnapshotTransfer(_snapshot.Index, _window.Acknowledged, _snapshot.Content.Bytes);
         transfer = transfer with { Elapsed = Now - _startedAt };
-        Context.Parent.Tell(new TransferProgress(_link.Follower, _link.Term, transfer));
+        Context.Parent.Tell(new SnapshotTransferProgress(_link.Follower, _link.Term, transfer));
         if (Now - _loggedAt >= LogInterval)
         {
             _loggedAt = Now;
@@ -296,7 +297,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         }
 
         Context.Parent.Tell(
-            new TransferEnded(_link.Follower, _link.Term, _snapshot, failure, isUnreadable) { Journal = journal });
+            new SnapshotTransferEnded(_link.Follower, _link.Term, _snapshot, failure, isUnreadable) { Journal = journal });
         Context.Stop(Self);
     }
 

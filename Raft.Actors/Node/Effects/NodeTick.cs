@@ -1,3 +1,5 @@
+using Raft.Actors.Node.Leader.LeadershipTransfers;
+
 namespace Raft.Actors.Node.Effects;
 
 /// <summary>The timer ticks and other messages that the node sends to itself.</summary>
@@ -13,7 +15,7 @@ internal enum NodeTick
     Leadership,
 
     /// <summary>A leadership transfer has timed out.</summary>
-    Transfer,
+    LeadershipTransfer,
 
     /// <summary>A stopping node has timed out waiting for its journal.</summary>
     StopDeadline,

@@ -90,7 +90,8 @@ internal sealed class Campaign(NodeState state, NodeEffects effects)
     }
 
     /// <summary>
-    /// Resets the election deadline after contact with the leader (dissertation 3.4).
+    /// Sets the election deadline to one plain timeout from now, as after contact with the leader (dissertation 3.4). This drops
+    /// the extra time of <see cref="AwaitElection"/>.
     /// </summary>
     public void ResetElectionTimer()
     {

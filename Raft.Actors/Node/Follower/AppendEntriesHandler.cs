@@ -20,13 +20,14 @@ internal sealed class AppendEntriesHandler(
     /// <exception cref="SafetyBrokenException">The request contradicts a committed entry. The state is unchanged.</exception>
     public void OnAppendEntries(AppendEntries append)
     {
-        // Rule 2: the log must contain an entry that matches PrevLogIndex and PrevLogTerm.
+        // A correct leader never contradicts a committed entry.
         state.CheckAgainstCommitted(append.PrevLogIndex, append.PrevLogTerm, append.Header.From);
         if (append.Entries is [.., var last] && last.Index < state.Log.BaseIndex)
         {
             state.CheckAgainstCommitted(last.Index, last.Term, append.Header.From);
         }
 
+        // Rule 2: the log must contain an entry that matches PrevLogIndex and PrevLogTerm.
         var match = LogMatching.Check(state.Log.View, append.PrevLogIndex, append.PrevLogTerm, append.Entries);
         if (!match.IsMatch)
         {
@@ -57,8 +58,8 @@ internal sealed class AppendEntriesHandler(
             state.Safety.ClearContradiction();
         }
 
-        // Rule 5: advance the commit index to the leader's.
-        Acknowledge(append, match);
+        // Rule 5: advance the commit index to the leader's, but not beyond the entries that this request has matched.
+        AcknowledgeAndCommit(append, match);
     }
 
     private void Append(AppendEntries append, int knownEntries)
@@ -128,7 +129,8 @@ internal sealed class AppendEntriesHandler(
         var last = append.PrevLogIndex + knownEntries;
         if (snapshots.NeedsLeaderSnapshot)
         {
-            Acknowledge(append with { Entries = append.Entries[..knownEntries] }, LogMatch.Matches(last, knownEntries));
+            var known = append with { Entries = append.Entries[..knownEntries] };
+            AcknowledgeAndCommit(known, LogMatch.Matches(last, knownEntries));
         }
         else
         {
@@ -137,7 +139,7 @@ internal sealed class AppendEntriesHandler(
     }
 
     /// <summary>Acknowledges matching entries and advances the commit index, once the entries are durable.</summary>
-    private void Acknowledge(AppendEntries append, LogMatch match)
+    private void AcknowledgeAndCommit(AppendEntries append, LogMatch match)
     {
         if (append.TraceParent is { } traceParent)
         {

@@ -172,11 +172,8 @@ internal sealed partial class LeaderRole
             case FollowerReturned returned:
                 Followers.OnReturned(returned);
                 break;
-            case TransferProgress progress:
+            case SnapshotTransferProgress progress:
                 SnapshotTransfers.OnProgress(progress);
-                break;
-            case TransferEnded ended:
-                SnapshotTransfers.OnEnded(ended);
                 break;
             case SendState send when Checks.WasOutvoted(send.Link.Follower):
                 // The follower's state has diverged, but it may have missed the consistency check result. Send the full

@@ -11,11 +11,22 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>
-/// The receiver side of InstallSnapshot (figure 13). A leader sends its snapshot to a follower that needs
-/// compacted entries. The follower stores the chunks as they arrive (<see cref="OnInstallSnapshot"/>). When all are stored
-/// (<see cref="OnStored"/>), a single journal event installs the snapshot atomically (<see cref="OnInstalled"/>). Nothing
-/// changes before that event.
+/// The receiver side of InstallSnapshot (figure 13). A leader sends its snapshot to a follower that needs compacted entries.
+/// Until the last chunk is stored, the follower's log and state are unchanged. One journal event then installs the snapshot.
 /// </summary>
+/// <remarks>
+/// The rules of figure 13, after the node has checked the term (rule 1):
+/// <list type="bullet">
+/// <item>2, begin a snapshot at offset 0: <see cref="BeginReceiving"/>.</item>
+/// <item>
+/// 3 and 4, store each chunk and respond: <see cref="Receive"/> passes it to the <see cref="Snapshotter"/>. A chunk has no flag
+/// "done", because each one states the snapshot's size.
+/// </item>
+/// <item>5 and 7, save the snapshot and discard the log: <see cref="Install"/>.</item>
+/// <item>6, keep a log that has the snapshot's last entry: <see cref="AlreadyCovers"/>, usually at the first chunk.</item>
+/// <item>8, reset the state machine: <see cref="OnInstalled"/>.</item>
+/// </list>
+/// </remarks>
 internal sealed class SnapshotInstaller(
     NodeState state, NodeEffects effects, StateMachineProxy machine, ReplicaIntegrity integrity, StateMachineFaultHandler faults,
     RetainedSnapshots retained, SnapshotCoordinator snapshots, LocalMembership membership, ObservationPublisher observations)
@@ -51,15 +62,14 @@ internal sealed class SnapshotInstaller(
         state.CheckAgainstCommitted(install.Content.Index, install.Content.Term, install.Header.From);
         if (AlreadyCovers(install.Content))
         {
+            // Rule 6: the log is kept, so the chunks are not needed.
             AcknowledgeInstalled(install, effects.Sender);
         }
         else if (GetRejection(install.Content) is not null)
         {
             Refuse(install, effects.Sender);
         }
-        else if (snapshots.Pending is { FirstChunk: { } first } receiving
-            && (first.Header.From, first.Header.Term) == (install.Header.From, install.Header.Term)
-            && first.Content == install.Content)
+        else if (snapshots.Pending is { FirstChunk: { } first } receiving && IsSameTransfer(first, install))
         {
             Receive(receiving, install);
         }
@@ -71,6 +81,7 @@ internal sealed class SnapshotInstaller(
         }
         else if (install.Offset > 0)
         {
+            // This server does not know the transfer, for example after a restart. The leader must begin again at offset 0.
             Respond(effects.Sender, install, InstallStatus.Receiving, 0);
         }
         else if (FindDiskShortage(install.Content) is { } shortage)
@@ -83,6 +94,9 @@ internal sealed class SnapshotInstaller(
             BeginReceiving(install);
         }
     }
+
+    private static bool IsSameTransfer(InstallSnapshot first, InstallSnapshot later) =>
+        first.Header.From == later.Header.From && first.Header.Term == later.Header.Term && first.Content == later.Content;
 
     private string? FindDiskShortage(SnapshotDescriptor content)
     {
@@ -258,8 +272,8 @@ internal sealed class SnapshotInstaller(
     }
 
     /// <summary>
-    /// Installs a snapshot. The log is retained if it contains the snapshot's last entry, and discarded otherwise
-    /// (figure 13, rules 6 to 8).
+    /// Records a stored snapshot in the journal (rule 5). The log is retained if it contains the snapshot's last entry (rule 6),
+    /// and discarded otherwise (rule 7).
     /// </summary>
     private void Install(StoredSnapshot snapshot)
     {
@@ -285,7 +299,7 @@ internal sealed class SnapshotInstaller(
         snapshots.Complete(snapshot, discardsLog: state.Log.TermAt(content.Index) != content.Term, whenDurable: OnInstalled);
     }
 
-    /// <summary>Acknowledges a durably installed snapshot to the leader, and loads it into the state machine.</summary>
+    /// <summary>Acknowledges a durably installed snapshot to the leader, and loads it (rule 8).</summary>
     private void OnInstalled(StoredSnapshot snapshot)
     {
         var index = snapshot.Index;

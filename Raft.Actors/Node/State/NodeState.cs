@@ -10,8 +10,9 @@ namespace Raft.Actors.Node.State;
 /// for the journal as it is made. There are no change notifications: the node inspects the state after each message.
 /// </summary>
 /// <remarks>
-/// currentTerm is <see cref="Term"/>; votedFor, log and commitIndex have their names. lastApplied is in <c>StateMachineProxy</c>.
-/// A leader's nextIndex and matchIndex are in <c>Replication/Progress.cs</c>, one instance per follower.
+/// currentTerm is <see cref="Term"/>; votedFor, log and commitIndex have their names. The state machine's actor owns
+/// lastApplied (<c>AppliedState</c>), and reports it to <c>StateMachineProxy</c>. A leader's nextIndex and matchIndex are in
+/// <c>Replication/Progress.cs</c>, one instance per follower.
 /// </remarks>
 internal sealed class NodeState
 {
@@ -203,7 +204,10 @@ internal sealed class NodeState
         Configurations.TruncateFrom(fromIndex);
     }
 
-    /// <summary>Records a complete snapshot, which may replace the log. It takes effect once its event is durable.</summary>
+    /// <summary>
+    /// Records a complete snapshot. If it discards the log (figure 13, rule 7), that happens in memory at once. Its entries count
+    /// as committed only once the event is durable.
+    /// </summary>
     public void AddSnapshot(SnapshotCompleted completed)
     {
         var content = completed.Newest.Content;

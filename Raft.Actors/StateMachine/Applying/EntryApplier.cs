@@ -14,6 +14,7 @@ namespace Raft.Actors.StateMachine.Applying;
 /// <summary>
 /// Applies committed entries in log order and in batches, and responds to their clients. Commands of client sessions are
 /// deduplicated.
+/// hashicorp/raft: <c>runFSM</c>.
 /// </summary>
 internal sealed class EntryApplier(
     ReplicaContext replica, StateCondition condition, AppliedState state, TimedCommands timedCommands, ReplicaChecks checks,

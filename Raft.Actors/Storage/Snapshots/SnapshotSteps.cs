@@ -97,12 +97,12 @@ internal sealed record SweepSnapshots(ImmutableArray<long> Retained, long Highes
 internal sealed record SnapshotNeeded(ServerId Follower, long Term) : IFollowerReport;
 
 /// <summary>Sent by a snapshot sender to the node to report the progress of a transfer.</summary>
-internal sealed record TransferProgress(ServerId Follower, long Term, SnapshotTransfer Transfer) : IFollowerReport;
+internal sealed record SnapshotTransferProgress(ServerId Follower, long Term, SnapshotTransfer Transfer) : IFollowerReport;
 
 /// <summary>
 /// Sent by a snapshot sender to the node when the follower has installed the snapshot or the transfer has failed.
 /// </summary>
-internal sealed record TransferEnded(ServerId Follower, long Term, StoredSnapshot Snapshot, string? Failure, bool IsUnreadable)
+internal sealed record SnapshotTransferEnded(ServerId Follower, long Term, StoredSnapshot Snapshot, string? Failure, bool IsUnreadable)
     : IFollowerReport
 {
     /// <summary>The identity of the follower's journal that now holds the snapshot. Unset after a failure.</summary>

@@ -88,7 +88,8 @@ internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects eff
         _current = new LeadershipTransfer(to, client, state.Term);
         _startedAt = state.Now;
         _writeTime = writeTime;
-        effects.Timers.StartSingleTimer(NodeTick.Transfer, NodeTick.Transfer, state.Settings.ElectionTimeout);
+        effects.Timers.StartSingleTimer(
+            NodeTick.LeadershipTransfer, NodeTick.LeadershipTransfer, state.Settings.ElectionTimeout);
     }
 
     /// <summary>
@@ -119,7 +120,8 @@ internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects eff
         var remaining = _startedAt + timeout - state.Now;
         if (remaining > state.Settings.HeartbeatInterval && !IsShutdownRequested)
         {
-            effects.Timers.StartSingleTimer(NodeTick.Transfer, NodeTick.Transfer, state.Settings.HeartbeatInterval);
+            effects.Timers.StartSingleTimer(
+                NodeTick.LeadershipTransfer, NodeTick.LeadershipTransfer, state.Settings.HeartbeatInterval);
             return;
         }
 
@@ -147,6 +149,6 @@ internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects eff
         }
 
         _current = null;
-        effects.Timers.Cancel(NodeTick.Transfer);
+        effects.Timers.Cancel(NodeTick.LeadershipTransfer);
     }
 }

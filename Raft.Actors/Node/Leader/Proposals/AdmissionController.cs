@@ -89,7 +89,10 @@ internal sealed class AdmissionController(
         }
     }
 
-    /// <summary>Appends the entry to the leader's log (figure 2, leaders), and remembers who waits for its result.</summary>
+    /// <summary>
+    /// Appends the entry to the leader's log (figure 2, leaders), and remembers who waits for its result. The node's next flush
+    /// writes and replicates it (RaftNode.Settle.cs). hashicorp/raft does all that in <c>dispatchLogs</c>.
+    /// </summary>
     private void Append(Proposal proposal, TimeSpan admittedAt)
     {
         var entry = NewEntry(proposal.Kind, proposal.Data, proposal.Extensions, proposal.Session);

@@ -99,11 +99,13 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
         var settings = state.Settings;
         var random = new Random(state.Random.Next());
         var log = new LogAdvanced(state.Log.View, state.CommitIndex, state.Log.Skips.All);
-        var last = log.Log.LastIndex;
+
+        // A new leader has just appended its no-op, so this is the paper's initial nextIndex.
+        var nextIndex = log.Log.LastIndex;
         var interval = settings.HeartbeatInterval;
         var timeout = settings.HeartbeatTimeout;
         var remoting = effects.Remoting;
-        var replicator = Props.Create(() => new ReplicatorActor(link, remoting, settings, random, log, last));
+        var replicator = Props.Create(() => new ReplicatorActor(link, remoting, settings, random, log, nextIndex));
         var wantsReports = settings.AreChecksEnabled || state.Identity.Build is not null;
         var report = announced;
         var heartbeat = Props.Create(() => new HeartbeatActor(link, interval, timeout, wantsReports, report));

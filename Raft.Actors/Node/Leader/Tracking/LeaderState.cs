@@ -6,9 +6,12 @@ using Raft.Actors.Storage.Log;
 namespace Raft.Actors.Node.Leader.Tracking;
 
 /// <summary>
-/// The state shared by the leader's components: the volatile leader state of figure 2, and the contact times behind the
-/// leader lease.
+/// The state shared by the leader's components: the commit rule's inputs, and the contact times behind the leader lease.
 /// </summary>
+/// <remarks>
+/// Each follower's replicator owns its nextIndex and matchIndex (<see cref="Progress"/>), and reports them. The node keeps the
+/// last report in <see cref="FollowerActors"/>, and passes matchIndex to <see cref="Commitment"/>.
+/// </remarks>
 internal sealed class LeaderState
 {
     private readonly NodeState _state;

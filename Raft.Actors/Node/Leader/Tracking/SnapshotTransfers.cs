@@ -82,7 +82,7 @@ internal sealed class SnapshotTransfers(
     }
 
     /// <summary>Records a snapshot transfer's progress, which decreases if the follower has restarted the transfer.</summary>
-    public void OnProgress(TransferProgress progress)
+    public void OnProgress(SnapshotTransferProgress progress)
     {
         if (followers.Find(progress.Follower) is { Transfer: { } transfer } follower
             && transfer.Snapshot.Index == progress.Transfer.Index)
@@ -92,7 +92,7 @@ internal sealed class SnapshotTransfers(
     }
 
     /// <summary>Handles the completion or failure of a snapshot transfer.</summary>
-    public void OnEnded(TransferEnded ended)
+    public void OnEnded(SnapshotTransferEnded ended)
     {
         if (followers.Find(ended.Follower) is not { Transfer: { } transfer } follower || transfer.Snapshot != ended.Snapshot)
         {
@@ -172,7 +172,7 @@ internal sealed class SnapshotTransfers(
         ReleaseRetainedEntries(follower);
     }
 
-    private void OnFailed(FollowerActors follower, Transfer transfer, TransferEnded ended)
+    private void OnFailed(FollowerActors follower, Transfer transfer, SnapshotTransferEnded ended)
     {
         var snapshot = ended.Snapshot;
         if (ended.IsUnreadable)

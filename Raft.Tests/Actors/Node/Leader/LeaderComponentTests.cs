@@ -295,7 +295,7 @@ public sealed class LeaderComponentTests
         _fixture.TakeSnapshotAt(3);
         _leader.SnapshotTransfers.OnSnapshotNeeded(new SnapshotNeeded(Server2, 2));
         _leader.SnapshotTransfers.OnSnapshotNeeded(new SnapshotNeeded(Server3, 2));
-        _leader.DispatchToComponents(new TransferProgress(Server3, 2, new SnapshotTransfer(3, 5, 10)));
+        _leader.DispatchToComponents(new SnapshotTransferProgress(Server3, 2, new SnapshotTransfer(3, 5, 10)));
         _fixture.TakeSnapshotAt(4);
         _leader.SnapshotTransfers.RestartIfOutdated();
         Assert.Equal([4, 3], _leader.Monitor.Statuses().Select(static follower => follower.Transfer!.Index));
