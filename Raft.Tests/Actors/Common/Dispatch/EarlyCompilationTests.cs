@@ -26,16 +26,6 @@ public sealed class EarlyCompilationTests
         Assert.Equal(0, log.Count);
     }
 
-    [Fact]
-    public void Each_listed_namespace_selects_a_type()
-    {
-        Assert.Empty(FindUnmatched(EarlyCompilation.LeaderNamespaces, [.. EarlyCompilation.FindLeaderTypes()]));
-        Assert.Empty(FindUnmatched(EarlyCompilation.OtherNamespaces, [.. EarlyCompilation.FindOtherTypes()]));
-
-        static IEnumerable<string> FindUnmatched(string[] namespaces, List<Type> selected) => namespaces.Where(
-            name => !selected.Exists(type => type.Namespace!.StartsWith(name, StringComparison.Ordinal)));
-    }
-
     // The compiler and refactoring tools follow these types to another namespace or assembly, but not EarlyCompilation's names.
     [Fact]
     public void Code_of_a_new_leader_is_compiled_first()
@@ -47,7 +37,7 @@ public sealed class EarlyCompilationTests
             typeof(TimerClaims), typeof(OutboxRelay),
         ];
 
-        Assert.Empty(steps.Except(EarlyCompilation.FindLeaderTypes()));
+        AssertSelects(steps, EarlyCompilation.LeaderNamespaces, [.. EarlyCompilation.FindLeaderTypes()]);
     }
 
     [Fact]
@@ -55,7 +45,14 @@ public sealed class EarlyCompilationTests
     {
         Type[] steps = [typeof(PeerWatch), typeof(RaftNode), typeof(RequestVote), typeof(JournalQueue), typeof(NotLeader)];
 
-        Assert.Empty(steps.Except(EarlyCompilation.FindOtherTypes()));
+        AssertSelects(steps, EarlyCompilation.OtherNamespaces, [.. EarlyCompilation.FindOtherTypes()]);
+    }
+
+    private static void AssertSelects(Type[] steps, string[] namespaces, List<Type> selected)
+    {
+        Assert.Empty(steps.Except(selected));
+        Assert.All(
+            namespaces, name => Assert.Contains(selected, type => type.Namespace!.StartsWith(name, StringComparison.Ordinal)));
     }
 
     private sealed class CountingLogger() : LoggingAdapterBase(DefaultLogMessageFormatter.Instance)
