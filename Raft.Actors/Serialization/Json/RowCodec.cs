@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
@@ -44,13 +43,6 @@ internal sealed class RowCodec
     /// <summary>Returns the codec of a state, whose own tables are neither written, read nor compared.</summary>
     /// <exception cref="NotSupportedException">The type is not plain data, or has a nested table.</exception>
     public static RowCodec OfRoot(Type type) => Codecs.GetOrAdd((type, true), Create);
-
-    /// <summary>Returns the stored name of a field, or of the property that it backs.</summary>
-    public static string StoredNameOf(FieldInfo field) => FindDeclaredName(field) ?? ValueModel.NameOf(field);
-
-    /// <summary>Returns the name that <see cref="PayloadNameAttribute"/> gives a field or its property, or null.</summary>
-    public static string? FindDeclaredName(FieldInfo field) => field.GetCustomAttribute<PayloadNameAttribute>()?.Name
-        ?? JsonRules.FindPayloadName((MemberInfo?)ValueModel.PropertyOf(field) ?? field, field.ReflectedType!);
 
     /// <summary>Decodes a row, and ignores the properties that this release lacks.</summary>
     /// <exception cref="JsonException">

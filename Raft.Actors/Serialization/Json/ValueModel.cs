@@ -119,6 +119,13 @@ internal sealed class ValueModel
     public static string NameOf(FieldInfo field) =>
         PropertyOf(field)?.Name ?? (field.Name.StartsWith('<') ? BareNameOf(field) : field.Name);
 
+    /// <summary>Returns the stored name of a field, or of the property that it backs.</summary>
+    public static string StoredNameOf(FieldInfo field) => FindDeclaredName(field) ?? NameOf(field);
+
+    /// <summary>Returns the name that <see cref="PayloadNameAttribute"/> gives a field or its property, or null.</summary>
+    public static string? FindDeclaredName(FieldInfo field) => field.GetCustomAttribute<PayloadNameAttribute>()?.Name
+        ?? JsonRules.FindPayloadName((MemberInfo?)PropertyOf(field) ?? field, field.ReflectedType!);
+
     /// <summary>Returns the property that a non-public field backs, or null.</summary>
     public static PropertyInfo? PropertyOf(FieldInfo field)
     {

@@ -64,14 +64,14 @@ internal sealed class ConvertedSchemas
     {
         var schema = _described[type] = new TypeSchema(SchemaKind.Object, string.Empty);
         var model = ValueModel.Of(type);
-        var fields = model.Fields.Select(static field => field.Info).Where(IsData).DistinctBy(RowCodec.StoredNameOf);
+        var fields = model.Fields.Select(static field => field.Info).Where(IsData).DistinctBy(ValueModel.StoredNameOf);
         var positions = fields.Where(IsPositional)
             .OrderBy(static field => ValueModel.LevelsOf(field.DeclaringType!).Count())
             .ToList();
-        foreach (var field in fields.OrderBy(RowCodec.StoredNameOf, StringComparer.Ordinal))
+        foreach (var field in fields.OrderBy(ValueModel.StoredNameOf, StringComparer.Ordinal))
         {
             // A private field may be renamed freely, so it is compared only while both releases have it.
-            var name = RowCodec.StoredNameOf(field);
+            var name = ValueModel.StoredNameOf(field);
             var role = IsExposed(field) ? MemberRole.Property : MemberRole.Part;
             schema.Add(new SchemaMember(role, role == MemberRole.Part ? $".{name}" : name, DescribeData(field.FieldType))
             {

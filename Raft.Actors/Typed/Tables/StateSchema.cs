@@ -48,7 +48,7 @@ internal sealed class StateSchema
         {
             foreach (var field in level.GetFields(Declared))
             {
-                var name = RowCodec.StoredNameOf(field);
+                var name = ValueModel.StoredNameOf(field);
                 if (field.FieldType.IsAssignableTo(typeof(IUntypedTable)))
                 {
                     AddTable(name, field, field.GetValue(initial), current, ScalarSchemas.TupleNamesOf(field));
@@ -255,7 +255,7 @@ internal sealed class StateSchema
         var definition = new TableDefinition(name, types[0], types[1])
         {
             KnownNames = _knownNames,
-            IsNameDeclared = field is not null && RowCodec.FindDeclaredName(field) is not null,
+            IsNameDeclared = field is not null && ValueModel.FindDeclaredName(field) is not null,
             TupleNames = tupleNames,
         };
         table.Handle = new TableHandle(definition, current);

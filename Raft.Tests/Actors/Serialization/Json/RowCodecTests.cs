@@ -49,7 +49,7 @@ public sealed class RowCodecTests
     {
         var fields = typeof(Root).GetFields(BindingFlags.Instance | BindingFlags.NonPublic);
 
-        Assert.Equal(["Count", "Exposed", "Old"], fields.Select(RowCodec.StoredNameOf).Order());
+        Assert.Equal(["Count", "Exposed", "Old"], fields.Select(ValueModel.StoredNameOf).Order());
     }
 
     [Theory]
