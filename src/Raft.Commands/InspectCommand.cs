@@ -45,7 +45,7 @@ internal static class InspectCommand
                 ReadCatalog(server, report, commands, error);
             }
 
-            entries = SelectEntries(server.Read(commands), selection);
+            entries = SelectEntries(server.Read(commands.Describe), selection);
         }
 
         if (asJson)

@@ -7,8 +7,8 @@ namespace Raft.Actors.Servers.Maintenance;
 /// Replays a journal like a recovering node, but records each problem and continues instead of failing. It keeps only the
 /// metadata of entries, so the journal may be larger than memory.
 /// </summary>
-/// <param name="commands">Describes the commands to keep as well; null for none.</param>
-internal sealed class JournalAudit(CommandText? commands = null)
+/// <param name="describeCommand">Returns the text to keep of an entry, or null. It is called for all entries, in order.</param>
+internal sealed class JournalAudit(Func<LogEntry, string?>? describeCommand = null)
 {
     private static readonly PayloadCodec Codec = new([]);
 
@@ -233,7 +233,7 @@ internal sealed class JournalAudit(CommandText? commands = null)
         _entries.Add(new StoredEntry(
             entry.Index, entry.Term, entry.Kind, entry.Data.Bytes.Length, entry.Extensions.Length, entry.Timestamp, sequenceNr)
         {
-            Command = commands?.Describe(entry),
+            Command = describeCommand?.Invoke(entry),
         });
         if (entry.Kind != EntryKind.Configuration)
         {

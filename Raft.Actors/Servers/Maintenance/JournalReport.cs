@@ -14,7 +14,7 @@ internal readonly record struct StoredEntry(
     long Index, long Term, EntryKind Kind, int DataBytes, int ExtensionBytes, long Timestamp, long SequenceNr)
 {
     /// <summary>
-    /// The command or transaction, if a <see cref="CommandText"/> has selected it; <see langword="null"/> for raw bytes and for
+    /// The command or transaction, if the reader has asked for its text; <see langword="null"/> for raw bytes and for
     /// other kinds of entry.
     /// </summary>
     public string? Command { get; init; }

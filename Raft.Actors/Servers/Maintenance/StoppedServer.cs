@@ -74,9 +74,9 @@ internal sealed class StoppedServer : IDisposable
     /// <returns>
     /// The journal's content. If it lists any problem or refusal, a server would refuse to start from this journal.
     /// </returns>
-    public JournalReport Read(CommandText? commands = null)
+    public JournalReport Read(Func<LogEntry, string?>? describeCommand = null)
     {
-        var audit = new JournalAudit(commands);
+        var audit = new JournalAudit(describeCommand);
         if (_journal.FindDamage() is { } damage)
         {
             audit.RecordDamage(damage);

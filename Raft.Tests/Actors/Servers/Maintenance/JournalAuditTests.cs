@@ -18,7 +18,7 @@ public sealed class JournalAuditTests
 
     private static JournalReport Audit(IEnumerable<JournalRow> rows)
     {
-        var audit = new JournalAudit(new CommandText(1, long.MaxValue));
+        var audit = new JournalAudit(new CommandText(1, long.MaxValue).Describe);
         foreach (var row in rows)
         {
             audit.Add(row);
