@@ -16,7 +16,7 @@ internal sealed class TableFollower<TKey, TRow>(IWatchSource source, string tabl
     private int _failures;
     private TimeSpan _failingSince;
 
-    /// <inheritdoc cref="IRaftGroup.FollowAsync"/>
+    /// <inheritdoc cref="ITableWatcher.FollowAsync"/>
     public static async IAsyncEnumerable<TableUpdate<TKey, TRow>> RunAsync(
         IWatchSource source,
         string table,

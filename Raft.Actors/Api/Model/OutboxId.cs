@@ -23,6 +23,11 @@ internal readonly record struct OutboxId(long Number, int Position, long Timesta
                 : null;
     }
 
+    /// <summary>Parses an ID that a user has entered.</summary>
+    /// <exception cref="RaftRequestException">The text is malformed.</exception>
+    public static OutboxId Require(string text) => Parse(text) ?? throw new RaftRequestException(
+        new InvalidRequest($"'{text}' is not the ID of an outbox message; copy one from 'raftctl outbox list'"));
+
     /// <summary>Returns the ID that handlers and operators see.</summary>
     public string Format(string group) => FormattableString.Invariant($"{group}-{Timestamp}-{Slot}-{Number}-{Position}");
 }

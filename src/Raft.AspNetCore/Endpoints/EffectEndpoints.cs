@@ -133,7 +133,7 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
     /// <summary>Finds a timer or message by its ID, unless the operator could mean another one.</summary>
     private async Task<(DataGroup, DataPage<EffectView>)> FindOneAsync(DataRequest request, DataQuery query)
     {
-        OutboxId? id = IsOutbox ? RaftClient.ParseOutboxId(query.Id!) : null;
+        OutboxId? id = IsOutbox ? OutboxId.Require(query.Id!) : null;
         query = id is { Slot: var slot } ? query with { FirstSlot = slot, LastSlot = slot } : query;
         var found = new List<(DataGroup Group, EffectView Effect)>();
         foreach (var candidate in IsOutbox ? request.Groups : [request.OnlyGroup])

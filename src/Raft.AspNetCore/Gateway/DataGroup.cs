@@ -102,7 +102,7 @@ internal sealed class DataGroup(string name, RaftClient? client, PartitionClient
         // A timer that keeps scheduling itself is another one by now, and is dropped if the selection still covers it.
         EffectChange ToChange(EffectView effect) => effect.TimerNumber switch
         {
-            null => new(MessageRows.MessageKey(RaftClient.ParseOutboxId(effect.Id)), action),
+            null => new(MessageRows.MessageKey(OutboxId.Require(effect.Id)), action),
             _ when action == EffectAction.Remove && !selection.IsParked =>
                 new(TimerRows.TimerKey(effect.Id), EffectAction.Cancel)
                 {

@@ -10,7 +10,7 @@ namespace Raft.TestKit.Groups;
 /// <param name="now">Returns the virtual time.</param>
 /// <param name="release">Creates the state machine of the client's release; null if it has only the contracts.</param>
 internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<TimeSpan> now, Func<IStateMachine>? release)
-    : IRaftGroup, IWatchSource
+    : IRaftGroup, ITableWatcher, IWatchSource
 {
     private static readonly RaftClientSettings Defaults = new() { Group = string.Empty };
 

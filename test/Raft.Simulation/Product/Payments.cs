@@ -89,7 +89,8 @@ internal sealed class Payments(TypedService service)
     private int[] DrawTags() => [.. Enumerable.Range(0, _random.Next(TagCount)).Select(_ => _random.Next(TagCount))];
 
     private IAsyncEnumerable<TableUpdate<(string, int), Purse>> Follow(RaftClient client) =>
-        TableFollower<(string, int), Purse>.RunAsync(new SmallPages(client), Table, rows => rows.Prefix(Key), default);
+        TableFollower<(string, int), Purse>.RunAsync(
+            new SmallPages(new ClientWatchSource(client)), Table, rows => rows.Prefix(Key), default);
 
     private IReadOnlyDictionary<(string, int), Purse> Check(TableUpdate<(string, int), Purse> update)
     {
