@@ -3,7 +3,7 @@ using Raft.Actors.Client;
 
 namespace Raft;
 
-/// <summary>The requests to a <see cref="TypedStateMachine{TState}"/>.</summary>
+/// <summary>The requests to a <c>TypedStateMachine</c>.</summary>
 public sealed partial class RaftClient : IRaftGroup
 {
     /// <inheritdoc />

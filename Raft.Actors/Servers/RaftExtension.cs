@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Akka.Event;
-using Raft.Actors.Client;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
@@ -16,8 +15,6 @@ using Raft.Actors.Transport;
 using Raft.Actors.Transport.FastPath;
 using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Peers;
-using Raft.Actors.Typed;
-using Raft.Actors.Typed.Outbox;
 using Raft.Settings;
 
 namespace Raft;
@@ -43,6 +40,8 @@ public sealed class RaftExtension : IExtension
         Process = new ServerProcess(() => system.Provider.DefaultAddress, pattern => NumberedHosts.Of(system, pattern));
     }
 
+    internal ActorSystem ActorSystem => _system;
+
     /// <summary>The servers of this actor system, in the order in which they were started.</summary>
     internal ImmutableList<StartedServer> Servers => Volatile.Read(ref _servers);
 
@@ -66,56 +65,9 @@ public sealed class RaftExtension : IExtension
     public static RaftExtension Get(ActorSystem system) =>
         system.WithExtension<RaftExtension, RaftExtensionProvider>();
 
-    /// <summary>Starts this actor system's server of a Raft group at <c>/user/raft-{group}</c>.</summary>
-    /// <param name="settings">The server's settings, usually from <c>RaftSettings.Create</c>.</param>
-    /// <param name="stateMachine">
-    /// A factory that creates an empty state machine. It is called again after each restart of the node.
-    /// </param>
-    /// <param name="changes">
-    /// The state machine's change feed, which serves watches (<see cref="ReadChanges"/>). The default,
-    /// <see langword="null"/>, disables watches.
-    /// </param>
-    /// <returns>
-    /// The actor that accepts the server's requests. It lives as long as the actor system. If the node fails, this actor
-    /// restarts it and responds with <see cref="Unavailable"/> in the meantime.
-    /// </returns>
-    /// <exception cref="RaftConfigurationException">
-    /// The settings are inconsistent with each other or with the actor system's configuration.
-    /// </exception>
-    /// <exception cref="InvalidActorNameException">The group has already been started in this actor system.</exception>
-    /// <remarks>
-    /// The node shuts down gracefully with the actor system. Await <see cref="ActorSystem.WhenTerminated"/> in <c>Main</c>:
-    /// on SIGTERM, Akka.NET terminates the actor system but not the process.
-    /// </remarks>
-    public IActorRef Start(RaftSettings settings, Func<IStateMachine> stateMachine, ChangeFeed? changes = null) =>
-        Start(settings, stateMachine, changes, OutboxHandlers.NoneFor(settings.Group));
-
-    /// <summary>Starts this actor system's server of a group with a <see cref="TypedStateMachine{TState}"/>.</summary>
-    /// <param name="settings">The server's settings, usually from <c>RaftSettings.Create</c>.</param>
-    /// <param name="stateMachine">Creates an empty state machine. It is called now, and for each start of the node.</param>
-    /// <param name="outbox">The handlers of the messages that its commands send; none by default.</param>
-    /// <exception cref="RaftConfigurationException">
-    /// The settings are inconsistent, <c>raft.types</c> lacks one of the <see cref="TypedStateMachine.MessageTypes"/>, or the
-    /// state cannot be serialized.
-    /// </exception>
-    /// <inheritdoc cref="Start(RaftSettings, Func{IStateMachine}, ChangeFeed)"/>
-    public IActorRef Start(RaftSettings settings, Func<TypedStateMachine> stateMachine, OutboxHandlers? outbox = null)
-    {
-        var listed = PayloadCodec.ResolveTypes(_system.Settings.Config.GetStringList("raft.types", []));
-        var declared = TypedStateMachine.CreateValidated(stateMachine);
-        if (declared.MessageTypes.Except(listed).FirstOrDefault() is { } missing)
-        {
-            throw new RaftConfigurationException(
-                $"raft.types lacks {missing}, which the state machine of group '{settings.Group}' declares; create the actor "
-                + "system with RaftSystem.Create<TStateMachine>, or pass the state machine's MessageTypes to RaftSystem.Create");
-        }
-
-        LocalRelease.Of(_system).Declare(settings.Group, declared.Schema);
-        var target = (outbox ?? new OutboxHandlers()).ForGroup(settings.Group);
-        return Start(settings, stateMachine, new ChangeFeed(settings.Watch.MaxBytes), target);
-    }
-
-    internal IActorRef Start(RaftSettings settings, Func<IStateMachine> stateMachine, ChangeFeed? changes, OutboxTarget outbox)
+    /// <summary>Starts a server. Without a layer, a typed state machine gets the default one.</summary>
+    internal IActorRef StartServer(
+        RaftSettings settings, Func<IStateMachine> stateMachine, ChangeFeed? changes, IReplicaLayerFactory? layer)
     {
         settings = settings.Validate() with
         {
@@ -129,7 +81,7 @@ public sealed class RaftExtension : IExtension
         var environment = new RaftEnvironment(settings, CreatePeerResolver(settings.Group), CreateStateMachine, _codec, NewSeed())
         {
             Changes = changes,
-            Layer = TypedLayer.OfProcess with { Outbox = outbox },
+            Layer = layer ?? new OptionalLayer(),
             HeartbeatCoalescer = GetHeartbeatCoalescer(settings),
             StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
             ArePeersAuthenticated = ArePeersAuthenticated(),

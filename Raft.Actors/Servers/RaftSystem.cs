@@ -51,7 +51,7 @@ public static class RaftSystem
     /// <typeparam name="TStateMachine">The state machine.</typeparam>
     /// <inheritdoc cref="Create(string, Config, IEnumerable{Type})"/>
     public static ActorSystem Create<TStateMachine>(string name, Config config)
-        where TStateMachine : TypedStateMachine, new() => Create(name, config, new TStateMachine().MessageTypes);
+        where TStateMachine : IMessageTypeSource, new() => Create(name, config, new TStateMachine().MessageTypes);
 
     /// <summary>Creates an actor system without servers or storage, for <see cref="RaftClient.Start"/>.</summary>
     /// <param name="name">The actor system's name.</param>
@@ -75,16 +75,6 @@ public static class RaftSystem
     public static ActorSystem CreateClient(string name, Config config, Assembly contracts) =>
         CreateClient(name, config, Contracts.In(contracts));
 
-    /// <summary>Starts this actor system's server of a group with a <see cref="TypedStateMachine{TState}"/>.</summary>
-    /// <param name="system">An actor system from <c>Create</c>.</param>
-    /// <param name="stateMachine">Creates an empty state machine. It is called now, and for each start of the node.</param>
-    /// <param name="group">One of <c>raft.groups</c>. The default is <c>raft.group</c>.</param>
-    /// <param name="outbox">The handlers of the messages that its commands send; none by default.</param>
-    /// <inheritdoc cref="StartRaft(ActorSystem, Func{IStateMachine}, string)"/>
-    public static IActorRef StartRaft(
-        this ActorSystem system, Func<TypedStateMachine> stateMachine, string? group = null, OutboxHandlers? outbox = null) =>
-        RaftExtension.Get(system).Start(SettingsOf(system, group), stateMachine, outbox);
-
     /// <summary>Starts this actor system's server of a group, with the settings in the system's configuration.</summary>
     /// <param name="system">An actor system from <c>Create</c>.</param>
     /// <param name="stateMachine">Creates an empty state machine. It is called again after each restart of the node.</param>
@@ -96,6 +86,39 @@ public static class RaftSystem
     /// <exception cref="InvalidActorNameException">The group has already been started in this actor system.</exception>
     public static IActorRef StartRaft(this ActorSystem system, Func<IStateMachine> stateMachine, string? group = null) =>
         RaftExtension.Get(system).Start(SettingsOf(system, group), stateMachine);
+
+    // An instance method would hide the overload that Raft.Tables adds for typed state machines.
+    /// <summary>Starts an actor system's server of a Raft group at <c>/user/raft-{group}</c>.</summary>
+    /// <param name="raft">The extension of the actor system.</param>
+    /// <param name="settings">The server's settings, usually from <c>RaftSettings.Create</c>.</param>
+    /// <param name="stateMachine">
+    /// A factory that creates an empty state machine. It is called again after each restart of the node.
+    /// </param>
+    /// <param name="changes">
+    /// The state machine's change feed, which serves watches (<see cref="ReadChanges"/>). The default,
+    /// <see langword="null"/>, disables watches.
+    /// </param>
+    /// <returns>
+    /// The actor that accepts the server's requests. It lives as long as the actor system. If the node fails, this actor
+    /// restarts it and responds with <see cref="Unavailable"/> in the meantime.
+    /// </returns>
+    /// <exception cref="RaftConfigurationException">
+    /// The settings are inconsistent with each other or with the actor system's configuration.
+    /// </exception>
+    /// <exception cref="InvalidActorNameException">The group has already been started in this actor system.</exception>
+    /// <remarks>
+    /// The node shuts down gracefully with the actor system. Await <see cref="ActorSystem.WhenTerminated"/> in <c>Main</c>:
+    /// on SIGTERM, Akka.NET terminates the actor system but not the process.
+    /// </remarks>
+    public static IActorRef Start(
+        this RaftExtension raft, RaftSettings settings, Func<IStateMachine> stateMachine, ChangeFeed? changes = null) =>
+        raft.StartServer(settings, stateMachine, changes, layer: null);
+
+    internal static RaftSettings SettingsOf(ActorSystem system, string? group)
+    {
+        var config = system.Settings.Config;
+        return RaftSettings.Create(config, group ?? GroupSections.Main(config));
+    }
 
     private static Config Complete(Config config, IEnumerable<Type> types)
     {
@@ -126,11 +149,5 @@ public static class RaftSystem
         {
             throw new RaftConfigurationException(cause.Message, failure);
         }
-    }
-
-    private static RaftSettings SettingsOf(ActorSystem system, string? group)
-    {
-        var config = system.Settings.Config;
-        return RaftSettings.Create(config, group ?? GroupSections.Main(config));
     }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Akka.Configuration;
 using Akka.Hosting;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Typed;
 using Raft.Collections.Hosting;
 using Raft.Partitions.Hosting;
 using Raft.Settings;
@@ -60,8 +61,8 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
         {
             var settings = RaftSettings.Create(runtime.Config, name);
             var feed = isWatched ? new ChangeFeed(settings.Watch.MaxBytes) : null;
-            var outbox = runtime.Outbox.ForGroup(name);
-            return (system, _) => RaftExtension.Get(system).Start(settings, Create, feed, outbox);
+            var layer = TypedLayer.OfProcess with { Outbox = runtime.Outbox.ForGroup(name) };
+            return (system, _) => RaftExtension.Get(system).StartServer(settings, Create, feed, layer);
 
             IStateMachine Create() => ServiceContainer.Create(runtime.Services, services => stateMachine(services, feed));
         });

@@ -76,7 +76,7 @@ public sealed record Apply(object Command) : IRaftRequest
     public string? TraceParent { get; init; }
 
     /// <summary>
-    /// Identifies a command of a <see cref="TypedStateMachine{TState}"/> across processes, with 1 to 512 characters; null for
+    /// Identifies a command of a <c>TypedStateMachine</c> across processes, with 1 to 512 characters; null for
     /// none. Once it has succeeded, a repeat within <c>raft.transactions.idempotency-retention</c> only returns its result, and
     /// another command with the key gets <see cref="IdempotencyConflict"/>. A command that fails leaves its key unused. Each hash
     /// slot has its own keys. Any other state machine responds with <see cref="InvalidRequest"/>.

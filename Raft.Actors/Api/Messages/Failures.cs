@@ -81,7 +81,7 @@ public sealed record TooLarge([Signed] long Size, [Signed] long Limit) : RaftFai
 }
 
 /// <summary>
-/// A command of a <see cref="TypedStateMachine{TState}"/> was rolled back: its handler threw or timed out, a value could not be
+/// A command of a <c>TypedStateMachine</c> was rolled back: its handler threw or timed out, a value could not be
 /// stored, or its transaction was too large. Nothing was changed, and the group goes on. The leader's log has the stack trace.
 /// </summary>
 /// <param name="ExceptionType">The full name of the exception's type, such as <c>System.ArgumentException</c>.</param>

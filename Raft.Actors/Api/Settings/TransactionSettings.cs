@@ -1,6 +1,6 @@
 namespace Raft.Settings;
 
-/// <summary>The limits for the commands of a <see cref="TypedStateMachine{TState}"/> (<c>raft.transactions</c>).</summary>
+/// <summary>The limits for the commands of a <c>TypedStateMachine</c> (<c>raft.transactions</c>).</summary>
 /// <remarks>The leader's values apply. Instances are immutable.</remarks>
 [SettingsSection("raft.transactions")]
 public sealed record TransactionSettings

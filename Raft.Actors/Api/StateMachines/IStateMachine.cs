@@ -54,7 +54,7 @@ public readonly record struct Command(
 
 /// <summary>
 /// A low-level state machine. Each server creates its own instance from a factory, and every instance receives the same
-/// commands in the same order. The rules below do not apply to the handlers of a <see cref="TypedStateMachine{TState}"/>.
+/// commands in the same order. The rules below do not apply to the handlers of a <c>TypedStateMachine</c>.
 /// </summary>
 /// <remarks>
 /// Calls are never concurrent, so an implementation needs no locks. They do arrive on varying threads of the state machine

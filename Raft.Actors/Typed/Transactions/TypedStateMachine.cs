@@ -7,7 +7,7 @@ namespace Raft;
 /// <summary>
 /// The part of a <see cref="TypedStateMachine{TState}"/> that does not depend on the state's type. Derive from that class.
 /// </summary>
-public abstract partial class TypedStateMachine
+public abstract partial class TypedStateMachine : IMessageTypeSource
 {
     private readonly bool _observesEpochs;
 

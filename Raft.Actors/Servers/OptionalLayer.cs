@@ -1,0 +1,21 @@
+using Raft.Actors.StateMachine.Replica;
+using Raft.Settings;
+
+namespace Raft.Actors.Servers;
+
+/// <summary>
+/// The layer of a server that was started with a plain <see cref="IStateMachine"/>. Its factory may still return a typed state
+/// machine, and only then is the typed layer loaded.
+/// </summary>
+internal sealed class OptionalLayer : IReplicaLayerFactory
+{
+    private IReplicaLayerFactory Typed =>
+        field ??= OptionalPackage.Require<IReplicaLayerFactory>("Raft.Actors", "Typed.DefaultLayer", "a typed state machine");
+
+    public int ApprovedVersion => int.MaxValue;
+
+    public TimeSpan GetDrainTimeout(RaftSettings settings) => Typed.GetDrainTimeout(settings);
+
+    public IReplicaLayer? Create(ReplicaContext replica, StateCondition condition, AppliedState state) =>
+        state.Machine is ITypedSource ? Typed.Create(replica, condition, state) : null;
+}

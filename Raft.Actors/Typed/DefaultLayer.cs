@@ -1,0 +1,15 @@
+using Raft.Actors.StateMachine.Replica;
+using Raft.Settings;
+
+namespace Raft.Actors.Typed;
+
+/// <summary>The layer of a real server without outbox handlers. <c>OptionalLayer</c> creates it by its name.</summary>
+internal sealed class DefaultLayer : IReplicaLayerFactory
+{
+    public int ApprovedVersion => TypedLayer.OfProcess.ApprovedVersion;
+
+    public TimeSpan GetDrainTimeout(RaftSettings settings) => TypedLayer.OfProcess.GetDrainTimeout(settings);
+
+    public IReplicaLayer? Create(ReplicaContext replica, StateCondition condition, AppliedState state) =>
+        TypedLayer.OfProcess.Create(replica, condition, state);
+}
