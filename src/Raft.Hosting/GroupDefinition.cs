@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Akka.Configuration;
 using Akka.Hosting;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed;
 using Raft.Collections.Hosting;
 using Raft.Partitions.Hosting;
 using Raft.Settings;
@@ -27,7 +26,7 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
     public int? Partitions { get; init; }
 
     /// <summary>Creates an instance of the group's state machine; null unless it is a typed one.</summary>
-    public Func<IServiceProvider, TypedStateMachine>? NewTypedMachine { get; private init; }
+    public Func<IServiceProvider, IStateMachine>? NewTypedMachine { get; private init; }
 
     /// <summary>The requests of a built-in or remote group; null for any other.</summary>
     public RequestContract? Contract { get; private init; }
@@ -61,7 +60,7 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
         {
             var settings = RaftSettings.Create(runtime.Config, name);
             var feed = isWatched ? new ChangeFeed(settings.Watch.MaxBytes) : null;
-            var layer = TypedLayer.OfProcess with { Outbox = runtime.Outbox.ForGroup(name) };
+            var layer = runtime.Typed?.CreateLayer(name);
             return (system, _) => RaftExtension.Get(system).StartServer(settings, Create, feed, layer);
 
             IStateMachine Create() => ServiceContainer.Create(runtime.Services, services => stateMachine(services, feed));
@@ -74,7 +73,8 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
 
         ServerStarter Prepare(RuntimeSettings runtime)
         {
-            return new PartitionedServer(runtime.Config, name, partitions, Create, isWatched) { Outbox = runtime.Outbox }.Start;
+            var outbox = runtime.Typed?.Outbox ?? new OutboxHandlers();
+            return new PartitionedServer(runtime.Config, name, partitions, Create, isWatched) { Outbox = outbox }.Start;
 
             IStateMachine Create(ChangeFeed feed) =>
                 ServiceContainer.Create(runtime.Services, services => stateMachine(services, feed));
@@ -86,12 +86,12 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
         string name, int? partitions, Func<IServiceProvider, ChangeFeed?, TStateMachine> stateMachine, bool takesFeed)
         where TStateMachine : class, IStateMachine
     {
-        var isTyped = typeof(TStateMachine).IsAssignableTo(typeof(TypedStateMachine));
+        var isTyped = typeof(TStateMachine).IsAssignableTo(typeof(ITypedSource));
         var group = partitions is { } count
             ? Partitioned(name, count, stateMachine, isTyped || takesFeed)
             : Single(name, stateMachine, isTyped || takesFeed).KeyedBy<TStateMachine>();
         return isTyped
-            ? group with { NewTypedMachine = services => (TypedStateMachine)(object)stateMachine(services, new ChangeFeed(0)) }
+            ? group with { NewTypedMachine = services => stateMachine(services, new ChangeFeed(0)) }
             : group;
     }
 

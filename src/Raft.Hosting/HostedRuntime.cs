@@ -159,7 +159,8 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
 
         // The running outbox handlers finish while the services and actors that they use are still there.
         var timeout = _settings.Value.Config.WithFallback(RaftSettings.DefaultConfig()).GetTimeSpan("raft.outbox.drain-timeout");
-        return Task.WhenAny(_settings.Value.Outbox.Gate.CloseAsync(), Task.Delay(timeout, cancellationToken));
+        var closed = _settings.Value.Typed?.CloseOutboxAsync() ?? Task.CompletedTask;
+        return Task.WhenAny(closed, Task.Delay(timeout, cancellationToken));
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;

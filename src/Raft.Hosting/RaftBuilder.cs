@@ -37,6 +37,7 @@ public sealed class RaftBuilder
     private readonly OrderedDictionary<string, GroupDefinition> _groups = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<string, string> _dictionaryGroups = new(StringComparer.Ordinal);
     private (string Group, CoordinationSettings? Settings)? _locks;
+    private bool _hasOutboxHandlers;
 
     internal RaftBuilder(IServiceCollection? services) => Services = services;
 
@@ -48,7 +49,10 @@ public sealed class RaftBuilder
     internal List<Type> Types { get; } = [];
 
     /// <summary>Each function adds one outbox handler, once the services exist.</summary>
-    internal List<Func<OutboxHandlers, IServiceProvider, OutboxHandlers>> OutboxHandlers { get; } = [];
+    internal List<Func<OutboxHandlers, IServiceProvider, OutboxHandlers>> OutboxHandlers => field ??= [];
+
+    /// <summary>Whether the builder has a typed group or an outbox handler. Asking does not load Raft.Tables.</summary>
+    internal bool UsesTypedLayer => _hasOutboxHandlers || Groups.Any(static group => group.NewTypedMachine is not null);
 
     internal List<RaftFeature> Features { get; } = [];
 
@@ -204,8 +208,7 @@ public sealed class RaftBuilder
         where THandler : class, IOutboxHandler<TMessage>
     {
         RequireServices("AddOutboxHandler with a service").TryAddScoped<THandler>();
-        OutboxHandlers.Add((all, services) => all.Add<TMessage>((message, token) => RunAsync(services, message, token), options));
-        return this;
+        return AddOutbox((all, services) => all.Add<TMessage>((message, token) => RunAsync(services, message, token), options));
 
         static async Task RunAsync(IServiceProvider services, OutboxMessage<TMessage> message, CancellationToken token)
         {
@@ -223,8 +226,7 @@ public sealed class RaftBuilder
         where TMessage : notnull
     {
         ArgumentNullException.ThrowIfNull(handler);
-        OutboxHandlers.Add((all, _) => all.Add(handler, options));
-        return this;
+        return AddOutbox((all, _) => all.Add(handler, options));
     }
 
     /// <summary>
@@ -238,9 +240,8 @@ public sealed class RaftBuilder
     public RaftBuilder AddOutboxActor<TMessage, TActorKey>(OutboxHandlerOptions? options = null)
         where TMessage : notnull
     {
-        OutboxHandlers.Add((all, services) => all.AddActor<TMessage>(
+        return AddOutbox((all, services) => all.AddActor<TMessage>(
             token => services.GetRequiredService<IReadOnlyActorRegistry>().GetAsync<TActorKey>(token), options));
-        return this;
     }
 
     /// <summary>
@@ -484,6 +485,13 @@ public sealed class RaftBuilder
     {
         var types = Contracts.WithResults(contracts);
         return Add(GroupDefinition.Remote(name, isPartitioned, contracts), types);
+    }
+
+    private RaftBuilder AddOutbox(Func<OutboxHandlers, IServiceProvider, OutboxHandlers> addHandler)
+    {
+        _hasOutboxHandlers = true;
+        OutboxHandlers.Add(addHandler);
+        return this;
     }
 
     private IServiceCollection RequireServices(string feature) => Services ?? throw new InvalidOperationException(

@@ -3,7 +3,6 @@ using Akka.Actor.Setup;
 using Akka.Hosting.Logging;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
-using Raft.Actors.Client;
 using Raft.Actors.Servers;
 using Raft.Actors.Servers.Health;
 using Raft.Backups;
@@ -33,11 +32,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     {
         Settings = settings;
         ActorSystem = system;
-        foreach (var (group, machine) in settings.TypedMachines)
-        {
-            LocalRelease.Of(system).Declare(group, machine.Schema);
-        }
-
+        settings.Typed?.DeclareTables(system);
         _standIns = Builder.Tool?.StartStandIns(system, Builder.Groups.Select(static group => group.Name));
         _locks = new(() =>
         {

@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.Hosting;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.Identity;
 using Raft.Settings;
@@ -45,13 +44,7 @@ internal sealed class RuntimeSettings
     {
         Builder = builder;
         Services = services;
-        Outbox = builder.OutboxHandlers.Aggregate(new OutboxHandlers(), (all, add) => add(all, services));
-        if (services.GetService(typeof(IHostApplicationLifetime)) is IHostApplicationLifetime lifetime)
-        {
-            var started = lifetime.ApplicationStarted;
-            var stopping = lifetime.ApplicationStopping;
-            Outbox = Outbox.While(() => started.IsCancellationRequested && !stopping.IsCancellationRequested);
-        }
+        Typed = builder.UsesTypedLayer ? new TypedGroups(builder, services) : null;
 
         var section = configuration?.GetSection(SectionName);
         var reference = builder.Features.Aggregate(HostingDefaults.Config, static (all, feature) =>
@@ -117,15 +110,10 @@ internal sealed class RuntimeSettings
 
     public RaftBuilder Builder { get; }
 
-    /// <summary>An empty state machine of each typed group, for its declarations.</summary>
-    public Dictionary<string, TypedStateMachine> TypedMachines => field ??= Builder.Groups
-        .Where(static group => group.NewTypedMachine is not null)
-        .ToDictionary(
-            static group => group.Name, group => TypedStateMachine.CreateValidated(() => group.NewTypedMachine!(Services)));
-
     public IServiceProvider Services { get; }
 
-    public OutboxHandlers Outbox { get; }
+    /// <summary>The typed state machines and outbox handlers; null if the builder has none.</summary>
+    public TypedGroups? Typed { get; }
 
     /// <summary>The configuration of the servers' actor system.</summary>
     public Config Config { get; private set; }
@@ -212,9 +200,9 @@ internal sealed class RuntimeSettings
         var declared = new List<Type>();
         foreach (var group in Builder.Groups)
         {
-            var machine = TypedMachines.GetValueOrDefault(group.Name);
-            declared.AddRange(machine?.MessageTypes ?? []);
-            _contracts[group.Name] = machine?.Handlers.Contract ?? group.Contract;
+            var machine = Typed?.FindMachine(group.Name);
+            declared.AddRange((machine as IMessageTypeSource)?.MessageTypes ?? []);
+            _contracts[group.Name] = (machine as IContractSource)?.Contract ?? group.Contract;
         }
 
         var added = Builder.Types.Concat(declared).Select(static one => one.AssemblyQualifiedName!).ToList();
