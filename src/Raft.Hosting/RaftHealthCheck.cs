@@ -57,7 +57,7 @@ internal sealed record RaftHealthCheck(
         RaftRuntime runtime, string group, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var isPartitioned = runtime.Builder.FindGroup(group)!.IsPartitioned;
-        var client = isPartitioned ? runtime.GetPartitionClient(group).MapGroup : runtime.GetClient(group);
+        var client = isPartitioned ? PartitionedGroups.GetMapClient(runtime, group) : runtime.GetClient(group);
         try
         {
             var leader = await client.RequestAsync<LeaderInfo>(new GetLeader(), timeout, cancellationToken);

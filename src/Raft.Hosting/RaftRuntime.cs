@@ -210,7 +210,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     {
         if (Builder.GroupOfDictionary(name) is { } group)
         {
-            return Require(group).IsPartitioned ? GetPartitionClient(group).For(name) : GetClient(group);
+            return Require(group).IsPartitioned ? PartitionedGroups.GetRouter(this, group)(name) : GetClient(group);
         }
 
         throw new InvalidOperationException($"The Raft builder has no dictionary '{name}'; call AddDictionary.");
@@ -224,7 +224,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         if (Builder.Locks is { Group: var group })
         {
             return Require(group).IsPartitioned
-                ? new CoordinationClient(GetPartitionClient(group).For, settings)
+                ? new CoordinationClient(PartitionedGroups.GetRouter(this, group), settings)
                 : new CoordinationClient(GetClient(group), settings);
         }
 
@@ -250,7 +250,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     private GroupBackup BackupOf(GroupDefinition group)
     {
         return group.Backup?.Invoke(this) ?? (group.IsPartitioned
-            ? new PartitionedBackup(ActorSystem, group.Name, () => GetPartitionClient(group.Name)) { IsTyped = IsTyped }
+            ? PartitionedGroups.CreateBackup(this, group.Name, IsTyped)
             : new UnpartitionedBackup(ActorSystem, group.Name, () => GetClient(group.Name)) { IsTyped = IsTyped });
 
         bool IsTyped() => group.IsTyped;
@@ -258,7 +258,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
     private object ClientOf(GroupDefinition group) => _clients.GetOrAdd(group.Name, name => new Lazy<object>(() =>
         group.IsPartitioned
-            ? PartitionClient.Start(ActorSystem, ClientSettingsOf(name))
+            ? PartitionedGroups.StartClient(ActorSystem, ClientSettingsOf(name))
             : RaftClient.Start(ActorSystem, ClientSettingsOf(name)))).Value;
 
     private async Task StopOnceAsync(bool releasesLocks)

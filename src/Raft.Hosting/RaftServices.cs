@@ -10,7 +10,6 @@ using Raft.Actors.Transport.Tls;
 using Raft.Collections;
 using Raft.Collections.Client;
 using Raft.Collections.Hosting;
-using Raft.Partitions;
 
 namespace Raft.Hosting;
 
@@ -28,7 +27,6 @@ internal static class RaftServices
         services.AddSingleton(builder).AddSingleton(provider => new HostedRuntime(builder, provider));
         services.AddSingleton(static provider => provider.GetRequiredService<HostedRuntime>().Runtime);
         services.TryAddSingleton(static provider => DefaultClient(provider.GetRequiredService<RaftRuntime>()));
-        services.TryAddSingleton(static provider => DefaultPartitionClient(provider.GetRequiredService<RaftRuntime>()));
         services.TryAddSingleton(static provider => provider.GetRequiredService<RaftRuntime>().Backups);
         services.TryAddSingleton<IRaftGroup>(static provider => provider.GetRequiredService<RaftClient>());
 
@@ -47,8 +45,6 @@ internal static class RaftServices
     public static void AddGroupClients(this IServiceCollection services, string group)
     {
         services.TryAddKeyedSingleton(group, (provider, _) => provider.GetRequiredService<RaftRuntime>().GetClient(group));
-        services.TryAddKeyedSingleton(
-            group, (provider, _) => provider.GetRequiredService<RaftRuntime>().GetPartitionClient(group));
         services.TryAddKeyedSingleton<IRaftGroup>(group, (provider, _) => provider.GetRequiredKeyedService<RaftClient>(group));
     }
 
@@ -135,14 +131,11 @@ internal static class RaftServices
     private static RaftClient DefaultClient(RaftRuntime runtime) =>
         runtime.GetClient(DefaultGroup(runtime, isPartitioned: false));
 
-    private static PartitionClient DefaultPartitionClient(RaftRuntime runtime) =>
-        runtime.GetPartitionClient(DefaultGroup(runtime, isPartitioned: true));
-
     /// <summary>
     /// Chooses the group that is injected without a service key. It never falls back to the first of several, because
     /// reordering the builder's calls would then send commands to another group.
     /// </summary>
-    private static string DefaultGroup(RaftRuntime runtime, bool isPartitioned)
+    public static string DefaultGroup(RaftRuntime runtime, bool isPartitioned)
     {
         var all = runtime.Builder.Groups;
         var candidates = all.Where(group => group.IsCustom || !all.Any(static other => other.IsCustom)).ToList();

@@ -27,6 +27,9 @@ internal sealed class RuntimeSettings
         }
         """;
 
+    private static readonly IReadOnlyList<Type> CommonRecords =
+        [typeof(RaftSettings), typeof(RaftStorageSettings), typeof(Backups.BackupSettings)];
+
     private readonly SectionReader? _reader;
     private readonly Dictionary<string, RequestContract?> _contracts = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ImmutableArray<string>> _addresses = new(StringComparer.Ordinal);
@@ -58,7 +61,7 @@ internal sealed class RuntimeSettings
 
         // An application that configures everything in HOCON gets its errors with HOCON's paths.
         var groups = builder.Groups.Select(static one => one.Name).ToList();
-        var records = Records.Concat(builder.Features.SelectMany(static feature => feature.SettingsRecords));
+        var records = RecordsFor(section).Concat(builder.Features.SelectMany(static feature => feature.SettingsRecords));
         _reader = section is not null && (section.Exists() || !hocon.HasPath("raft"))
             ? new SectionReader(section, builder.SystemName, groups, reference, records, hocon)
             : null;
@@ -101,12 +104,8 @@ internal sealed class RuntimeSettings
     /// </summary>
     public static Config NoShutdownHook { get; } = "akka.coordinated-shutdown.run-by-clr-shutdown-hook = off";
 
-    /// <summary>The records that declare the settings of Raft.Actors and of this package.</summary>
-    public static IReadOnlyList<Type> Records { get; } =
-    [
-        typeof(RaftSettings), typeof(RaftStorageSettings), typeof(Backups.BackupSettings),
-        typeof(Partitions.Model.PartitionSettings),
-    ];
+    /// <summary>The records that declare the settings of Raft.Actors, of partitions and of this package.</summary>
+    public static IReadOnlyList<Type> Records => [.. CommonRecords, PartitionedGroups.GetSettingsRecord()];
 
     public RaftBuilder Builder { get; }
 
@@ -166,6 +165,13 @@ internal sealed class RuntimeSettings
         {
             throw new RaftConfigurationException(_reader.ToSectionPaths(error.Message), error);
         }
+    }
+
+    /// <summary>Omits the record of partitions unless the section has such a key, so that their package is not loaded.</summary>
+    private static IReadOnlyList<Type> RecordsFor(IConfigurationSection? section)
+    {
+        var keys = section?.AsEnumerable().Select(static setting => setting.Key) ?? [];
+        return keys.Any(static key => key.Contains(":Partitions:", StringComparison.OrdinalIgnoreCase)) ? Records : CommonRecords;
     }
 
     /// <summary>

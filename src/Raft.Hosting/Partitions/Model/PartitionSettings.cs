@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Raft.Hosting;
 using Raft.Settings;
 
 namespace Raft.Partitions.Model;
@@ -8,8 +7,11 @@ namespace Raft.Partitions.Model;
 [SettingsSection("raft.partitions")]
 internal sealed record PartitionSettings
 {
+    private static readonly Config Defaults =
+        ConfigurationFactory.FromResource("Raft.Partitions.reference.conf", typeof(PartitionSettings).Assembly);
+
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
-    public PartitionSettings() => SettingsBinder.Bind(this, HostingDefaults.Config);
+    public PartitionSettings() => SettingsBinder.Bind(this, Defaults);
 
     /// <summary>
     /// The number of replicas per partition: 3 or 5. With fewer servers than that, every server hosts a replica.
