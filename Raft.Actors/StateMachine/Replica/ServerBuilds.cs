@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Raft.Actors.Serialization.Json;
 
 namespace Raft.Actors.StateMachine.Replica;
 
@@ -9,7 +10,10 @@ internal static class ServerBuilds
 {
     private static readonly string Runtime = $"{RuntimeInformation.FrameworkDescription} {RuntimeInformation.RuntimeIdentifier}";
     private static readonly string[] FrameworkNames = ["System", "Microsoft", "netstandard", "mscorlib", "Akka"];
-    private static readonly ConditionalWeakTable<Assembly, string> CodeIds = [];
+
+    // The builder references these packages, and following the reference would load them into every application.
+    private static readonly string[] LayerNames = ["Raft.Tables", "Raft.Partitions"];
+    private static readonly ConditionalWeakTable<Type, string> CodeIds = [];
 
     /// <summary>
     /// Describes a state machine's name, assembly version and runtime. For a wrapper, describes the application's state
@@ -23,25 +27,31 @@ internal static class ServerBuilds
         var version = type.Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion;
 
         // Include the module ids, which change with the code, because many applications never raise their assembly version.
-        var module = CodeIds.GetValue(type.Assembly, IdentifyCode);
+        var module = CodeIds.GetValue(type, IdentifyCode);
         var build = $"{type.Assembly.GetName().Name} {version} ({module})";
         return new ServerBuild(name.Length > 0 ? name : type.Name, build, Runtime);
     }
 
-    /// <summary>Combines the module ids of an assembly and of those that it uses, because the logic may be in any.</summary>
-    private static string IdentifyCode(Assembly root)
+    /// <summary>
+    /// Combines the module ids of the assemblies of a class and its base classes, and of those that they use, because the logic
+    /// may be in any.
+    /// </summary>
+    private static string IdentifyCode(Type type)
     {
-        List<Assembly> assemblies = [root];
+        var bases = ValueModel.LevelsOf(type).Skip(1).Select(static level => level.Assembly);
+        List<Assembly> assemblies = [.. bases.Where(static one => !IsFramework(one.GetName())).Prepend(type.Assembly).Distinct()];
         var id = 0u;
         for (var next = 0; next < assemblies.Count; next++)
         {
             id ^= BitConverter.ToUInt32(assemblies[next].ManifestModule.ModuleVersionId.ToByteArray());
             var references = assemblies[next].GetReferencedAssemblies()
-                .Where(static name => !FrameworkNames.Contains(name.Name?.Split('.')[0]));
+                .Where(static name => !IsFramework(name) && !LayerNames.Contains(name.Name));
             assemblies.AddRange([.. references.Select(TryLoad).OfType<Assembly>().Except(assemblies)]);
         }
 
         return $"{id:x8}";
+
+        static bool IsFramework(AssemblyName name) => FrameworkNames.Contains(name.Name?.Split('.')[0]);
 
         static Assembly? TryLoad(AssemblyName name)
         {
