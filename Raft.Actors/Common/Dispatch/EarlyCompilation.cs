@@ -85,15 +85,19 @@ internal static class EarlyCompilation
 
     private static IEnumerable<Type> FindLeaderTypes()
     {
-        var types = TypesIn(LeaderNamespaces, typeof(EarlyCompilation)).ToList();
+        // The typed layer is loaded by now if a server of this process has it.
+        var assemblies = AppDomain.CurrentDomain.GetAssemblies()
+            .Where(static assembly => assembly.GetName().Name is "Raft.Actors" or "Raft.Tables");
+        var types = TypesIn(LeaderNamespaces, assemblies).ToList();
         return types.Concat(types.SelectMany(CollectionsOf).Distinct());
     }
 
-    private static IEnumerable<Type> FindOtherTypes() =>
-        TypesIn(OtherNamespaces, typeof(EarlyCompilation), typeof(Akka.Remote.RemoteActorRef), typeof(IActorRef));
+    private static IEnumerable<Type> FindOtherTypes() => TypesIn(
+        OtherNamespaces,
+        [typeof(EarlyCompilation).Assembly, typeof(Akka.Remote.RemoteActorRef).Assembly, typeof(IActorRef).Assembly]);
 
-    private static IEnumerable<Type> TypesIn(string[] namespaces, params Type[] oneOfEachAssembly) =>
-        oneOfEachAssembly.SelectMany(static type => type.Assembly.GetTypes()).Where(type => ShouldCompile(type, namespaces));
+    private static IEnumerable<Type> TypesIn(string[] namespaces, IEnumerable<Assembly> assemblies) =>
+        assemblies.SelectMany(static assembly => assembly.GetTypes()).Where(type => ShouldCompile(type, namespaces));
 
     /// <summary>
     /// Returns the collections of structs in a type's fields, with their enumerators. Even a precompiled application has no code
