@@ -10,7 +10,7 @@ namespace Raft.Actors.Servers;
 internal sealed class OptionalLayer : IReplicaLayerFactory
 {
     private IReplicaLayerFactory Typed =>
-        field ??= OptionalPackage.Require<IReplicaLayerFactory>("Raft.Actors", "Typed.DefaultLayer", "a typed state machine");
+        field ??= OptionalPackage.Require<IReplicaLayerFactory>("Raft.Tables", "DefaultLayer", "a typed state machine");
 
     public int ApprovedVersion => int.MaxValue;
 

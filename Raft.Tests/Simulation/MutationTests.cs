@@ -20,7 +20,7 @@ public sealed class MutationTests
     }
 
     private static int Occurrences(Mutation mutation) =>
-        File.ReadAllText(Path.Combine(Root(), mutation.Project, mutation.File)).Split(mutation.Original).Length - 1;
+        File.ReadAllText(Path.Combine(Root(), mutation.SourcePath)).Split(mutation.Original).Length - 1;
 
     private static string Root([CallerFilePath] string here = "") =>
         Path.Combine(Path.GetDirectoryName(here)!, "..", "..");

@@ -11,7 +11,8 @@ internal static class Coverage
 {
     private const int MapSize = 1 << 16;
 
-    private static readonly string[] Assemblies = ["Raft.Actors.dll", "Raft.Hyperion.dll", "Hyperion.dll", "MessagePack.dll"];
+    private static readonly string[] Assemblies =
+        ["Raft.Actors.dll", "Raft.Tables.dll", "Raft.Hyperion.dll", "Hyperion.dll", "MessagePack.dll"];
     private static readonly byte[] Map = GC.AllocateArray<byte>(MapSize, pinned: true);
 
     /// <summary>Whether this process runs the rewritten assemblies.</summary>

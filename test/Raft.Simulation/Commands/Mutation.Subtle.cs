@@ -8,7 +8,7 @@ internal sealed partial record Mutation
     private const string ReadQueue = "Replication/ReadIndexQueue.cs";
     private const string Scheduling = "Typed/Transactions/CommandContext.cs";
     private const string NumberKeys = "Typed/Keys/SimpleKeys.cs";
-    private const string TableWatch = "Client/WatchedTable.cs";
+    private const string TableWatch = "Typed/Client/WatchedTable.cs";
     private const string Confirming = "StateMachine/Exporting/Confirmation.cs";
 
     private static IEnumerable<Mutation> Subtle =>

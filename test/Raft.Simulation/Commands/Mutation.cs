@@ -4,7 +4,7 @@ namespace Raft.Simulation.Commands;
 
 /// <summary>A deliberate bug for mutation testing: a text replacement in the library's source.</summary>
 /// <param name="Name">A description of the bug.</param>
-/// <param name="File">The file to change, relative to <see cref="Project"/>.</param>
+/// <param name="File">The file to change, relative to <see cref="Project"/>. <c>Typed/</c> stands for Raft.Tables.</param>
 /// <param name="Original">The original text, which must occur exactly once in the file.</param>
 /// <param name="Replacement">The replacement text.</param>
 internal sealed partial record Mutation(string Name, string File, string Original, string Replacement)
@@ -13,6 +13,9 @@ internal sealed partial record Mutation(string Name, string File, string Origina
 
     /// <summary>The directory of the project to change, relative to the repository's root.</summary>
     public string Project { get; init; } = "Raft.Actors";
+
+    /// <summary>The file to change, relative to the repository's root.</summary>
+    public string SourcePath => File.Split('/', 2) is ["Typed", var file] ? $"src/Raft.Tables/{file}" : $"{Project}/{File}";
 
     /// <summary>The simulation that can expose the bug.</summary>
     public SimulationKind Kind { get; init; }

@@ -126,7 +126,7 @@ internal static class MutationsCommand
     private static void Weave(string copy, List<Mutation> mutations)
     {
         File.WriteAllText(Path.Combine(copy, "Raft.Actors", "ActiveMutation.cs"), MutantSchema.SwitchSource);
-        foreach (var file in mutations.GroupBy(mutation => Path.GetFullPath(Path.Combine(copy, mutation.Project, mutation.File))))
+        foreach (var file in mutations.GroupBy(mutation => Path.GetFullPath(Path.Combine(copy, mutation.SourcePath))))
         {
             File.WriteAllText(file.Key, MutantSchema.Weave(File.ReadAllText(file.Key), file));
         }

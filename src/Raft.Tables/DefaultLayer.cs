@@ -1,7 +1,8 @@
 using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.Typed;
 using Raft.Settings;
 
-namespace Raft.Actors.Typed;
+namespace Raft.Tables;
 
 /// <summary>The layer of a real server without outbox handlers. <c>OptionalLayer</c> creates it by its name.</summary>
 internal sealed class DefaultLayer : IReplicaLayerFactory
