@@ -601,7 +601,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         new($"storage: {name}", file, original, replacement) { Kind = SimulationKind.Storage };
 
     private static Mutation ForPartitions(string name, string file, string original, string replacement) =>
-        ForHosting(name, $"Partitions/{file}", original, replacement);
+        ForProduct(name, file, original, replacement) with { Project = "src/Raft.Partitions" };
 
     private static Mutation ForHosting(string name, string file, string original, string replacement) =>
         ForProduct(name, file, original, replacement) with { Project = "src/Raft.Hosting" };
