@@ -14,6 +14,8 @@ public sealed class FolderCycleTests
         { "Raft.Actors", [] },
         { "Raft.AspNetCore", [] },
         { "Raft.Hosting", [] },
+        { "Raft.Tables", [] },
+        { "Raft.Partitions", [] },
         { "Raft.Persistence", [] },
         { "Raft.Sql", [] },
         { "Raft.Commands", [] },

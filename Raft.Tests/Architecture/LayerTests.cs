@@ -8,8 +8,8 @@ public sealed class LayerTests
 {
     internal static readonly string[] Libraries =
     [
-        "Raft.Actors", "Raft.Hosting", "Raft.AspNetCore", "Raft.Cluster", "Raft.Hyperion", "Raft.Persistence", "Raft.Sql",
-        "Raft.TestKit",
+        "Raft.Actors", "Raft.Tables", "Raft.Partitions", "Raft.Hosting", "Raft.AspNetCore", "Raft.Cluster", "Raft.Hyperion",
+        "Raft.Persistence", "Raft.Sql", "Raft.TestKit",
     ];
 
     private static readonly string[] PublicNamespaces =
@@ -21,9 +21,8 @@ public sealed class LayerTests
     public static TheoryData<string> Projects => [.. Libraries, "Raft.Commands", "Raft.Host", "Raft.Simulation", "Raft.Fuzz"];
 
     [Theory]
-    [InlineData(
-        "Raft.Actors", "Api Serialization Common Protocol Storage Transport StateMachine Replication Node Typed Client Servers")]
-    [InlineData("Raft.Hosting", "Configuration Logging Partitions Collections Locks Backups (root)")]
+    [InlineData("Raft.Actors", "Api Serialization Common Protocol Storage Transport StateMachine Replication Node Client Servers")]
+    [InlineData("Raft.Hosting", "Configuration Logging Collections Locks Backups (root)")]
     public void Layer_depends_only_on_the_layers_before_it(string project, string order)
     {
         var layers = order.Split(' ').ToList();
@@ -34,6 +33,19 @@ public sealed class LayerTests
 
         Assert.Equal(layers.Order(), SourceFiles.FoldersOfTypes(project).Values.Select(LayerOf).Distinct().Order());
         Assert.Empty(upward);
+    }
+
+    [Theory]
+    [InlineData("Raft.Actors", "")]
+    [InlineData("Raft.Tables", "Cronos Raft.Actors")]
+    [InlineData("Raft.Partitions", "Raft.Actors Raft.Tables")]
+    public void Package_references_only_the_packages_below_it(string package, string expected)
+    {
+        var referenced = Assembly.Load(package).GetReferencedAssemblies()
+            .Select(static reference => reference.Name!)
+            .Where(static name => name == "Cronos" || name.StartsWith("Raft.", StringComparison.Ordinal));
+
+        Assert.Equal(expected, string.Join(' ', referenced.Order(StringComparer.Ordinal)));
     }
 
     // The order of the layers misses constants, and the public settings and failures that Api has for the typed model.
@@ -55,7 +67,7 @@ public sealed class LayerTests
     [Theory]
     [InlineData("var timeout = state.Settings.Outbox.DrainTimeout;", true)]
     [InlineData("private Table<int, string>? _rows;", true)]
-    [InlineData("using Raft.Actors.Typed.Rows;", true)]
+    [InlineData("using Raft.Tables.Rows;", true)]
     [InlineData("private SessionTable _sessions; // Outbox", false)]
     public void Mention_of_the_typed_model_is_detected(string line, bool isMention) =>
         Assert.Equal(isMention, NamesTypedModel(line));
@@ -114,7 +126,8 @@ public sealed class LayerTests
     }
 
     private static bool NamesTypedModel(string line) =>
-        Regex.IsMatch(Regex.Replace(line, "//.*|\".*\"", string.Empty), @"Outbox|Backfill|\bTable(Index)?<|\bTyped(\.|State)");
+        Regex.IsMatch(
+            Regex.Replace(line, "//.*|\".*\"", string.Empty), @"Outbox|Backfill|\bTable(Index)?<|Raft\.Tables|\bTypedState");
 
     private static string LayerOf(string folder) => folder.Length == 0 ? "(root)" : folder.Split('/')[0];
 }
