@@ -28,7 +28,7 @@ public sealed class GeneratedReleaseTests(ITestOutputHelper output)
         """;
 
     private static readonly MetadataReference[] References = Array.ConvertAll(
-        ["System.Private.CoreLib", "System.Runtime", "System.Collections", "System.Text.Json", "Raft.Actors"],
+        ["System.Private.CoreLib", "System.Runtime", "System.Collections", "System.Text.Json", "Raft.Actors", "Raft.Tables"],
         static (string name) => MetadataReference.CreateFromFile(Assembly.Load(name).Location));
 
     [Fact]
