@@ -9,7 +9,7 @@ namespace Raft.Actors.Serialization.Schemas;
 
 /// <summary>
 /// The value that this release gives a property in an object that was stored without it. It is evaluated once, and the first
-/// leader stores it (<see cref="StoredDefaults"/>). Thread-safe.
+/// leader stores it (<c>StoredDefaults</c>). Thread-safe.
 /// </summary>
 internal sealed class PropertyDefault
 {
