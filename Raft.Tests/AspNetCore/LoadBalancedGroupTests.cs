@@ -9,8 +9,8 @@ using Raft.Collections;
 using Raft.Hosting;
 using Raft.Partitions;
 using Raft.Tests.Hosting;
-using Raft.Tests.Hosting.Partitions;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Partitions;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.AspNetCore;

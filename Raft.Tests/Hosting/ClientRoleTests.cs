@@ -2,12 +2,12 @@ using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.Identity;
-using Raft.Actors.Typed.Formats;
 using Raft.Host.Settings;
 using Raft.Hosting;
 using Raft.Partitions.Messages;
 using Raft.Partitions.StateMachine;
 using Raft.Persistence;
+using Raft.Tables.Formats;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting;
-using Raft.Tests.Hosting.Partitions;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Partitions;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting;

@@ -4,8 +4,8 @@ using System.Text;
 using Akka.Event;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed;
 using Raft.Settings;
+using Raft.Tables;
 
 namespace Raft.Tests.Infrastructure;
 

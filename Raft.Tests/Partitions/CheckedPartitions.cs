@@ -5,7 +5,7 @@ using Raft.TestKit.Partitioned;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>A partitioned group of registers, whose <see cref="PartitionRules"/> are checked after each step.</summary>
 internal sealed class CheckedPartitions

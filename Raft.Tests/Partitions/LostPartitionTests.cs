@@ -6,7 +6,7 @@ using Raft.Tests.Actors.Client;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>Tests when a partition counts as lost.</summary>
 public sealed class LostPartitionTests

@@ -5,7 +5,7 @@ using Raft.Simulation.Product;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>Tests that the forced recovery of a map's group loses nothing that the partitions hold.</summary>
 public sealed class MapRecoveryTests

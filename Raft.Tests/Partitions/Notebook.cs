@@ -1,6 +1,6 @@
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>
 /// A state machine that records every command in order and returns its position, so that both lost and duplicated commands

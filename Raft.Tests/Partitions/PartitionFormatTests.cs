@@ -5,7 +5,7 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Partitions.Messages;
 using Raft.Partitions.StateMachine;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>
 /// Tests that partition commands, queries and snapshots keep their serialized format. The format is derived

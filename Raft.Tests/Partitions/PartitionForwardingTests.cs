@@ -10,7 +10,7 @@ using Raft.Partitions;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>Tests a partition's endpoints on the one server of four that has no replica of it.</summary>
 [Collection(ProcessGroup.OperationsCollection)]

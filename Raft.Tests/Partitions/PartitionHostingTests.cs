@@ -12,7 +12,7 @@ using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>Tests partitioned groups in real in-process hosts, with sockets and files.</summary>
 public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable

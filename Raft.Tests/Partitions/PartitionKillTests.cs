@@ -8,7 +8,7 @@ using Raft.Hosting;
 using Raft.Partitions;
 using Raft.Tests.Processes;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>
 /// Tests a group of eight partitions whose processes are killed during splits and merges, or lose power.

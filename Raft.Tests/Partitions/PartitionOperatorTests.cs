@@ -11,7 +11,7 @@ using Raft.Partitions;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>Tests the operator tools against an application with one server and two partitions.</summary>
 [Collection(ProcessGroup.OperationsCollection)]

@@ -6,7 +6,7 @@ using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>
 /// Tests the placement of leaders and replicas, with real replica managers, planners and nodes in virtual time.

@@ -3,7 +3,7 @@ using Raft.Partitions.Messages;
 using Raft.Partitions.Planning;
 using Raft.Partitions.StateMachine;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>Tests how the owners of the slots are derived from what the partitions of a lost map report.</summary>
 public sealed class RebuildPlanTests

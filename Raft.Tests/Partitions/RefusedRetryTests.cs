@@ -7,7 +7,7 @@ using Raft.TestKit.World;
 using Raft.Tests.Actors.Client;
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>
 /// Tests the router against a model of two partitions, in which a leader may be deposed with a command in its log, the slot

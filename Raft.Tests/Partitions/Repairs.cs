@@ -1,6 +1,6 @@
 using Raft.Partitions;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>The waits of tests that repair partitions on servers that have just started.</summary>
 internal static class Repairs

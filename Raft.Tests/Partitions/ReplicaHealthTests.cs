@@ -5,7 +5,7 @@ using Raft.Partitions.Serving;
 using Raft.Settings;
 using Raft.Tests.Actors.Client;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>Tests the health checks of a server's replicas, with a stubbed partition map and replica.</summary>
 public sealed class ReplicaHealthTests

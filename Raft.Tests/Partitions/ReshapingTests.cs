@@ -7,7 +7,7 @@ using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>Tests that a split or merge always ends, with the real actors in virtual time.</summary>
 public sealed class ReshapingTests

@@ -6,7 +6,7 @@ using Raft.TestKit.Network;
 using Raft.TestKit.World;
 using Raft.Tests.Actors.Client;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>Tests the router with a partition that leaves the map while a request waits for it.</summary>
 public sealed class RetiredPartitionTests

@@ -6,7 +6,7 @@ using Raft.Partitions.StateMachine;
 using Raft.Tests.Actors.StateMachine.Verifying;
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>
 /// Tests moving key slots between the state machines of two partitions, without actors. Each state machine is restored from

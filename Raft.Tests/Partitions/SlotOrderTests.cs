@@ -1,6 +1,6 @@
 using Raft.Partitions.Client;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>Tests the rules by which a router keeps one slot's commands in order.</summary>
 public sealed class SlotOrderTests

@@ -1,7 +1,7 @@
 using Raft.TestKit.World;
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>
 /// The register that serves as the state machine of one key slot in a partitioned group. A write returns the previous value,

@@ -4,7 +4,7 @@ using Raft.Partitions.Messages;
 using Raft.Partitions.StateMachine;
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 /// <summary>Tests that a large slot moves between the state machines of two partitions in bounded steps and memory.</summary>
 public sealed class SlotStreamTests : IDisposable

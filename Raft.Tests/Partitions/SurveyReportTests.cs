@@ -1,7 +1,7 @@
 using Raft.Partitions;
 using Raft.Partitions.Planning;
 
-namespace Raft.Tests.Hosting.Partitions;
+namespace Raft.Tests.Partitions;
 
 public sealed class SurveyReportTests
 {

@@ -3,8 +3,8 @@ using Akka.Persistence;
 using Akka.Persistence.Query;
 using Raft.Partitions;
 using Raft.Persistence;
-using Raft.Tests.Hosting.Partitions;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Partitions;
 
 namespace Raft.Tests.Persistence;
 

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors.Typed.Inspection;
-using Raft.Actors.Typed.Rows;
 using Raft.Backups;
+using Raft.Tables.Inspection;
+using Raft.Tables.Rows;
 
 namespace Raft.Commands;
 

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
-using Raft.Actors.Typed.Formats;
 using Raft.Partitions;
+using Raft.Tables.Formats;
 
 namespace Raft.Commands;
 

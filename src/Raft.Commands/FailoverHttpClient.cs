@@ -3,7 +3,7 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Raft.Actors.Typed.Formats;
+using Raft.Tables.Formats;
 
 namespace Raft.Commands;
 

@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Raft.Actors.Protocol;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Maintenance;
+using Raft.Tables.Inspection;
 
 namespace Raft.Commands;
 

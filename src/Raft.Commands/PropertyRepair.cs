@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Raft.Actors.Typed.Inspection;
+using Raft.Tables.Inspection;
 
 namespace Raft.Commands;
 

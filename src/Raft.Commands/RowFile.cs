@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
 
 namespace Raft.Commands;
 

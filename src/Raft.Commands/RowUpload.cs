@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
 
 namespace Raft.Commands;
 

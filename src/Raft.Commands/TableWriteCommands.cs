@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
+using Raft.Tables.Rows;
 
 namespace Raft.Commands;
 

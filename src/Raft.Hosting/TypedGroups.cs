@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Hosting;
-using Raft.Actors.Client;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed;
+using Raft.Tables;
+using Raft.Tables.Client;
 
 namespace Raft.Hosting;
 

@@ -1,14 +1,14 @@
 using Raft.Actors.Node;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Queries;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Serving;
-using Raft.Actors.Typed.Transactions;
 using Raft.Settings;
+using Raft.Tables.Outbox;
+using Raft.Tables.Queries;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
+using Raft.Tables.Serving;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Typed;
+namespace Raft.Tables;
 
 /// <summary>Puts the typed model on top of a server's replica (docs/internals/typed-layer.md).</summary>
 internal sealed record TypedLayer : IReplicaLayerFactory

@@ -2,14 +2,14 @@ using Raft.Actors.StateMachine.Querying;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Queries;
-using Raft.Actors.Typed.Serving;
-using Raft.Actors.Typed.Timers;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
+using Raft.Tables.Outbox;
+using Raft.Tables.Queries;
+using Raft.Tables.Serving;
+using Raft.Tables.Timers;
 
-namespace Raft.Actors.Typed;
+namespace Raft.Tables;
 
 /// <summary>The typed layer of one replica. It passes each call of the core to the component that owns the matter.</summary>
 internal sealed class TypedReplica : IReplicaLayer

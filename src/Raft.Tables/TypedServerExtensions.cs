@@ -1,7 +1,7 @@
-using Raft.Actors.Client;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed;
 using Raft.Settings;
+using Raft.Tables;
+using Raft.Tables.Client;
 
 namespace Raft;
 

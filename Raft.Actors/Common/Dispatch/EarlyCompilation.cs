@@ -23,8 +23,8 @@ internal static class EarlyCompilation
     private static readonly string[] LeaderNamespaces =
     [
         "Raft.Actors.Node.Elections", "Raft.Actors.Node.Leader", "Raft.Actors.Replication",
-        "Raft.Actors.StateMachine.Proposing", "Raft.Actors.Typed.Serving", "Raft.Actors.Typed.Transactions",
-        "Raft.Actors.Typed.Tables", "Raft.Actors.Typed.Timers", "Raft.Actors.Typed.Outbox",
+        "Raft.Actors.StateMachine.Proposing", "Raft.Tables.Serving", "Raft.Tables.Transactions",
+        "Raft.Tables.Tables", "Raft.Tables.Timers", "Raft.Tables.Outbox",
     ];
 
     private static readonly string[] OtherNamespaces =

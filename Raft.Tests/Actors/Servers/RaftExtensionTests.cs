@@ -2,8 +2,8 @@ using Akka.Configuration;
 using Raft.Settings;
 using Raft.TestKit;
 using Raft.Tests.Actors.Protocol.Serialization;
-using Raft.Tests.Actors.Typed.Transactions;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Tables.Transactions;
 
 namespace Raft.Tests.Actors.Servers;
 

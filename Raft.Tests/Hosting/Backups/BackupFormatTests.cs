@@ -8,8 +8,8 @@ using Raft.Actors.Storage.Snapshots;
 using Raft.Backups;
 using Raft.Partitions.Messages;
 using Raft.Partitions.StateMachine;
-using Raft.Tests.Hosting.Partitions;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Partitions;
 
 namespace Raft.Tests.Hosting.Backups;
 

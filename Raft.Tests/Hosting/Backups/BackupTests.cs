@@ -3,8 +3,8 @@ using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
-using Raft.Tests.Hosting.Partitions;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Partitions;
 using Raft.Tests.Persistence.Store;
 
 namespace Raft.Tests.Hosting.Backups;

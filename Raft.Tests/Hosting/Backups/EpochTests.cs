@@ -10,8 +10,8 @@ using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Settings;
-using Raft.Tests.Hosting.Partitions;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Partitions;
 using Raft.Tests.Persistence.Store;
 using Raft.Tests.Processes;
 

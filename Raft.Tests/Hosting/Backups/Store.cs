@@ -3,7 +3,7 @@ using Raft.Hosting;
 using Raft.Partitions;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
-using Raft.Tests.Hosting.Partitions;
+using Raft.Tests.Partitions;
 using Raft.Tests.Persistence.Store;
 
 namespace Raft.Tests.Hosting.Backups;

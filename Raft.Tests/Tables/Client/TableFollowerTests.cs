@@ -1,7 +1,7 @@
 using Raft.TestKit.Groups;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Client;
+namespace Raft.Tests.Tables.Client;
 
 /// <summary>Tests that a followed table is either current or fails, and never keeps old rows without a signal.</summary>
 public sealed class TableFollowerTests

@@ -1,8 +1,8 @@
 using Raft.TestKit;
 using Raft.TestKit.Groups;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Client;
+namespace Raft.Tests.Tables.Client;
 
 /// <summary>Tests that a watcher of any release gets the true value or a failure.</summary>
 public sealed class WatchedTableTests

@@ -1,12 +1,12 @@
 using System.Text;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
+using Raft.Tables.Transactions;
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Actors.Typed.Inspection;
+namespace Raft.Tests.Tables.Inspection;
 
 public sealed class HistoryScanTests
 {

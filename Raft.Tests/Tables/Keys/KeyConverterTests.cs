@@ -1,12 +1,12 @@
 using System.Globalization;
 using System.Numerics;
 using Raft;
-using Raft.Tests.Actors.Typed.Keys;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tests.Tables.Keys;
+using Raft.Tests.Tables.Transactions;
 
 [assembly: KeyConverter(typeof(KeyConverterTests.Converters))]
 
-namespace Raft.Tests.Actors.Typed.Keys;
+namespace Raft.Tests.Tables.Keys;
 
 public sealed class KeyConverterTests
 {

@@ -1,10 +1,10 @@
 using System.CodeDom.Compiler;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
-using Raft.Actors.Typed.Keys;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables.Keys;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Keys;
+namespace Raft.Tests.Tables.Keys;
 
 /// <summary>Tests that a table treats its keys as their type does, or refuses the type.</summary>
 public sealed class KeySemanticsTests

@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Keys;
+using Raft.Tables.Keys;
 
-namespace Raft.Tests.Actors.Typed.Keys;
+namespace Raft.Tests.Tables.Keys;
 
 public sealed class KeyTextTests
 {

@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Outbox;
+using Raft.Tables.Outbox;
 
-namespace Raft.Tests.Actors.Typed.Outbox;
+namespace Raft.Tests.Tables.Outbox;
 
 public sealed class ActorHandlerTests() : Akka.TestKit.Xunit2.TestKit("akka.loglevel = OFF")
 {

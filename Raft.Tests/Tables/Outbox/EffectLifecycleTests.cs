@@ -1,7 +1,7 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Outbox;
+namespace Raft.Tests.Tables.Outbox;
 
 /// <summary>Tests when timers and deliveries may run: after a pause, a restore, and a new release.</summary>
 public sealed class EffectLifecycleTests

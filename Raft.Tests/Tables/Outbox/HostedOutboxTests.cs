@@ -9,11 +9,11 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting;
 using Raft.Settings;
-using Raft.Tests.Actors.Typed.Transactions;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Outbox;
+namespace Raft.Tests.Tables.Outbox;
 
 /// <summary>Tests the outbox with real handlers, health checks and <c>raftctl</c>.</summary>
 public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit

@@ -1,10 +1,10 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
 using Raft.Settings;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Outbox;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Outbox;
+namespace Raft.Tests.Tables.Outbox;
 
 public sealed class OutboxRelayTests
 {
@@ -103,7 +103,7 @@ public sealed class OutboxRelayTests
 
         Assert.Equal(["beside", "bad", "behind"], office.Delivered);
         Assert.Null(office.Problem);
-        Assert.Empty(office.Group.RowsOf(Raft.Actors.Typed.Rows.RowKind.Attempts));
+        Assert.Empty(office.Group.RowsOf(Raft.Tables.Rows.RowKind.Attempts));
     }
 
     [Fact]

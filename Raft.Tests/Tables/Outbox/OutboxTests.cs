@@ -1,12 +1,12 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
+using Raft.Tables.Formats;
+using Raft.Tables.Outbox;
 using Raft.TestKit;
 using Raft.TestKit.Groups;
 using Raft.TestKit.World;
-using Raft.Tests.Actors.Typed.Transactions;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Outbox;
+namespace Raft.Tests.Tables.Outbox;
 
 [Collection(NonParallelTests.Name)]
 public sealed class OutboxTests

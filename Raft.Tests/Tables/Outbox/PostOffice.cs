@@ -1,14 +1,14 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Health;
-using Raft.Actors.Typed;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
 using Raft.Settings;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables;
+using Raft.Tables.Formats;
+using Raft.Tables.Outbox;
+using Raft.Tables.Timers;
+using Raft.Tables.Transactions;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Outbox;
+namespace Raft.Tests.Tables.Outbox;
 
 /// <summary>A simulated group whose outbox attempts a test watches, and ends when and how it likes.</summary>
 internal sealed class PostOffice

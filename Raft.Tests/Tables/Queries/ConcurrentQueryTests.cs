@@ -3,13 +3,13 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
-using Raft.Actors.Typed.Queries;
-using Raft.Actors.Typed.Serving;
 using Raft.Hosting;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables.Queries;
+using Raft.Tables.Serving;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Queries;
+namespace Raft.Tests.Tables.Queries;
 
 /// <summary>Tests typed queries on real threads. The simulation's LongQueries covers their views beside faults.</summary>
 [Trait("Category", LongTest.Category)]

@@ -1,12 +1,12 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors.Typed;
-using Raft.Actors.Typed.Queries;
-using Raft.Actors.Typed.Rows;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables;
+using Raft.Tables.Queries;
+using Raft.Tables.Rows;
 using Raft.Tests.Infrastructure;
-using Numbers = Raft.Tests.Actors.Typed.Transactions.Scripted<Raft.Table<int, int>>;
+using Raft.Tests.Tables.Transactions;
+using Numbers = Raft.Tests.Tables.Transactions.Scripted<Raft.Table<int, int>>;
 
-namespace Raft.Tests.Actors.Typed.Queries;
+namespace Raft.Tests.Tables.Queries;
 
 /// <summary>Tests that what queries hold is bounded, and that only they fail at that bound.</summary>
 [Collection(NonParallelTests.Name)]

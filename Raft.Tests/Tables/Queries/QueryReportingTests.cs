@@ -1,8 +1,8 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Queries;
+namespace Raft.Tests.Tables.Queries;
 
 /// <summary>Tests that failing and expensive queries are named.</summary>
 public sealed class QueryReportingTests

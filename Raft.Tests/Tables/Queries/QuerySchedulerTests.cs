@@ -1,11 +1,11 @@
 using System.Text.RegularExpressions;
 using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Actors.Typed;
-using Raft.Actors.Typed.Queries;
-using Raft.Actors.Typed.Serving;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables;
+using Raft.Tables.Queries;
+using Raft.Tables.Serving;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Queries;
+namespace Raft.Tests.Tables.Queries;
 
 /// <summary>Tests the scheduler in virtual time, with workers that run only when the test lets them.</summary>
 public sealed class QuerySchedulerTests

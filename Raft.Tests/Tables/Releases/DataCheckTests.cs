@@ -1,13 +1,13 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Health;
 using Raft.Actors.StateMachine.Replica.Workers;
-using Raft.Actors.Typed;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables;
+using Raft.Tables.Rows;
 using Raft.TestKit.Servers;
-using Raft.Tests.Actors.Typed.Transactions;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Releases;
+namespace Raft.Tests.Tables.Releases;
 
 /// <summary>Tests that a new build checks all data before it is ready, and that this never makes all servers unready.</summary>
 public sealed class DataCheckTests

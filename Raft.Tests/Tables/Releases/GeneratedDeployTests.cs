@@ -1,15 +1,15 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Releases;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Serving;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Releases;
+using Raft.Tables.Rows;
+using Raft.Tables.Serving;
+using Raft.Tables.Tables;
+using Raft.Tables.Transactions;
 using Raft.TestKit.Transactions;
-using Raft.Tests.Actors.Typed.Transactions;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Releases;
+namespace Raft.Tests.Tables.Releases;
 
 /// <summary>
 /// Interleaves writes, pending transactions, single steps of the data check, backfills, elections and deploys at random. An index

@@ -1,8 +1,8 @@
 using Raft.Partitions;
 using Raft.TestKit;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Releases;
+namespace Raft.Tests.Tables.Releases;
 
 /// <summary>Tests that the data of one partition decides what a release may do in the others.</summary>
 public sealed class PartitionedReleaseTests

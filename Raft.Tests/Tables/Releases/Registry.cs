@@ -1,6 +1,6 @@
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Releases;
+namespace Raft.Tests.Tables.Releases;
 
 internal sealed record Person(string Name, string Email);
 

@@ -2,11 +2,11 @@ using System.Globalization;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Health;
 using Raft.TestKit.Servers;
-using Raft.Tests.Actors.Typed.Transactions;
 using Raft.Tests.Infrastructure;
-using Release = Raft.Tests.Actors.Typed.Releases.ShopReleases.Release;
+using Raft.Tests.Tables.Transactions;
+using Release = Raft.Tests.Tables.Releases.ShopReleases.Release;
 
-namespace Raft.Tests.Actors.Typed.Releases;
+namespace Raft.Tests.Tables.Releases;
 
 /// <summary>
 /// Runs random sequences of deploys, rollbacks, full restarts and restores on three servers, with rows at 30 to 95 % of the

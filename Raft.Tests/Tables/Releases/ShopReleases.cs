@@ -1,6 +1,6 @@
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Releases;
+namespace Raft.Tests.Tables.Releases;
 
 /// <summary>The requests that every release of the shop has, whatever its types.</summary>
 internal interface IShop

@@ -1,19 +1,19 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
 using Raft.Collections;
 using Raft.Collections.StateMachine;
 using Raft.Locks;
 using Raft.Locks.Messages;
-using Raft.Tests.Actors.Typed.Outbox;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Outbox;
+using Raft.Tables.Rows;
+using Raft.Tables.Timers;
+using Raft.Tables.Transactions;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Tables.Outbox;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Rows;
+namespace Raft.Tests.Tables.Rows;
 
 /// <summary>Compares the memory that is counted for each kind of stored thing with the real heap.</summary>
 [Collection(NonParallelTests.Name)]

@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
 using System.Text;
-using Raft.Actors.Typed.Rows;
 using Raft.Simulation.Product;
+using Raft.Tables.Rows;
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Actors.Typed.Rows;
+namespace Raft.Tests.Tables.Rows;
 
 public sealed class RowStoreTests
 {

@@ -1,9 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Raft.Actors.Typed;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Schemas;
+namespace Raft.Tests.Tables.Schemas;
 
 /// <summary>Tests which changes of declared types a server refuses, and how it names them.</summary>
 public sealed class DeclaredSchemaTests

@@ -2,10 +2,10 @@ using System.Globalization;
 using System.Reflection;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
-using Raft.Tests.Actors.Typed.Schemas.Generated;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Tables.Schemas.Generated;
 
-namespace Raft.Tests.Actors.Typed.Schemas;
+namespace Raft.Tests.Tables.Schemas;
 
 public sealed class GeneratedReleaseTests(ITestOutputHelper output)
 {

@@ -1,7 +1,7 @@
-using Raft.Actors.Typed.Tables;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables.Tables;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Tables;
+namespace Raft.Tests.Tables.Tables;
 
 public sealed class BadRowTests
 {

@@ -1,8 +1,8 @@
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Tables;
+namespace Raft.Tests.Tables.Tables;
 
 /// <summary>Tests cursors, and the cost of loops. <see cref="GeneratedHandlerTests"/> tests which rows a loop meets.</summary>
 public sealed class EnumerationTests

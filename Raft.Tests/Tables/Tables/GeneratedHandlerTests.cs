@@ -1,9 +1,9 @@
 using System.Globalization;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Actors.Typed.Tables;
+namespace Raft.Tests.Tables.Tables;
 
 /// <summary>Runs random handlers on a table and on a plain model. <c>RAFT_TEST_HANDLERS</c> sets their number.</summary>
 public sealed class GeneratedHandlerTests

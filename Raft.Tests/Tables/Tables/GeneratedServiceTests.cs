@@ -1,15 +1,15 @@
 using System.Text;
-using Raft.Actors.Serialization.Json;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Json;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
+using Raft.Tables.Transactions;
 using Raft.TestKit;
 using Raft.TestKit.Groups;
-using Raft.Tests.Actors.Typed.Transactions;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Tables;
+namespace Raft.Tests.Tables.Tables;
 
 /// <summary>Mixes random handlers with keys, repeats and operators' writes, and compares a followed range with a model.</summary>
 public sealed class GeneratedServiceTests

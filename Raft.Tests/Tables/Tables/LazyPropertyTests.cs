@@ -1,6 +1,6 @@
 using Raft.TestKit;
 
-namespace Raft.Tests.Actors.Typed.Tables;
+namespace Raft.Tests.Tables.Tables;
 
 /// <summary>Tests that saving, indexing and returning a row do not compute what it computes on first use.</summary>
 public sealed class LazyPropertyTests

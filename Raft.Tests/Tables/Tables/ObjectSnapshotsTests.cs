@@ -1,7 +1,7 @@
 using System.Linq.Expressions;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Tables;
 
-namespace Raft.Tests.Actors.Typed.Tables;
+namespace Raft.Tests.Tables.Tables;
 
 public sealed class ObjectSnapshotsTests
 {

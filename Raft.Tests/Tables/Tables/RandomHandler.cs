@@ -1,4 +1,4 @@
-namespace Raft.Tests.Actors.Typed.Tables;
+namespace Raft.Tests.Tables.Tables;
 
 /// <summary>
 /// Takes random steps on a table and on a dictionary, and compares all that they return. The model of a loop lists its rows at

@@ -2,9 +2,9 @@ using Raft.Partitions;
 using Raft.Partitions.Planning;
 using Raft.TestKit;
 using Raft.Tests.Actors.Client;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Tables;
+namespace Raft.Tests.Tables.Tables;
 
 /// <summary>Tests that a server whose release cannot read the rows does no harm until it is rolled back.</summary>
 public sealed class RefusedReleaseTests

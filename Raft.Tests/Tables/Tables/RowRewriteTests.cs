@@ -1,11 +1,11 @@
 using System.Text.Json;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Releases;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Releases;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Tables;
+namespace Raft.Tests.Tables.Tables;
 
 /// <summary>Tests that a backfill, an import or a loop can write stored rows again.</summary>
 public sealed class RowRewriteTests

@@ -1,10 +1,10 @@
 using Raft.Actors.Servers.Health;
-using Raft.Actors.Typed.Releases;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables.Releases;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Tables;
+namespace Raft.Tests.Tables.Tables;
 
 /// <summary>Tests deploys and rollbacks of releases that declare their tables differently.</summary>
 public sealed class SchemaChangeTests

@@ -1,8 +1,8 @@
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 using Raft.TestKit;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Tables;
+namespace Raft.Tests.Tables.Tables;
 
 public sealed class TableTests
 {

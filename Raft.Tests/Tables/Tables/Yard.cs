@@ -1,7 +1,7 @@
-using Raft.Actors.Typed.Rows;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables.Rows;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Tables;
+namespace Raft.Tests.Tables.Tables;
 
 internal sealed record Bin
 {

@@ -1,7 +1,7 @@
-using Raft.Actors.Typed.Timers;
+using Raft.Tables.Timers;
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Actors.Typed.Timers;
+namespace Raft.Tests.Tables.Timers;
 
 /// <summary>Compares schedules with a model that reads a zone's clock every quarter of an hour.</summary>
 public sealed class CronScheduleTests

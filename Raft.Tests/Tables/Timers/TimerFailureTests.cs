@@ -1,12 +1,12 @@
 using Raft.Actors.StateMachine.Replica.Workers;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Timers;
-using Raft.Tests.Actors.Typed.Outbox;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Outbox;
+using Raft.Tables.Timers;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Tables.Outbox;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Timers;
+namespace Raft.Tests.Tables.Timers;
 
 public sealed class TimerFailureTests
 {

@@ -1,9 +1,9 @@
 using Raft.TestKit;
-using Raft.Tests.Actors.Typed.Tables;
-using Raft.Tests.Actors.Typed.Transactions;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Tables.Tables;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Timers;
+namespace Raft.Tests.Tables.Timers;
 
 public sealed class TypedTimerTests
 {

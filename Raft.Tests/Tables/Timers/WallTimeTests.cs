@@ -1,8 +1,8 @@
 using System.Globalization;
-using Raft.Tests.Actors.Typed.Outbox;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tests.Tables.Outbox;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Timers;
+namespace Raft.Tests.Tables.Timers;
 
 /// <summary>
 /// Tests timers under wrong and corrected clocks, and recurring ones. The clocks start at 2026-01-01 00:00 UTC.

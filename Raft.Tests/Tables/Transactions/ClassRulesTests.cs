@@ -3,9 +3,9 @@ using System.Collections.Frozen;
 using System.Collections.ObjectModel;
 using System.Globalization;
 using Raft.Actors.Serialization.Json;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Transactions;
+namespace Raft.Tests.Tables.Transactions;
 
 /// <summary>Tests which fields the class of a typed state machine may have.</summary>
 public sealed class ClassRulesTests

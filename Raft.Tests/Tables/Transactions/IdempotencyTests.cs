@@ -1,14 +1,14 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Transactions;
 using Raft.Settings;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
+using Raft.Tables.Transactions;
 using Raft.TestKit;
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Actors.Typed.Transactions;
+namespace Raft.Tests.Tables.Transactions;
 
 public sealed class IdempotencyTests
 {

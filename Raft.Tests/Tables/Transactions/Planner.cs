@@ -1,4 +1,4 @@
-namespace Raft.Tests.Actors.Typed.Transactions;
+namespace Raft.Tests.Tables.Transactions;
 
 internal sealed record Remind(string Name, TimeSpan? Delay = null, DateTimeOffset? Time = null) : IRaftCommand<DateTimeOffset>;
 

@@ -4,14 +4,14 @@ using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Actors.Typed.Rows;
 using Raft.Settings;
 using Raft.Simulation.Product;
+using Raft.Tables.Rows;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 
-namespace Raft.Tests.Actors.Typed.Transactions;
+namespace Raft.Tests.Tables.Transactions;
 
 internal sealed record RunScript(int Number) : IRaftCommand<string?>;
 

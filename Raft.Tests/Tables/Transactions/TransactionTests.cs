@@ -1,12 +1,12 @@
 using System.Runtime.InteropServices;
 using Raft.Actors.StateMachine.Replica.Workers;
-using Raft.Actors.Typed;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Serving;
-using Raft.Tests.Actors.Typed.Tables;
+using Raft.Tables;
+using Raft.Tables.Outbox;
+using Raft.Tables.Rows;
+using Raft.Tables.Serving;
+using Raft.Tests.Tables.Tables;
 
-namespace Raft.Tests.Actors.Typed.Transactions;
+namespace Raft.Tests.Tables.Transactions;
 
 public sealed class TransactionTests
 {

@@ -6,7 +6,7 @@ using Raft.Partitions;
 using Raft.TestKit;
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Actors.Typed.Transactions;
+namespace Raft.Tests.Tables.Transactions;
 
 public sealed class TypedStateMachineTests
 {

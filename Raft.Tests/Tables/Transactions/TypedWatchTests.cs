@@ -1,6 +1,6 @@
 using Raft.TestKit;
 
-namespace Raft.Tests.Actors.Typed.Transactions;
+namespace Raft.Tests.Tables.Transactions;
 
 public sealed class TypedWatchTests
 {

@@ -1,10 +1,10 @@
 using System.Buffers.Text;
 using System.Globalization;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Partitions;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
 
 namespace Raft.AspNetCore.Endpoints;
 

@@ -1,8 +1,8 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
 
 namespace Raft.AspNetCore.Endpoints;
 

@@ -1,10 +1,10 @@
 using System.Text.Json;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
-using Raft.Actors.Typed.Rows;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
+using Raft.Tables.Rows;
 
 namespace Raft.AspNetCore.Endpoints;
 

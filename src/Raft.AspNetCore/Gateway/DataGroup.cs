@@ -1,9 +1,9 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Timers;
 using Raft.Messages;
 using Raft.Partitions;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
+using Raft.Tables.Outbox;
+using Raft.Tables.Timers;
 
 namespace Raft.AspNetCore.Gateway;
 

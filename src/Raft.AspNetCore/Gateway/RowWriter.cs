@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
 using Raft.Messages;
 using Raft.Partitions;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
 
 namespace Raft.AspNetCore.Gateway;
 

@@ -35,6 +35,7 @@ internal static class StructuredLog
     private static string CategoryOf(LogEvent log) => log.LogClass?.Namespace?.Split('.') switch
     {
         ["Raft", "Actors", var layer, ..] => $"Raft.{layer}",
+        ["Raft", "Tables", ..] => "Raft.Typed",
         ["Raft", var layer, ..] => $"Raft.{layer}",
         ["Raft"] => "Raft",
         _ when RemoteWarnings.IsFromRemoting(log) => "Akka.Remote",

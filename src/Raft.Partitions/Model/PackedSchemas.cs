@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.IO.Compression;
 using System.Runtime.CompilerServices;
-using Raft.Actors.Typed.Schemas;
+using Raft.Tables.Schemas;
 
 namespace Raft.Partitions.Model;
 

@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Schemas;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
+using Raft.Tables.Schemas;
 
 namespace Raft.Partitions.Planning;
 

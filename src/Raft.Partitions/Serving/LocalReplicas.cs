@@ -6,11 +6,11 @@ using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport.Peers;
-using Raft.Actors.Typed;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Schemas;
 using Raft.Partitions.Model;
 using Raft.Settings;
+using Raft.Tables;
+using Raft.Tables.Outbox;
+using Raft.Tables.Schemas;
 
 namespace Raft.Partitions.Serving;
 

@@ -1,8 +1,8 @@
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Transactions;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
+using Raft.Tables.Schemas;
+using Raft.Tables.Transactions;
 
 namespace Raft.Partitions.StateMachine;
 

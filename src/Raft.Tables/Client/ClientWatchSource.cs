@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Formats;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Client;
+namespace Raft.Tables.Client;
 
 /// <summary>Watches and follows tables through a <see cref="RaftClient"/>.</summary>
 internal sealed class ClientWatchSource(RaftClient client) : ITableWatcher, IWatchSource

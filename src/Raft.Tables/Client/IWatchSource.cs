@@ -1,7 +1,7 @@
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Tables;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Client;
+namespace Raft.Tables.Client;
 
 /// <summary>The requests with which a table is followed, in real or in virtual time.</summary>
 internal interface IWatchSource

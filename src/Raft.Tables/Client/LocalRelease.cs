@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Client;
+namespace Raft.Tables.Client;
 
 /// <summary>
 /// The tables that an actor system's own release declares, by group. Its clients then know which version of a row their types

@@ -1,6 +1,6 @@
-using Raft.Actors.Client;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
+using Raft.Tables.Client;
+using Raft.Tables.Formats;
+using Raft.Tables.Outbox;
 
 namespace Raft;
 

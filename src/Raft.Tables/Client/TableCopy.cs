@@ -1,11 +1,11 @@
 using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Hashing;
-using Raft.Actors.Typed.Keys;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Keys;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Client;
+namespace Raft.Tables.Client;
 
 /// <summary>A watcher's immutable copy of some rows. It compares keys by their stored bytes, as the table does.</summary>
 internal sealed class TableCopy<TKey, TRow> : IReadOnlyDictionary<TKey, TRow>

@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Client;
+namespace Raft.Tables.Client;
 
 /// <summary>Keeps a copy of a range of a table: it loads the rows, watches them, and loads them anew after a gap.</summary>
 internal sealed class TableFollower<TKey, TRow>(IWatchSource source, string table, KeyRange range, CancellationToken stop)

@@ -1,7 +1,7 @@
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Rows;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Client;
+namespace Raft.Tables.Client;
 
 /// <summary>
 /// Reads the stored rows of a range as they were at one revision. Each page is newer than the one before, so the changes between

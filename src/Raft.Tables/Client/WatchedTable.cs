@@ -1,9 +1,10 @@
 using Raft.Actors.Serialization.Schemas;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Formats;
+using Raft.Tables.Json;
+using Raft.Tables.Schemas;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Client;
+namespace Raft.Tables.Client;
 
 /// <summary>
 /// Converts the changes of a table to the types that its watcher has declared. Each change names the schemas in which it may be

@@ -1,8 +1,9 @@
 using Raft.Actors.Serialization.Schemas;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Json;
+using Raft.Tables.Schemas;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Client;
+namespace Raft.Tables.Client;
 
 /// <summary>Decides whether a watcher's types fit a table's stored keys and rows, and reads them.</summary>
 /// <param name="table">The table as the watcher's type arguments declare it, without migrations.</param>

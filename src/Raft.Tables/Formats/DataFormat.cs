@@ -2,7 +2,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Raft.Actors.Typed.Formats;
+namespace Raft.Tables.Formats;
 
 /// <summary>Encodes a <see cref="DataQuery"/> as the bytes of a <see cref="Read"/>, and its results, in JSON.</summary>
 internal static class DataFormat

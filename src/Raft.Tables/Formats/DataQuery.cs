@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Formats;
+namespace Raft.Tables.Formats;
 
 /// <summary>What a <see cref="DataQuery"/> reads.</summary>
 internal enum DataSubject

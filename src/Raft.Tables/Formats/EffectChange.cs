@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Formats;
+namespace Raft.Tables.Formats;
 
 /// <summary>The replicated history of the attempts to deliver a message, or to fire a timer.</summary>
 /// <param name="Version">Increases with each change, so that a repeated command cannot undo a later one.</param>

@@ -1,6 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 
-namespace Raft.Actors.Typed.Formats;
+namespace Raft.Tables.Formats;
 
 /// <summary>Encodes the commands that change or pause pending messages and timers; see <see cref="EffectFormat"/>.</summary>
 internal static class EffectChangeFormat

@@ -1,5 +1,5 @@
 
-namespace Raft.Actors.Typed.Formats;
+namespace Raft.Tables.Formats;
 
 /// <summary>Identifies one scheduling of a timer by the command that scheduled it.</summary>
 /// <param name="Number">The command's transaction number.</param>

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Formats;
+namespace Raft.Tables.Formats;
 
 /// <summary>Estimates the memory of objects in a 64-bit process, in bytes. <c>HeapUsageTests</c> measure it.</summary>
 internal static class HeapSize

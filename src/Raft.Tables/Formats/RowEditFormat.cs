@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Serialization.Json;
+using Raft.Tables.Json;
 
-namespace Raft.Actors.Typed.Formats;
+namespace Raft.Tables.Formats;
 
 /// <summary>An operator's write of one row.</summary>
 /// <param name="Table">The table's name, or the one under which operators see the root row.</param>

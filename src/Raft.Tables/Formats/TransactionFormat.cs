@@ -1,6 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 
-namespace Raft.Actors.Typed.Formats;
+namespace Raft.Tables.Formats;
 
 /// <summary>Serializes the data of <see cref="EntryKind.Transaction"/> entries.</summary>
 internal static class TransactionFormat

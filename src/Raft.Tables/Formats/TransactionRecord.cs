@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Formats;
+namespace Raft.Tables.Formats;
 
 /// <summary>A row that a transaction has written.</summary>
 /// <param name="Key">The row's key.</param>

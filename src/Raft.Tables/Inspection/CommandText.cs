@@ -1,9 +1,8 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Actors.Typed.Inspection;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Servers.Maintenance;
+namespace Raft.Tables.Inspection;
 
 /// <summary>Describes the commands in a range of a stopped server's log in full. It must see all entries, in order.</summary>
 internal sealed class CommandText(long firstIndex, long lastIndex)

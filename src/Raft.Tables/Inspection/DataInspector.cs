@@ -1,10 +1,10 @@
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Log;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Typed.Inspection;
+namespace Raft.Tables.Inspection;
 
 /// <summary>Serves the operators' data queries. Commands wait meanwhile, so each query does a limited amount of work.</summary>
 internal sealed class DataInspector(ReplicaContext replica, AppliedState state, ITypedSlots served, RequestLog requests)

@@ -2,9 +2,9 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
-using Raft.Actors.Typed.Formats;
+using Raft.Tables.Formats;
 
-namespace Raft.Actors.Typed.Inspection;
+namespace Raft.Tables.Inspection;
 
 /// <summary>The sizes of a group's data, or of that in some of its slots.</summary>
 /// <param name="Tables">The tables, including the root state.</param>

@@ -1,8 +1,8 @@
 using Raft.Actors.Storage.Log;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Formats;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Typed.Inspection;
+namespace Raft.Tables.Inspection;
 
 /// <summary>A row, and the start of the extensions of the log entries that belong to its slot.</summary>
 internal sealed record TracedRow(int? Slot, ReadOnlyMemory<byte> Extensions, byte[] Key);

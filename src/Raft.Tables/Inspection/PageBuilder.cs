@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Formats;
+using Raft.Tables.Formats;
 
-namespace Raft.Actors.Typed.Inspection;
+namespace Raft.Tables.Inspection;
 
 /// <summary>Collects a page within its limits. An item that exceeds the size limit gets a page of its own.</summary>
 internal sealed class PageBuilder(int maxItems, long maxBytes)

@@ -3,7 +3,7 @@ using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.StateMachine.Replica;
 
-namespace Raft.Actors.Typed.Inspection;
+namespace Raft.Tables.Inspection;
 
 /// <summary>One run of a handler.</summary>
 internal readonly record struct RequestSample(string Type, bool IsQuery, TimeSpan Duration, long Rows, bool HasFailed);

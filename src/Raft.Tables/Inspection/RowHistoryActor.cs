@@ -3,7 +3,7 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Log;
 using Raft.Settings;
 
-namespace Raft.Actors.Typed.Inspection;
+namespace Raft.Tables.Inspection;
 
 /// <summary>A page of a row's history to read, and the response that lacks only that result.</summary>
 internal sealed record HistoryRequest(HistoryScan Scan, ReadResult Response, IActorRef Client);

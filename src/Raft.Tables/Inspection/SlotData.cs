@@ -1,12 +1,12 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Keys;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
 using Raft.Settings;
+using Raft.Tables.Formats;
+using Raft.Tables.Keys;
+using Raft.Tables.Outbox;
+using Raft.Tables.Rows;
+using Raft.Tables.Timers;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Typed.Inspection;
+namespace Raft.Tables.Inspection;
 
 /// <summary>Reads the applied rows of one slot, or of an unpartitioned group, for an operator's query.</summary>
 /// <param name="target">The slot's state.</param>

@@ -1,11 +1,11 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Timers;
+using Raft.Tables.Formats;
+using Raft.Tables.Outbox;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
+using Raft.Tables.Timers;
 
-namespace Raft.Actors.Typed.Inspection;
+namespace Raft.Tables.Inspection;
 
 /// <summary>Describes a transaction for an operator, without the application's code.</summary>
 internal static class TransactionText

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
+using Raft.Actors.Serialization.Json;
 
-namespace Raft.Actors.Serialization.Json;
+namespace Raft.Tables.Json;
 
 /// <summary>Copies the properties that this release lacks from stored values into those that succeed them.</summary>
 internal static class CarryOver

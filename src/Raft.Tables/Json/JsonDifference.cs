@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
+using Raft.Actors.Serialization.Json;
 
-namespace Raft.Actors.Serialization.Json;
+namespace Raft.Tables.Json;
 
 /// <summary>Compares JSON by value, so that neither the order of properties nor the spelling of numbers matters.</summary>
 internal static class JsonDifference

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Serialization.Json;
+namespace Raft.Tables.Json;
 
 /// <summary>Compares the structure of two well-formed JSON values, several times faster than parsing one.</summary>
 internal static class JsonStructure

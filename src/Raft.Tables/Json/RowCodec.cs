@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Raft.Actors.Serialization.Json;
 
-namespace Raft.Actors.Serialization.Json;
+namespace Raft.Tables.Json;
 
 /// <summary>Encodes and decodes the rows of one type, which any release may have written. Thread-safe.</summary>
 internal sealed class RowCodec

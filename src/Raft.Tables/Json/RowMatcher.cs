@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Raft.Actors.Serialization.Json;
+namespace Raft.Tables.Json;
 
 /// <summary>
 /// Finds the stored value that each value of a written row succeeds: the one that its object was loaded from, or else the one

@@ -1,8 +1,9 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Raft.Actors.Serialization.Json;
 
-namespace Raft.Actors.Serialization.Json;
+namespace Raft.Tables.Json;
 
 /// <summary>A value in a row's JSON, with the shape that this release reads it as.</summary>
 internal sealed class RowNode

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Raft.Actors.Serialization.Json;
+using Raft.Actors.Serialization.Schemas;
 
-namespace Raft.Actors.Serialization.Schemas;
+namespace Raft.Tables.Json;
 
 /// <summary>
 /// Gives a row that was stored before a property was added that property's first default, as PostgreSQL does after

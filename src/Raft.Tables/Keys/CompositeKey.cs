@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
 
-namespace Raft.Actors.Typed.Keys;
+namespace Raft.Tables.Keys;
 
 /// <summary>
 /// The codec of tuples, records and typed IDs: types with a constructor whose parameters are their public members. They sort by

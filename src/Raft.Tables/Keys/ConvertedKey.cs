@@ -2,7 +2,7 @@ using System.Reflection;
 using System.Runtime.InteropServices;
 using Raft.Actors.Serialization.Schemas;
 
-namespace Raft.Actors.Typed.Keys;
+namespace Raft.Tables.Keys;
 
 /// <summary>The codec of a type that has an <see cref="IKeyConverter{TKey, TStored}"/>.</summary>
 internal sealed class ConvertedKey : KeyCodec

@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Raft.Actors.Serialization.Schemas;
 
-namespace Raft.Actors.Typed.Keys;
+namespace Raft.Tables.Keys;
 
 /// <summary>
 /// Converts keys to bytes that sort as the keys do, like FoundationDB's tuple layer. No key's bytes begin with those of another

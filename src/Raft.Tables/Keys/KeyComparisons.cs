@@ -3,9 +3,9 @@ using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Serialization.Json;
-using Raft.Actors.Typed.Reflection;
+using Raft.Tables.Reflection;
 
-namespace Raft.Actors.Typed.Keys;
+namespace Raft.Tables.Keys;
 
 /// <summary>
 /// Decides from their IL whether a key's <c>Equals</c> and <c>CompareTo</c> only pass its parts to their own comparisons. Samples

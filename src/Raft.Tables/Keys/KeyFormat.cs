@@ -1,6 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 
-namespace Raft.Actors.Typed.Keys;
+namespace Raft.Tables.Keys;
 
 /// <summary>
 /// The structure of a key's bytes, with which an operator's tool reads them without the application. No allowed change of a key's

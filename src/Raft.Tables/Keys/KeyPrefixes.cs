@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Raft.Actors.Serialization.Schemas;
 
-namespace Raft.Actors.Typed.Keys;
+namespace Raft.Tables.Keys;
 
 /// <summary>
 /// Decides whether a type is that of a key's first parts. Equal bytes are not enough: an order's ID would select the rows of the

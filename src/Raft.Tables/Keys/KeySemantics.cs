@@ -1,7 +1,7 @@
 using System.Collections;
 using Raft.Actors.Serialization.Schemas;
 
-namespace Raft.Actors.Typed.Keys;
+namespace Raft.Tables.Keys;
 
 /// <summary>Checks at startup that a type's own equality and order are those of its keys' bytes.</summary>
 internal static class KeySemantics

@@ -5,7 +5,7 @@ using System.Text;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
 
-namespace Raft.Actors.Typed.Keys;
+namespace Raft.Tables.Keys;
 
 /// <summary>The codecs of strings, numbers, times and GUIDs. Values that .NET finds equal have the same bytes.</summary>
 internal static class SimpleKeys

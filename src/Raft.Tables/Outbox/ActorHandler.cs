@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Outbox;
+namespace Raft.Tables.Outbox;
 
 /// <summary>Adapts an application's actor to an outbox handler, by means of a <see cref="DeliveryActor"/>.</summary>
 /// <param name="resolveAsync">Returns the application's actor.</param>

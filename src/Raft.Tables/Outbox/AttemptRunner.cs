@@ -1,9 +1,9 @@
 using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Formats;
+using Raft.Tables.Formats;
 
-namespace Raft.Actors.Typed.Outbox;
+namespace Raft.Tables.Outbox;
 
 internal sealed record AttemptEnded(DeliveryAttempt Attempt, Exception? Failure) : RelayMessage;
 

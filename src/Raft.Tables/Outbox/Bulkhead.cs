@@ -1,7 +1,7 @@
-using Raft.Actors.Typed.Formats;
 using Raft.Settings;
+using Raft.Tables.Formats;
 
-namespace Raft.Actors.Typed.Outbox;
+namespace Raft.Tables.Outbox;
 
 internal enum QueueKind
 {

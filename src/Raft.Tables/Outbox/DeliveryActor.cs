@@ -1,6 +1,6 @@
 using Akka.Event;
 
-namespace Raft.Actors.Typed.Outbox;
+namespace Raft.Tables.Outbox;
 
 /// <summary>
 /// Delivers outbox messages to an application's actor, the target. Nothing can take a message out of a mailbox, so each waits

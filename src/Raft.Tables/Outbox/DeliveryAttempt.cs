@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Formats;
+using Raft.Tables.Formats;
 
-namespace Raft.Actors.Typed.Outbox;
+namespace Raft.Tables.Outbox;
 
 internal enum AttemptState
 {

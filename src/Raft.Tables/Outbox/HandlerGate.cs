@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Outbox;
+namespace Raft.Tables.Outbox;
 
 /// <summary>
 /// Confines a process's outbox handlers to the time in which its application runs. They may need any of its services and actors,

@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Outbox;
+namespace Raft.Tables.Outbox;
 
 /// <summary>The outbox of one slot.</summary>
 /// <param name="Slot">The hash slot; 0 in an unpartitioned group.</param>

@@ -1,10 +1,10 @@
 using System.Buffers.Binary;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
 
-namespace Raft.Actors.Typed.Outbox;
+namespace Raft.Tables.Outbox;
 
 /// <summary>Converts outbox messages to rows, and back. Their payloads are slices of the rows.</summary>
 internal static class MessageRows

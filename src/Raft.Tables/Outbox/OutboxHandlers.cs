@@ -3,9 +3,9 @@ using System.Diagnostics;
 using Raft.Actors.Common;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Schemas;
 using Raft.Settings;
+using Raft.Tables.Outbox;
+using Raft.Tables.Schemas;
 
 namespace Raft;
 

@@ -1,10 +1,10 @@
 using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Outbox;
+namespace Raft.Tables.Outbox;
 
 /// <summary>
 /// Delivers the outbox on the leader, and then removes the delivered messages through the log. A crash in between repeats them,

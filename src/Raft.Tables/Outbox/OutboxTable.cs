@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Serialization.Schemas;
-using Raft.Actors.Typed.Formats;
+using Raft.Tables.Formats;
 
-namespace Raft.Actors.Typed.Outbox;
+namespace Raft.Tables.Outbox;
 
 /// <summary>The row of an undelivered message.</summary>
 /// <param name="Id">The message's ID, without its slot.</param>

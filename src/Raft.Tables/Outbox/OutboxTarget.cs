@@ -1,6 +1,6 @@
 using Raft.Actors.Serialization.Schemas;
 
-namespace Raft.Actors.Typed.Outbox;
+namespace Raft.Tables.Outbox;
 
 /// <summary>One attempt to deliver a serialized outbox message.</summary>
 internal sealed record OutboxDelivery(string Id, EncodedPayload Payload, int Attempt)

@@ -1,10 +1,10 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Outbox;
+namespace Raft.Tables.Outbox;
 
 /// <summary>A message that the state machine actor passes to its <see cref="OutboxRelay"/>.</summary>
 internal abstract record RelayMessage : INoSerializationVerificationNeeded, IDeadLetterSuppression;

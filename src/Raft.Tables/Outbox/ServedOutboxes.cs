@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Outbox;
+namespace Raft.Tables.Outbox;
 
 /// <summary>
 /// The outboxes of the slots that a leader serves, and the ordering keys in which something has changed. A frozen slot's messages

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Queries;
+namespace Raft.Tables.Queries;
 
 /// <summary>
 /// Tells long queries when the heap is nearly full, so that they fail before the node does. Nothing shows which objects a

@@ -3,7 +3,7 @@ using Raft.Actors.StateMachine.Querying;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
 
-namespace Raft.Actors.Typed.Queries;
+namespace Raft.Tables.Queries;
 
 /// <summary>A typed query from its arrival to its response. It may need several runs.</summary>
 /// <param name="queued">The request.</param>

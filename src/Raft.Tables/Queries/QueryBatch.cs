@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 
-namespace Raft.Actors.Typed.Queries;
+namespace Raft.Tables.Queries;
 
 /// <summary>
 /// Queries that one worker runs in turn, so that point reads share the cost of waking it. The actor may take back those that

@@ -1,11 +1,11 @@
 using Raft.Actors.Common.Logging;
 using Raft.Actors.StateMachine.Querying;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Releases;
-using Raft.Actors.Typed.Serving;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Releases;
+using Raft.Tables.Serving;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Typed.Queries;
+namespace Raft.Tables.Queries;
 
 /// <summary>Gives queries their views of the state, and starts a worker with its own instance of the state machine.</summary>
 internal sealed class QueryLauncher(

@@ -4,11 +4,11 @@ using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Querying;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Releases;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Releases;
+using Raft.Tables.Tables;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Typed.Queries;
+namespace Raft.Tables.Queries;
 
 /// <summary>What a worker needs of its replica. Unlike the actor's context, any thread may use it.</summary>
 internal sealed record QueryServices(

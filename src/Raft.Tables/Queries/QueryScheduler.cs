@@ -1,10 +1,10 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Querying;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Inspection;
-using Raft.Actors.Typed.Serving;
+using Raft.Tables.Inspection;
+using Raft.Tables.Serving;
 
-namespace Raft.Actors.Typed.Queries;
+namespace Raft.Tables.Queries;
 
 /// <summary>
 /// Runs typed queries beside commands and beside one another (docs/internals/typed-layer.md, Queries). One worker, the

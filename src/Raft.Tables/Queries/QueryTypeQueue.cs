@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Serving;
+using Raft.Tables.Serving;
 
-namespace Raft.Actors.Typed.Queries;
+namespace Raft.Tables.Queries;
 
 /// <summary>The waiting queries of one type, and the limits that keep that type from taking all threads or cores.</summary>
 internal sealed class QueryTypeQueue(string type, int maxLong)

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
-using Raft.Actors.Typed.Serving;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Serving;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Typed.Queries;
+namespace Raft.Tables.Queries;
 
 /// <summary>Where a replica's queries run.</summary>
 internal sealed record QueryWorkers

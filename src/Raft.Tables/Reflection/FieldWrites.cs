@@ -4,7 +4,7 @@ using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Serialization.Json;
 
-namespace Raft.Actors.Typed.Reflection;
+namespace Raft.Tables.Reflection;
 
 /// <summary>
 /// Decides from a class's IL whether a field is assigned after construction. The <c>readonly</c> flag is not enough: compilers

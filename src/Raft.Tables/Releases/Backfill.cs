@@ -1,7 +1,7 @@
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Typed.Releases;
+namespace Raft.Tables.Releases;
 
 /// <summary>
 /// Stores what the leader's <see cref="DataCheck"/> has found: it rewrites the rows whose index entries differ or whose migration

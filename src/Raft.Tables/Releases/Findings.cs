@@ -1,8 +1,8 @@
 using System.Text;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Typed.Releases;
+namespace Raft.Tables.Releases;
 
 /// <summary>
 /// What this build cannot use in one state. A finding has the key of its row, timer, message or duplicate index value, so a

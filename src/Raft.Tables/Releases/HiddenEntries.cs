@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Releases;
+namespace Raft.Tables.Releases;
 
 /// <summary>
 /// Reads a store without the index entries that are wrong for this build. A changed function makes all entries of its index

@@ -1,7 +1,7 @@
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Typed.Releases;
+namespace Raft.Tables.Releases;
 
 /// <summary>
 /// The temporary local indexes: the difference between the stored entries and those that this build computes. Reading the store

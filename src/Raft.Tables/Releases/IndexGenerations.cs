@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Releases;
+namespace Raft.Tables.Releases;
 
 /// <summary>Names the build that gave each index its present order, so that a cursor of an earlier order is refused.</summary>
 /// <param name="Build">This build.</param>

@@ -1,8 +1,8 @@
 using Raft.Actors.Common.Logging;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Typed.Releases;
+namespace Raft.Tables.Releases;
 
 /// <summary>What this build makes of one stored row, timer or message.</summary>
 /// <param name="Finding">Why it cannot use it, with the remedy; null if it can.</param>

@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Releases;
+namespace Raft.Tables.Releases;
 
 /// <summary>Sorted keys with optional values, which only this server has. Like stored rows, they have checksums.</summary>
 internal sealed class RowSet : IRowReader

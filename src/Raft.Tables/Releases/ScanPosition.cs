@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Releases;
+namespace Raft.Tables.Releases;
 
 /// <summary>How far a scan has come through some ranges of a store that changes between its steps.</summary>
 /// <param name="prefixes">The prefixes of the ranges, in the order in which they are scanned.</param>

@@ -1,7 +1,7 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Releases;
+namespace Raft.Tables.Releases;
 
 /// <summary>
 /// The row that names the build which last wrote to a state. A replica learns from it which writes it must check. It is a row, so

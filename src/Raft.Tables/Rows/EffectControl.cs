@@ -1,6 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>
 /// The row that decides whether a state's timers fire and its messages leave. Its absence reads as the default.

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>The row that <see cref="IRowReader.Seek"/> returns, relative to a key.</summary>
 internal enum SeekMode

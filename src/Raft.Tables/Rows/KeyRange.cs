@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>An interval of keys, and a direction in which to read it.</summary>
 /// <param name="From">The lowest key.</param>

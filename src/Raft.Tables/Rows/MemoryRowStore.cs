@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>
 /// Keeps rows in memory. The small rows of tables and indexes are packed into slabs and overwritten in place, so the garbage

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>The first byte of a row's key. The values are part of the log and snapshot formats.</summary>
 internal enum RowKind : byte

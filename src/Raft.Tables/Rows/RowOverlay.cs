@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>Reads rows as they will be after some writes that are not applied yet.</summary>
 /// <param name="writes">The new rows, and tombstones for the deleted ones. Add further ones with <see cref="Put"/>.</param>

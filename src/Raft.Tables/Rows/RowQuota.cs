@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>Counts the use of memory that the replicas of a process share. Thread-safe.</summary>
 /// <param name="limit">The memory, in bytes.</param>

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>
 /// A stack of cells for rows of about one size, in a few large arrays (Bonwick, The Slab Allocator). It cannot fragment, because

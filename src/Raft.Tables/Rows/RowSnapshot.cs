@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>
 /// The snapshot of a typed state machine: a signature, each row with its length, and a length of zero. Blocks end between rows.

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>A B+ tree of rows. Damaged memory makes a search throw, but never return a wrong result.</summary>
 internal sealed class RowTree : IRowReader

@@ -1,6 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>The library's own row in a typed state. A new state has none, which reads as the default.</summary>
 /// <param name="IsInitialized">Whether the initial state has been stored.</param>

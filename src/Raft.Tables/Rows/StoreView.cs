@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>
 /// Reads a changing store as it was at one moment, with an undo log as in InnoDB. It costs nothing to open, and then the memory

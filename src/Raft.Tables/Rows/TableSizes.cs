@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>Counts each table's rows and their memory as they are applied, so that an operator's query scans nothing.</summary>
 internal sealed class TableSizes

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>The keys of two tombstones between which a <see cref="RowOverlay"/> has no row.</summary>
 internal readonly record struct TombstoneRun(ReadOnlyMemory<byte> Low, ReadOnlyMemory<byte> High)

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Rows;
+namespace Raft.Tables.Rows;
 
 /// <summary>
 /// Limits the undo logs of all open views. A write that is committed cannot be refused, so the oldest views expire instead, as

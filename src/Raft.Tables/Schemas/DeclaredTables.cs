@@ -1,7 +1,7 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Schemas;
+namespace Raft.Tables.Schemas;
 
 /// <summary>The row that names the tables of the last release that wrote. A new build's tables are compared with it.</summary>
 /// <param name="Current">The tables that this release has declared.</param>

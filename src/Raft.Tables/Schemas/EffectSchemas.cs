@@ -1,7 +1,7 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Serialization.Schemas;
 
-namespace Raft.Actors.Typed.Schemas;
+namespace Raft.Tables.Schemas;
 
 /// <summary>Compares the schema of a timer's command or of a message with the type that this release would read it as.</summary>
 internal static class EffectSchemas

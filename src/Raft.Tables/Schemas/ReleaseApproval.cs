@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Schemas;
+namespace Raft.Tables.Schemas;
 
 /// <summary>
 /// What the partition map allows this server's release. A partition cannot judge that alone, because it has only a part of the

@@ -1,8 +1,8 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Serialization.Schemas;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Schemas;
+namespace Raft.Tables.Schemas;
 
 /// <summary>One schema in which data is stored.</summary>
 /// <param name="Kind">The kind of the rows: the root, a table, timers or the outbox.</param>

@@ -1,6 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 
-namespace Raft.Actors.Typed.Schemas;
+namespace Raft.Tables.Schemas;
 
 /// <summary>
 /// The schemas of all releases that have led while a table had rows, or of the root row. None is dropped until it is empty,

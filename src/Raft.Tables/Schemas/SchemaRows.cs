@@ -2,9 +2,9 @@ using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Serialization.Schemas;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Schemas;
+namespace Raft.Tables.Schemas;
 
 /// <summary>
 /// Reads and creates the rows of <see cref="RowKind.Schema"/>. Each schema has one under its ID, which is never deleted. Timers,

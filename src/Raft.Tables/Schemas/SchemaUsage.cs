@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Schemas;
+namespace Raft.Tables.Schemas;
 
 /// <summary>Tracks which stored schemas have data, so that a release is compared only after a change.</summary>
 internal sealed class SchemaUsage

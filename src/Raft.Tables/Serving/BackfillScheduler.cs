@@ -2,9 +2,9 @@ using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Actors.Typed.Formats;
+using Raft.Tables.Formats;
 
-namespace Raft.Actors.Typed.Serving;
+namespace Raft.Tables.Serving;
 
 /// <summary>To the state machine actor: the node's response to a step of the maintenance.</summary>
 internal sealed record MaintenanceEnded(string Step, long Attempt, object Response) : IDeadLetterSuppression;

@@ -1,12 +1,12 @@
 using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Workers;
-using Raft.Actors.Typed.Releases;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Releases;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Typed.Serving;
+namespace Raft.Tables.Serving;
 
 /// <summary>
 /// Runs the <see cref="DataCheck"/> of each of a replica's states, in time slices between its other work. The application's code

@@ -1,10 +1,10 @@
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Releases;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Outbox;
+using Raft.Tables.Releases;
+using Raft.Tables.Rows;
+using Raft.Tables.Timers;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Typed.Serving;
+namespace Raft.Tables.Serving;
 
 /// <summary>Checks that this release can fire a pending timer, or deliver a pending message.</summary>
 internal static class EffectCheck

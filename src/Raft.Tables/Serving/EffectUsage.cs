@@ -1,9 +1,9 @@
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Outbox;
+using Raft.Tables.Rows;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Typed.Serving;
+namespace Raft.Tables.Serving;
 
 /// <summary>Adds up the timers and messages of all slots, for the outbox's limit, health checks and metrics.</summary>
 internal sealed class EffectUsage(ReplicaContext replica, SharedMemory memory)

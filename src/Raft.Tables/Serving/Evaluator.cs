@@ -1,11 +1,11 @@
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Workers;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
+using Raft.Tables.Schemas;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Typed.Serving;
+namespace Raft.Tables.Serving;
 
 /// <summary>
 /// Turns the leader's commands into transactions (docs/internals/typed-layer.md, Transactions). Each handler sees the applied

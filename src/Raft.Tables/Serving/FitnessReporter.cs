@@ -2,7 +2,7 @@ using Akka.Event;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 
-namespace Raft.Actors.Typed.Serving;
+namespace Raft.Tables.Serving;
 
 /// <summary>Adds up the data checks of a replica's states, and reports each change to the node.</summary>
 internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state, TypedState typed)

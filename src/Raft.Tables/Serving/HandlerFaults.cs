@@ -2,9 +2,9 @@ using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Workers;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Typed.Serving;
+namespace Raft.Tables.Serving;
 
 /// <summary>Logs and counts failed commands, and reports the faults that outlast a request to the health check.</summary>
 internal sealed class HandlerFaults(ReplicaContext replica)

@@ -1,7 +1,7 @@
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Rows;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Typed.Serving;
+namespace Raft.Tables.Serving;
 
 /// <summary>
 /// The writes that the leader has evaluated but not applied. The next handler sees them, and queries never do.

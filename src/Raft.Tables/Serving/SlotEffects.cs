@@ -1,8 +1,8 @@
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Outbox;
+using Raft.Tables.Timers;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Typed.Serving;
+namespace Raft.Tables.Serving;
 
 /// <summary>Shows the timers and the outbox only their own part of each slot's state.</summary>
 internal sealed class SlotEffects(ITypedSlots slots) : ITimerSlots, IOutboxSlots

@@ -1,12 +1,12 @@
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Inspection;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Inspection;
+using Raft.Tables.Outbox;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
+using Raft.Tables.Tables;
+using Raft.Tables.Transactions;
 
-namespace Raft.Actors.Typed.Serving;
+namespace Raft.Tables.Serving;
 
 /// <summary>The messages that the typed layer sends to its actor, and the keys of their timers.</summary>
 internal enum TypedTick

@@ -1,7 +1,7 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Keys;
+using Raft.Tables.Keys;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>The stored description of a table. It is a row, so a restore or a slot move takes it along with the others.</summary>
 /// <param name="KeyType">The structure of the keys' bytes.</param>

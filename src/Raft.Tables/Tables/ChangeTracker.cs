@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>
 /// Finds the rows that may have moved in an index since the handler last read it. The handler may change any object that it has

@@ -1,11 +1,12 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
-using Raft.Actors.Typed.Keys;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
+using Raft.Tables.Json;
+using Raft.Tables.Keys;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>This release's schemas of a table or of the root row, one for each version of its rows.</summary>
 /// <param name="type">The rows' type.</param>

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>What this server knows about the rows and index entries that another build has written.</summary>
 internal interface ILocalIndexes

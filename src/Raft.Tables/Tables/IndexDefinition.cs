@@ -1,10 +1,10 @@
 using System.Buffers.Binary;
 using System.Text;
 using System.Text.RegularExpressions;
-using Raft.Actors.Typed.Keys;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Keys;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>A secondary index as this release declares it.</summary>
 internal sealed partial class IndexDefinition

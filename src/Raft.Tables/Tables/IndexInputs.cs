@@ -3,9 +3,9 @@ using System.Reflection.Emit;
 using System.Reflection.Metadata;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Serialization.Json;
-using Raft.Actors.Typed.Reflection;
+using Raft.Tables.Reflection;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>
 /// The fields that an index's function reads, from its IL. A change of any other field cannot move a row, so a lookup need not

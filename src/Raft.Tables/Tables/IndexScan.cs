@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>
 /// A command's loop over an index. It meets a row only at the position that the row had when the loop began, and only if the row

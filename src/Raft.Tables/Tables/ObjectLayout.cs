@@ -4,7 +4,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Serialization.Json;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>The fields of a type as they are in memory, including the private ones of .NET's collections. Thread-safe.</summary>
 internal sealed class ObjectLayout

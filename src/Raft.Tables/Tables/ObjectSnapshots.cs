@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>
 /// Detects changes in place without running the application's code. It remembers the mutable fields of each object in a row,

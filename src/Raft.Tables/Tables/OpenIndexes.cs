@@ -1,8 +1,8 @@
 using System.Data;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>The secondary indexes of a table within one transaction.</summary>
 internal sealed class OpenIndexes(Transaction transaction, OpenTable table)

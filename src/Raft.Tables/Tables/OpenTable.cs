@@ -1,11 +1,11 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
 using Raft.Actors.Serialization.Json;
-using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Json;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>
 /// A table within one transaction. It remembers the objects that it has handed out, like Entity Framework's change tracker, so a

@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>
 /// Writes and reads the cursors of one range. Any bytes are a position, so a mistyped cursor, or one of another range, would skip

@@ -1,7 +1,7 @@
 using System.Collections;
-using Raft.Actors.Typed.Keys;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Keys;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 
 namespace Raft;
 

@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>An import or a backfill writes a row with all of its index entries, so they must fit in one transaction.</summary>
 internal static class RowSize

@@ -1,7 +1,7 @@
-using Raft.Actors.Serialization.Json;
 using Raft.Actors.StateMachine.Replica;
+using Raft.Tables.Json;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>A conversion between two types of a table's rows.</summary>
 /// <param name="Version">The group's command version from which rows are stored in the new type.</param>

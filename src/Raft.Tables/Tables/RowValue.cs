@@ -1,7 +1,7 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Serialization.Schemas;
+using Raft.Tables.Json;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>The stored value of an application's row.</summary>
 /// <param name="Version">The last migration that the row has passed; 0 if none.</param>

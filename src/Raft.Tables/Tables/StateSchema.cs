@@ -4,10 +4,11 @@ using System.Text;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
+using Raft.Tables.Json;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>Maps the state's type to rows: each table has its own, and all other members share the root row.</summary>
 internal sealed class StateSchema

@@ -1,8 +1,9 @@
 using Raft.Actors.Serialization.Schemas;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
+using Raft.Tables.Json;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>Checks and extends the <see cref="SchemaHistory"/> of a table or of the root row, within transactions.</summary>
 /// <param name="declared">This release's schemas.</param>

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 
 namespace Raft;
 

@@ -1,9 +1,9 @@
-using Raft.Actors.Serialization.Json;
-using Raft.Actors.Typed.Keys;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
+using Raft.Tables.Json;
+using Raft.Tables.Keys;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>What decides how this server stores rows, besides the declarations of its tables.</summary>
 /// <param name="Version">The group's command version. The migrations up to it have begun.</param>

@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>Connects the public objects of a table to the transaction that is running.</summary>
 internal sealed class TableHandle(TableDefinition definition, Func<Transaction> current)
@@ -18,7 +18,7 @@ internal sealed class TableHandle(TableDefinition definition, Func<Transaction> 
 }
 
 /// <summary>A <see cref="Table{TKey, TRow}"/> of any types.</summary>
-internal interface IUntypedTable : Serialization.Json.ITable
+internal interface IUntypedTable : Actors.Serialization.Json.ITable
 {
     TableHandle Handle { get; set; }
 }

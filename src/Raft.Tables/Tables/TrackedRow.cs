@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>How a handler has come by the object of a row since that row was last saved.</summary>
 internal enum RowState

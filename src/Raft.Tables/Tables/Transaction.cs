@@ -1,8 +1,8 @@
 using System.Runtime.ExceptionServices;
-using Raft.Actors.Serialization.Json;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Json;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Tables;
+namespace Raft.Tables.Tables;
 
 /// <summary>
 /// One run of a handler. It reads its own writes on top of rows that it never changes, so discarding it is the whole rollback.

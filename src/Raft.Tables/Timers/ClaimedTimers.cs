@@ -1,7 +1,7 @@
 using Raft.Actors.StateMachine.Proposing;
 using Raft.Actors.StateMachine.Replica;
 
-namespace Raft.Actors.Typed.Timers;
+namespace Raft.Tables.Timers;
 
 /// <summary>Offers the due timers to the core's <see cref="TimedCommands"/>, each after the claim that it needs.</summary>
 internal sealed class ClaimedTimers(ReplicaContext replica, StateCondition condition, AppliedState state, ITimerSlots slots)

@@ -1,6 +1,6 @@
 using Cronos;
 
-namespace Raft.Actors.Typed.Timers;
+namespace Raft.Tables.Timers;
 
 /// <summary>
 /// Finds the instants at which a zone's clocks match a cron expression. A skipped time matches at the transition. A repeated time

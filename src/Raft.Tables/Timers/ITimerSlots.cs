@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Timers;
+namespace Raft.Tables.Timers;
 
 /// <summary>The timers of one slot.</summary>
 /// <param name="Slot">The hash slot; 0 in an unpartitioned group.</param>

@@ -1,4 +1,4 @@
-using Raft.Actors.Typed.Timers;
+using Raft.Tables.Timers;
 
 namespace Raft;
 

@@ -1,9 +1,9 @@
 using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Formats;
+using Raft.Tables.Formats;
 
-namespace Raft.Actors.Typed.Timers;
+namespace Raft.Tables.Timers;
 
 /// <summary>
 /// Finds the timer whose handler kills its process, within one term. Such a timer is among the first that the next leader fires,

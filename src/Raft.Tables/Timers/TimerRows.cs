@@ -1,11 +1,11 @@
 using System.Text;
 using System.Text.Unicode;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
 
-namespace Raft.Actors.Typed.Timers;
+namespace Raft.Tables.Timers;
 
 /// <summary>Converts timers to rows, and back. Their commands are slices of the rows.</summary>
 internal static class TimerRows

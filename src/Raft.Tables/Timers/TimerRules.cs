@@ -1,7 +1,7 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Timers;
+namespace Raft.Tables.Timers;
 
 /// <summary>What the rules of timers know of a transaction. Times are in milliseconds.</summary>
 /// <param name="Rows">The rows before the transaction.</param>

@@ -1,6 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>Runs the handler of a client's command.</summary>
 internal class ApplicationCommand : TransactionBody

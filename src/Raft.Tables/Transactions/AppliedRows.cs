@@ -1,13 +1,13 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Releases;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Timers;
+using Raft.Tables.Formats;
+using Raft.Tables.Outbox;
+using Raft.Tables.Releases;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
+using Raft.Tables.Tables;
+using Raft.Tables.Timers;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>
 /// A replica's rows, and the queues of timers and messages that follow from them. Nothing here runs the application's code, so

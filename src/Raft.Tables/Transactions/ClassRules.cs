@@ -3,9 +3,9 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Serialization.Json;
-using Raft.Actors.Typed.Reflection;
+using Raft.Tables.Reflection;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>Refuses the class of a typed state machine if it keeps data outside of its transactions.</summary>
 internal static class ClassRules

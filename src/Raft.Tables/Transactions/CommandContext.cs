@@ -2,12 +2,12 @@ using System.Runtime.CompilerServices;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Outbox;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
+using Raft.Tables.Timers;
+using Raft.Tables.Transactions;
 
 namespace Raft;
 

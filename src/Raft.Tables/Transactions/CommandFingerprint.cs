@@ -1,4 +1,4 @@
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>Recognizes the repeat of a command, also in a later release.</summary>
 /// <param name="Full">The hash of all its values, which stays if a release changes a default.</param>

@@ -3,11 +3,11 @@ using Raft.Actors.Common.Logging;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>Runs one command as a transaction. It changes nothing, so it may be abandoned at any point.</summary>
 internal sealed class CommandRun

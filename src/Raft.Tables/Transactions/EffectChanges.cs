@@ -1,10 +1,10 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Timers;
+using Raft.Tables.Formats;
+using Raft.Tables.Outbox;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
+using Raft.Tables.Timers;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>Carries out the leader's and the operator's changes to pending messages and timers, in a transaction.</summary>
 internal static class EffectChanges

@@ -1,8 +1,8 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Timers;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
+using Raft.Tables.Timers;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>The outcome of a <see cref="CommandRun"/>: succeeded, failed or refused.</summary>
 internal abstract record Evaluation

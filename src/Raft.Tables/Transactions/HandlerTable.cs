@@ -1,9 +1,9 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Serialization.Schemas;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Timers;
+using Raft.Tables.Schemas;
+using Raft.Tables.Timers;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>
 /// The handlers of a typed state machine, by the types of their commands and queries. It changes only in the state machine's

@@ -1,8 +1,8 @@
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>The state on which a transaction runs.</summary>
 /// <param name="Machine">The state machine with the applied rows.</param>

@@ -4,10 +4,11 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Json;
+using Raft.Tables.Schemas;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>
 /// Runs a client's command, unless its idempotency key has a result. A repeat is a transaction without writes, so it completes

@@ -1,8 +1,8 @@
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>Runs one of the library's own commands, which are bytes in the <see cref="EffectFormat"/>.</summary>
 internal abstract class LibraryCommand(OpenTransaction open)

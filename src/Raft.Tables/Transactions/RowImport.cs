@@ -1,11 +1,11 @@
 using System.Data;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Keys;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Formats;
+using Raft.Tables.Keys;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>Writes an operator's rows, once the leader's types have shown that they read them as they are given.</summary>
 internal sealed class RowImport(OpenTransaction open) : LibraryCommand(open)

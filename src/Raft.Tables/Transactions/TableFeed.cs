@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>Passes the table rows that transactions write to watchers as they are stored, with their schemas' IDs.</summary>
 /// <param name="feed">The feed of the server or slot.</param>

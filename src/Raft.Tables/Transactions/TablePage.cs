@@ -1,9 +1,9 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>The first stored rows of a range of keys, with which a watcher begins.</summary>
 /// <param name="Rows">The rows, as the changes that would add them. They have no revision.</param>

@@ -1,12 +1,12 @@
 using System.Diagnostics;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Timers;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
+using Raft.Tables.Timers;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>Runs the handler of a timer that is due. The <see cref="TimerRules"/> decide what a failure means.</summary>
 internal sealed class TimerFiring : TransactionBody

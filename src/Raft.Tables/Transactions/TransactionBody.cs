@@ -2,10 +2,10 @@ using System.Diagnostics;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Formats;
+using Raft.Tables.Tables;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>A transaction that has begun, with the state machine and the input for which it runs.</summary>
 internal sealed record OpenTransaction(TypedStateMachine Machine, TransactionInput Input, Transaction Transaction);

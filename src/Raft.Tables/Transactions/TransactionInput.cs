@@ -1,11 +1,11 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Timers;
+using Raft.Tables.Outbox;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
+using Raft.Tables.Tables;
+using Raft.Tables.Timers;
 
-namespace Raft.Actors.Typed.Transactions;
+namespace Raft.Tables.Transactions;
 
 /// <summary>All that a transaction depends on, besides its handler.</summary>
 /// <param name="Id">The ID that the transaction gets.</param>

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.Serialization.Schemas;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Tables;
 
 namespace Raft;
 

@@ -1,13 +1,13 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Releases;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Outbox;
+using Raft.Tables.Releases;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
+using Raft.Tables.Tables;
+using Raft.Tables.Transactions;
 
 namespace Raft;
 

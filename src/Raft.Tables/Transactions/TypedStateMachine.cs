@@ -1,6 +1,6 @@
 using Raft.Actors.Serialization.Schemas;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Tables;
+using Raft.Tables.Transactions;
 
 namespace Raft;
 

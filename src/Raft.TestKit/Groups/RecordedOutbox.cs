@@ -1,6 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Outbox;
+using Raft.Tables.Transactions;
 using Raft.TestKit.Servers;
 
 namespace Raft.TestKit.Groups;

@@ -1,9 +1,9 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed;
-using Raft.Actors.Typed.Outbox;
 using Raft.Settings;
+using Raft.Tables;
+using Raft.Tables.Outbox;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;

@@ -1,7 +1,8 @@
 using Raft.Actors.Client;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Client;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 
 namespace Raft.TestKit.Groups;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.Typed.Outbox;
+using Raft.Tables.Outbox;
 using Raft.TestKit.World;
 
 namespace Raft.TestKit.Groups;

@@ -1,5 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Formats;
+using Raft.Tables.Formats;
 using Raft.TestKit.Checking;
 
 namespace Raft.TestKit.Histories;

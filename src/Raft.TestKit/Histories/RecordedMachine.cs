@@ -1,5 +1,5 @@
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Transactions;
 
 namespace Raft.TestKit.Histories;
 

@@ -1,13 +1,13 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication.Quiescence;
-using Raft.Actors.Typed;
-using Raft.Actors.Typed.Schemas;
 using Raft.Partitions;
 using Raft.Partitions.Model;
 using Raft.Partitions.Serving;
 using Raft.Partitions.StateMachine;
 using Raft.Settings;
+using Raft.Tables;
+using Raft.Tables.Schemas;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;

@@ -1,6 +1,6 @@
 using Raft.Actors.Node;
 using Raft.Actors.Storage.Log;
-using Raft.Actors.Typed;
+using Raft.Tables;
 using Raft.TestKit.Journal;
 using Raft.TestKit.World;
 

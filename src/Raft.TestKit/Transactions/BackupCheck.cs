@@ -1,9 +1,9 @@
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Releases;
-using Raft.Actors.Typed.Serving;
-using Raft.Actors.Typed.Transactions;
 using Raft.Backups;
 using Raft.Settings;
+using Raft.Tables.Outbox;
+using Raft.Tables.Releases;
+using Raft.Tables.Serving;
+using Raft.Tables.Transactions;
 
 namespace Raft.TestKit.Transactions;
 

@@ -1,6 +1,6 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
+using Raft.Tables.Transactions;
 using Raft.TestKit.Checking;
 
 namespace Raft.TestKit.Transactions;

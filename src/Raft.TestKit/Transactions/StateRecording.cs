@@ -3,12 +3,12 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Schemas;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Outbox;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
+using Raft.Tables.Tables;
+using Raft.Tables.Timers;
+using Raft.Tables.Transactions;
 using Raft.TestKit.World;
 
 namespace Raft.TestKit.Transactions;

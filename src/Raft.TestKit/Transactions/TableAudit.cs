@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using System.Text;
-using Raft.Actors.Serialization.Schemas;
-using Raft.Actors.Typed.Releases;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Json;
+using Raft.Tables.Releases;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 using Raft.TestKit.Checking;
 
 namespace Raft.TestKit.Transactions;

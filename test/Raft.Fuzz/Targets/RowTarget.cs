@@ -1,15 +1,15 @@
 using Raft.Actors.Protocol;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
 using Raft.Fuzz.Inputs;
 using Raft.Fuzz.Running;
 using Raft.Messages;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
+using Raft.Tables.Outbox;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
+using Raft.Tables.Timers;
+using Raft.Tables.Transactions;
 
 namespace Raft.Fuzz.Targets;
 

@@ -1,5 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Outbox;
+using Raft.Tables.Outbox;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;

@@ -1,9 +1,9 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
 using Raft.Partitions.Messages;
+using Raft.Tables.Formats;
+using Raft.Tables.Outbox;
+using Raft.Tables.Rows;
+using Raft.Tables.Timers;
+using Raft.Tables.Transactions;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;

@@ -1,5 +1,5 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Transactions;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;

@@ -1,8 +1,8 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Formats;
+using Raft.Tables.Outbox;
+using Raft.Tables.Rows;
+using Raft.Tables.Timers;
+using Raft.Tables.Transactions;
 
 namespace Raft.Simulation.Product;
 

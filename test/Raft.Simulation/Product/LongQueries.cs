@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Raft.Actors.Typed.Queries;
+using Raft.Tables.Queries;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;

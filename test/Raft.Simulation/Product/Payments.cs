@@ -1,8 +1,8 @@
-using Raft.Actors.Client;
-using Raft.Actors.Serialization.Json;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Client;
+using Raft.Tables.Formats;
+using Raft.Tables.Json;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;

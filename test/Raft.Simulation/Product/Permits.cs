@@ -1,7 +1,7 @@
 using System.Text.Json;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;

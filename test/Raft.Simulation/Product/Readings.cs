@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 using Raft.TestKit.World;
 using Measure = (
     System.Int128? Integer, double? Double, float? Float, System.Half? Half, decimal? Decimal, System.TimeSpan? Duration,

@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors.Typed.Rows;
+using Raft.Tables.Rows;
 
 namespace Raft.Simulation.Product;
 

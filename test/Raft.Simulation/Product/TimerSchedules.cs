@@ -1,7 +1,7 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Timers;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
+using Raft.Tables.Timers;
 
 namespace Raft.Simulation.Product;
 

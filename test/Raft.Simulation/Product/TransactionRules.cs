@@ -1,12 +1,12 @@
 using System.Data;
 using System.Text.Json;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
 using Raft.Partitions.StateMachine;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
+using Raft.Tables.Timers;
+using Raft.Tables.Transactions;
 using Raft.TestKit.Transactions;
 
 namespace Raft.Simulation.Product;

@@ -1,10 +1,10 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Typed;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Transactions;
 using Raft.Partitions.Messages;
+using Raft.Tables;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
+using Raft.Tables.Transactions;
 using Raft.TestKit.Transactions;
 using Raft.TestKit.World;
 

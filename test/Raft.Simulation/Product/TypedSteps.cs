@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using Raft.Actors.Typed.Rows;
 using Raft.Partitions.Messages;
+using Raft.Tables.Rows;
 using Raft.TestKit.Network;
 
 namespace Raft.Simulation.Product;

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Raft.Actors.Serialization.Json;
+using Raft.Tables.Json;
 using Raft.Tests.Actors.Serialization.Json.Generated;
 using Raft.Tests.Infrastructure;
 

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Raft.Actors.Serialization.Json;
+using Raft.Tables.Json;
 
 namespace Raft.Tests.Actors.Serialization.Json;
 

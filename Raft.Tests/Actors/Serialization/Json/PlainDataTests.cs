@@ -7,7 +7,7 @@ using System.Text.Json.Serialization;
 using Microsoft.FSharp.Collections;
 using Microsoft.FSharp.Core;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Serialization.Json;
+using Raft.Tables.Json;
 using Raft.Tests.Actors.Serialization.Json.Generated;
 
 namespace Raft.Tests.Actors.Serialization.Json;

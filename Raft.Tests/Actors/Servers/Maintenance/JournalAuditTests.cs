@@ -1,6 +1,7 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Maintenance;
 using Raft.Actors.Storage.Files;
+using Raft.Tables.Inspection;
 using Raft.Tests.Actors.Protocol.Serialization;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

@@ -1,5 +1,5 @@
 using Raft.Actors.StateMachine.Exporting;
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tests.Tables.Transactions;
 
 namespace Raft.Tests.Actors.StateMachine.Exporting;
 

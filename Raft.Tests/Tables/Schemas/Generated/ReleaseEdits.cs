@@ -1,4 +1,4 @@
-namespace Raft.Tests.Actors.Typed.Schemas.Generated;
+namespace Raft.Tests.Tables.Schemas.Generated;
 
 /// <summary>Edits a release as a developer would: with one to three listed changes, or with one other change.</summary>
 internal sealed class ReleaseEdits

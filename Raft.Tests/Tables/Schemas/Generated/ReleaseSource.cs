@@ -1,4 +1,4 @@
-namespace Raft.Tests.Actors.Typed.Schemas.Generated;
+namespace Raft.Tests.Tables.Schemas.Generated;
 
 /// <summary>The C# of a random table's key and row. A seed always yields the same.</summary>
 internal sealed class ReleaseSource

@@ -1,6 +1,6 @@
-using Raft.Tests.Actors.Typed.Transactions;
+using Raft.Tests.Tables.Transactions;
 
-namespace Raft.Tests.Actors.Typed.Schemas.Generated;
+namespace Raft.Tests.Tables.Schemas.Generated;
 
 /// <summary>Deploys the second of two generated releases, rolls it back, and deploys it again. Both write.</summary>
 /// <param name="seed">Decides the rows.</param>

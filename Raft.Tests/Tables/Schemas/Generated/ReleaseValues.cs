@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
-namespace Raft.Tests.Actors.Typed.Schemas.Generated;
+namespace Raft.Tests.Tables.Schemas.Generated;
 
 /// <summary>Creates random values of generated types, and states what they mean, both without the library's help.</summary>
 /// <param name="random">The source of the values.</param>

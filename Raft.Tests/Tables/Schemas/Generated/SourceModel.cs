@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Raft.Tests.Actors.Typed.Schemas.Generated;
+namespace Raft.Tests.Tables.Schemas.Generated;
 
 internal enum DeclarationKind
 {
