@@ -70,14 +70,9 @@ public sealed class ChildProcess : IDisposable
             return Hosting.Backups.DisasterDrillTests.RunServer();
         }
 
-        if (arguments is [Packages.LayeredApplications.Command, var application])
-        {
-            return Packages.LayeredApplications.RunAsync(application).GetAwaiter().GetResult();
-        }
-
         if (arguments is ["notes", ..])
         {
-            return Partitions.PartitionKillTests.RunServer();
+            return Hosting.Partitions.PartitionKillTests.RunServer();
         }
 
         if (arguments is not ["hold-storage", var provider, var directory, var connectionString, var group, var server])
@@ -113,17 +108,6 @@ public sealed class ChildProcess : IDisposable
         }
 
         return child;
-    }
-
-    /// <summary>Runs a process to its successful end, and returns the last line of its output.</summary>
-    public static async Task<string> RunAsync(params string[] arguments)
-    {
-        using var child = Start(arguments);
-        var output = child._process.StandardOutput.ReadToEndAsync();
-        var error = child._process.StandardError.ReadToEndAsync();
-        await child._process.WaitForExitAsync().WaitAsync(TimeSpan.FromMinutes(3));
-        Assert.True(child._process.ExitCode == 0, await output + await error);
-        return (await output).Split(Environment.NewLine)[^2];
     }
 
     /// <summary>Kills the process, like <c>kill -9</c>, and waits for it to exit.</summary>

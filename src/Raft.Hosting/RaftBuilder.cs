@@ -1,10 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using Akka.Configuration;
-using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Raft.Actors.Common;
 using Raft.Actors.Protocol.Serialization;
@@ -37,7 +35,6 @@ public sealed class RaftBuilder
     private readonly OrderedDictionary<string, GroupDefinition> _groups = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<string, string> _dictionaryGroups = new(StringComparer.Ordinal);
     private (string Group, CoordinationSettings? Settings)? _locks;
-    private bool _hasOutboxHandlers;
 
     internal RaftBuilder(IServiceCollection? services) => Services = services;
 
@@ -49,10 +46,10 @@ public sealed class RaftBuilder
     internal List<Type> Types { get; } = [];
 
     /// <summary>Each function adds one outbox handler, once the services exist.</summary>
-    internal List<Func<OutboxHandlers, IServiceProvider, OutboxHandlers>> OutboxHandlers => field ??= [];
+    internal List<Action<TypedGroups>> OutboxHandlers { get; } = [];
 
-    /// <summary>Whether the builder has a typed group or an outbox handler. Asking does not load Raft.Tables.</summary>
-    internal bool UsesTypedLayer => _hasOutboxHandlers || Groups.Any(static group => group.NewTypedMachine is not null);
+    /// <summary>Whether the builder has a typed group or an outbox handler.</summary>
+    internal bool UsesTypedLayer => OutboxHandlers.Count > 0 || Groups.Any(static group => group.NewTypedMachine is not null);
 
     internal List<RaftFeature> Features { get; } = [];
 
@@ -193,56 +190,6 @@ public sealed class RaftBuilder
     [Experimental(Preview.Partitions)]
     public RaftBuilder AddPartitionedClient(string name, Assembly contracts) =>
         AddPartitionedClient(name, Contracts.In(contracts));
-
-    /// <summary>
-    /// Adds the service that carries out the outbox messages of one type, from any group (<see cref="CommandContext.Send"/>).
-    /// </summary>
-    /// <typeparam name="TMessage">The type of the messages. An abstract type covers the types that derive from it.</typeparam>
-    /// <typeparam name="THandler">
-    /// The service. Each attempt resolves it in a new scope. It is registered as scoped, unless you have registered it.
-    /// </typeparam>
-    /// <param name="options">The timeout, concurrency and retry policy; by default those of <c>raft.outbox</c>.</param>
-    /// <exception cref="InvalidOperationException">The builder was not created by <c>AddRaft</c>.</exception>
-    public RaftBuilder AddOutboxHandler<TMessage, THandler>(OutboxHandlerOptions? options = null)
-        where TMessage : notnull
-        where THandler : class, IOutboxHandler<TMessage>
-    {
-        RequireServices("AddOutboxHandler with a service").TryAddScoped<THandler>();
-        return AddOutbox((all, services) => all.Add<TMessage>((message, token) => RunAsync(services, message, token), options));
-
-        static async Task RunAsync(IServiceProvider services, OutboxMessage<TMessage> message, CancellationToken token)
-        {
-            await using var scope = services.CreateAsyncScope();
-            await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(message, token);
-        }
-    }
-
-    /// <summary>Adds a delegate that carries out the outbox messages of one type, from any group.</summary>
-    /// <typeparam name="TMessage">The type of the messages. An abstract type covers the types that derive from it.</typeparam>
-    /// <param name="handler">The delegate, which has the contract of <see cref="IOutboxHandler{T}"/>.</param>
-    /// <param name="options">The timeout, concurrency and retry policy; by default those of <c>raft.outbox</c>.</param>
-    public RaftBuilder AddOutboxHandler<TMessage>(
-        Func<OutboxMessage<TMessage>, CancellationToken, Task> handler, OutboxHandlerOptions? options = null)
-        where TMessage : notnull
-    {
-        ArgumentNullException.ThrowIfNull(handler);
-        return AddOutbox((all, _) => all.Add(handler, options));
-    }
-
-    /// <summary>
-    /// Adds the actor that carries out the outbox messages of one type, from any group. It receives each
-    /// <see cref="OutboxMessage{T}"/>, and confirms it by responding with <see cref="Status.Success"/>. After any other response,
-    /// or none in time, the message is retried with backoff, but never while it still waits in the mailbox.
-    /// </summary>
-    /// <typeparam name="TMessage">The type of the messages. An abstract type covers the types that derive from it.</typeparam>
-    /// <typeparam name="TActorKey">The actor's key in the registry of Akka.Hosting.</typeparam>
-    /// <param name="options">The timeout, concurrency and retry policy; by default those of <c>raft.outbox</c>.</param>
-    public RaftBuilder AddOutboxActor<TMessage, TActorKey>(OutboxHandlerOptions? options = null)
-        where TMessage : notnull
-    {
-        return AddOutbox((all, services) => all.AddActor<TMessage>(
-            token => services.GetRequiredService<IReadOnlyActorRegistry>().GetAsync<TActorKey>(token), options));
-    }
 
     /// <summary>
     /// Adds a replicated dictionary that all processes share (docs/guide/collections.md). Inject
@@ -487,14 +434,7 @@ public sealed class RaftBuilder
         return Add(GroupDefinition.Remote(name, isPartitioned, contracts), types);
     }
 
-    private RaftBuilder AddOutbox(Func<OutboxHandlers, IServiceProvider, OutboxHandlers> addHandler)
-    {
-        _hasOutboxHandlers = true;
-        OutboxHandlers.Add(addHandler);
-        return this;
-    }
-
-    private IServiceCollection RequireServices(string feature) => Services ?? throw new InvalidOperationException(
+    internal IServiceCollection RequireServices(string feature) => Services ?? throw new InvalidOperationException(
         $"{feature} needs a service, which only services.AddRaft(…) can register; use that call.");
 
     internal string? GroupOfDictionary(string name) => _dictionaryGroups.GetValueOrDefault(name);

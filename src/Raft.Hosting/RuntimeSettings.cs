@@ -47,7 +47,7 @@ internal sealed class RuntimeSettings
     {
         Builder = builder;
         Services = services;
-        Typed = builder.UsesTypedLayer ? new TypedGroups(builder, services) : null;
+        Typed = builder.UsesTypedLayer ? TypedGroups.Create(builder, services) : null;
 
         var section = configuration?.GetSection(SectionName);
         var reference = builder.Features.Aggregate(HostingDefaults.Config, static (all, feature) =>

@@ -16,12 +16,11 @@ internal sealed class TypedGroups
     private readonly RaftBuilder _builder;
     private readonly IServiceProvider _services;
 
-    [MethodImpl(MethodImplOptions.NoInlining)]
-    public TypedGroups(RaftBuilder builder, IServiceProvider services)
+    private TypedGroups(RaftBuilder builder, IServiceProvider services)
     {
         _builder = builder;
         _services = services;
-        Outbox = builder.OutboxHandlers.Aggregate(new OutboxHandlers(), (all, add) => add(all, services));
+        builder.OutboxHandlers.ForEach(add => add(this));
         if (services.GetService(typeof(IHostApplicationLifetime)) is IHostApplicationLifetime lifetime)
         {
             var started = lifetime.ApplicationStarted;
@@ -30,7 +29,7 @@ internal sealed class TypedGroups
         }
     }
 
-    public OutboxHandlers Outbox { get; }
+    public OutboxHandlers Outbox { get; private set; } = new();
 
     /// <summary>An empty state machine of each typed group, for its declarations.</summary>
     private Dictionary<string, TypedStateMachine> Machines => field ??= _builder.Groups
@@ -38,6 +37,11 @@ internal sealed class TypedGroups
         .ToDictionary(
             static group => group.Name,
             group => TypedStateMachine.CreateValidated(() => (TypedStateMachine)group.NewTypedMachine!(_services)));
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    public static TypedGroups Create(RaftBuilder builder, IServiceProvider services) => new(builder, services);
+
+    public void AddOutboxHandler(Func<OutboxHandlers, IServiceProvider, OutboxHandlers> add) => Outbox = add(Outbox, _services);
 
     /// <summary>Returns the empty state machine of a group; null unless it is a typed one.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
