@@ -72,7 +72,7 @@ public sealed class ChildProcess : IDisposable
 
         if (arguments is ["notes", ..])
         {
-            return Hosting.Partitions.PartitionKillTests.RunServer();
+            return Partitions.PartitionKillTests.RunServer();
         }
 
         if (arguments is not ["hold-storage", var provider, var directory, var connectionString, var group, var server])

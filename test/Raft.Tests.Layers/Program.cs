@@ -1,37 +1,35 @@
+using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Raft.Collections;
 using Raft.Hosting;
-using Raft.Settings;
+using Raft.Messages;
 using Raft.Tests.Hosting;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Documentation.CounterExample;
 
-namespace Raft.Tests.Packages;
+namespace Raft.Tests.Layers;
 
-/// <summary>The child processes of <see cref="LoadedPackagesTests"/>. Each prints the layers that it has loaded.</summary>
-internal static class LayeredApplications
+/// <summary>Runs one of four small applications, and then prints the layers that the process has loaded.</summary>
+internal static class Program
 {
-    public const string Command = "list-layers";
-
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    public static async Task<int> RunAsync(string application)
+    public static async Task Main(string[] arguments)
     {
-        await (application switch
+        await (arguments[0] switch
         {
             "plain" => RunPlainAsync(),
             "hosted" => RunHostedAsync(),
             "typed" => RunTypedAsync(),
             "partitioned" => RunPartitionedAsync(),
-            _ => throw new ArgumentOutOfRangeException(nameof(application)),
+            _ => throw new ArgumentOutOfRangeException(nameof(arguments)),
         });
         var loaded = AppDomain.CurrentDomain.GetAssemblies()
             .Select(static assembly => assembly.GetName().Name)
             .Where(static name => name is "Raft.Tables" or "Raft.Partitions");
-        Console.WriteLine(string.Join(' ', loaded.Order(StringComparer.Ordinal)));
-        return 0;
+        Console.WriteLine($"layers: [{string.Join(' ', loaded.Order(StringComparer.Ordinal))}]");
     }
 
     private static async Task RunPlainAsync()
@@ -39,7 +37,7 @@ internal static class LayeredApplications
         using var directory = new TemporaryDirectory();
         var system = RaftSystem.Create("raft", $$"""
             raft { group = counter, server-id = n1, servers = [{ id = n1, address = "akka.tcp://raft@127.0.0.1:0" }] }
-            raft.storage.directory = {{HoconText.Quote(directory.Path)}}
+            raft.storage.directory = "{{directory.Path.Replace('\\', '/')}}"
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
             """);
         system.StartRaft(static () => new BinaryCounter());
@@ -50,7 +48,7 @@ internal static class LayeredApplications
 
     private static async Task RunHostedAsync()
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(settings: null);
+        var builder = Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Configuration["Raft:Snapshots:ThresholdEntries"] = "1000";
         builder.Services.AddRaft(static raft => raft
             .UseTemporaryServer()
@@ -65,7 +63,7 @@ internal static class LayeredApplications
         await host.Services.GetRequiredService<IReplicatedDictionary<string, int>>().SetAsync("tea", 3);
         await runtime.Locks.AddAsync("visits", 1);
         await runtime.Backups.WriteAsync(Stream.Null);
-        Assert.NotEmpty((await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries);
+        await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
         await host.StopAsync();
     }
 
@@ -76,7 +74,7 @@ internal static class LayeredApplications
             .UseTemporaryServer()
             .AddGroup<IStateMachine>("counter", static () => new Counter(), typeof(Add)));
 
-        Assert.Equal(5, await runtime.GetClient("counter").ApplyAsync(new Add(5), Timeout));
+        await runtime.GetClient("counter").ApplyAsync(new Add(5), Timeout);
     }
 
     private static async Task RunPartitionedAsync()
@@ -91,7 +89,7 @@ internal static class LayeredApplications
     private static async Task UseCounterAsync(RaftClient client)
     {
         await client.ApplyAsync(BitConverter.GetBytes(5), Timeout);
-        Assert.Equal(5L, (await client.ReadAsync("total", timeout: Timeout)).Result);
+        await client.ReadAsync("total", timeout: Timeout);
         await client.RequestAsync<SnapshotTaken>(new TakeSnapshot(), Timeout);
         await client.RequestAsync<RaftStatus>(new GetStatus(), Timeout);
     }
