@@ -21,7 +21,8 @@ public sealed class LayerTests
     public static TheoryData<string> Projects => [.. Libraries, "Raft.Commands", "Raft.Host", "Raft.Simulation", "Raft.Fuzz"];
 
     [Theory]
-    [InlineData("Raft.Actors", "Api Serialization Common Protocol Storage Transport StateMachine Replication Node Client Servers")]
+    [InlineData(
+        "Raft.Actors", "Api Serialization Common Protocol Storage Transport StateMachine Replication Node Client Servers")]
     [InlineData("Raft.Hosting", "Configuration Logging Collections Locks Backups (root)")]
     public void Layer_depends_only_on_the_layers_before_it(string project, string order)
     {

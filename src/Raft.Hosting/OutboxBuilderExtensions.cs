@@ -40,7 +40,9 @@ public static class OutboxBuilderExtensions
     /// <param name="handler">The delegate, which has the contract of <see cref="IOutboxHandler{T}"/>.</param>
     /// <param name="options">The timeout, concurrency and retry policy; by default those of <c>raft.outbox</c>.</param>
     public static RaftBuilder AddOutboxHandler<TMessage>(
-        this RaftBuilder raft, Func<OutboxMessage<TMessage>, CancellationToken, Task> handler, OutboxHandlerOptions? options = null)
+        this RaftBuilder raft,
+        Func<OutboxMessage<TMessage>, CancellationToken, Task> handler,
+        OutboxHandlerOptions? options = null)
         where TMessage : notnull
     {
         ArgumentNullException.ThrowIfNull(handler);

@@ -1,3 +1,4 @@
+using System.Reflection;
 using Raft.TestKit;
 
 namespace Raft.Tests.Tables.Transactions;
@@ -21,6 +22,16 @@ public sealed class TypedWatchTests
 
         Assert.Equal([("n/a", false), ("n/b", false), ("n/a", true)], changes.Select(static one => (one.Key, one.IsRemoved)));
         Assert.Equal([revision, revision + 1], changes.Take(2).Select(static one => one.ResumeAfter));
+    }
+
+    [Fact]
+    public void Watch_of_a_test_double_names_the_interface_that_it_lacks()
+    {
+        var group = DispatchProxy.Create<IRaftGroup, UnusedGroup>();
+
+        var refusal = Assert.Throws<NotSupportedException>(() => group.WatchAsync<string, int>("Numbers"));
+
+        Assert.Contains(nameof(ITableWatcher), refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -81,5 +92,10 @@ public sealed class TypedWatchTests
         }
 
         return items;
+    }
+
+    public class UnusedGroup : DispatchProxy
+    {
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => throw new InvalidOperationException();
     }
 }
