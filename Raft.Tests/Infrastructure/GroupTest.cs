@@ -5,8 +5,8 @@ using Akka.Event;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport;
-using Raft.Actors.Typed;
 using Raft.Settings;
+using Raft.Tables;
 
 namespace Raft.Tests.Infrastructure;
 

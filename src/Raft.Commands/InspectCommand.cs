@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Raft.Actors.Protocol;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Maintenance;
+using Raft.Tables.Inspection;
 
 namespace Raft.Commands;
 
@@ -45,7 +46,7 @@ internal static class InspectCommand
                 ReadCatalog(server, report, commands, error);
             }
 
-            entries = SelectEntries(server.Read(commands), selection);
+            entries = SelectEntries(server.Read(commands.Describe), selection);
         }
 
         if (asJson)

@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.Hosting;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.Identity;
 using Raft.Settings;
@@ -28,6 +27,9 @@ internal sealed class RuntimeSettings
         }
         """;
 
+    private static readonly IReadOnlyList<Type> CommonRecords =
+        [typeof(RaftSettings), typeof(RaftStorageSettings), typeof(Backups.BackupSettings)];
+
     private readonly SectionReader? _reader;
     private readonly Dictionary<string, RequestContract?> _contracts = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ImmutableArray<string>> _addresses = new(StringComparer.Ordinal);
@@ -45,13 +47,7 @@ internal sealed class RuntimeSettings
     {
         Builder = builder;
         Services = services;
-        Outbox = builder.OutboxHandlers.Aggregate(new OutboxHandlers(), (all, add) => add(all, services));
-        if (services.GetService(typeof(IHostApplicationLifetime)) is IHostApplicationLifetime lifetime)
-        {
-            var started = lifetime.ApplicationStarted;
-            var stopping = lifetime.ApplicationStopping;
-            Outbox = Outbox.While(() => started.IsCancellationRequested && !stopping.IsCancellationRequested);
-        }
+        Typed = builder.UsesTypedLayer ? TypedGroups.Create(builder, services) : null;
 
         var section = configuration?.GetSection(SectionName);
         var reference = builder.Features.Aggregate(HostingDefaults.Config, static (all, feature) =>
@@ -65,7 +61,7 @@ internal sealed class RuntimeSettings
 
         // An application that configures everything in HOCON gets its errors with HOCON's paths.
         var groups = builder.Groups.Select(static one => one.Name).ToList();
-        var records = Records.Concat(builder.Features.SelectMany(static feature => feature.SettingsRecords));
+        var records = RecordsFor(section).Concat(builder.Features.SelectMany(static feature => feature.SettingsRecords));
         _reader = section is not null && (section.Exists() || !hocon.HasPath("raft"))
             ? new SectionReader(section, builder.SystemName, groups, reference, records, hocon)
             : null;
@@ -108,24 +104,15 @@ internal sealed class RuntimeSettings
     /// </summary>
     public static Config NoShutdownHook { get; } = "akka.coordinated-shutdown.run-by-clr-shutdown-hook = off";
 
-    /// <summary>The records that declare the settings of Raft.Actors and of this package.</summary>
-    public static IReadOnlyList<Type> Records { get; } =
-    [
-        typeof(RaftSettings), typeof(RaftStorageSettings), typeof(Backups.BackupSettings),
-        typeof(Partitions.Model.PartitionSettings),
-    ];
+    /// <summary>The records that declare the settings of Raft.Actors, of partitions and of this package.</summary>
+    public static IReadOnlyList<Type> Records => [.. CommonRecords, PartitionedGroups.GetSettingsRecord()];
 
     public RaftBuilder Builder { get; }
 
-    /// <summary>An empty state machine of each typed group, for its declarations.</summary>
-    public Dictionary<string, TypedStateMachine> TypedMachines => field ??= Builder.Groups
-        .Where(static group => group.NewTypedMachine is not null)
-        .ToDictionary(
-            static group => group.Name, group => TypedStateMachine.CreateValidated(() => group.NewTypedMachine!(Services)));
-
     public IServiceProvider Services { get; }
 
-    public OutboxHandlers Outbox { get; }
+    /// <summary>The typed state machines and outbox handlers; null if the builder has none.</summary>
+    public TypedGroups? Typed { get; }
 
     /// <summary>The configuration of the servers' actor system.</summary>
     public Config Config { get; private set; }
@@ -180,6 +167,13 @@ internal sealed class RuntimeSettings
         }
     }
 
+    /// <summary>Omits the record of partitions unless the section has such a key, so that their package is not loaded.</summary>
+    private static IReadOnlyList<Type> RecordsFor(IConfigurationSection? section)
+    {
+        var keys = section?.AsEnumerable().Select(static setting => setting.Key) ?? [];
+        return keys.Any(static key => key.Contains(":Partitions:", StringComparison.OrdinalIgnoreCase)) ? Records : CommonRecords;
+    }
+
     /// <summary>
     /// Returns a group's defaults as HOCON. Keys that the user has set for all groups are omitted, because the user's
     /// settings take precedence.
@@ -212,9 +206,9 @@ internal sealed class RuntimeSettings
         var declared = new List<Type>();
         foreach (var group in Builder.Groups)
         {
-            var machine = TypedMachines.GetValueOrDefault(group.Name);
-            declared.AddRange(machine?.MessageTypes ?? []);
-            _contracts[group.Name] = machine?.Handlers.Contract ?? group.Contract;
+            var machine = Typed?.FindMachine(group.Name);
+            declared.AddRange((machine as IMessageTypeSource)?.MessageTypes ?? []);
+            _contracts[group.Name] = (machine as IContractSource)?.Contract ?? group.Contract;
         }
 
         var added = Builder.Types.Concat(declared).Select(static one => one.AssemblyQualifiedName!).ToList();

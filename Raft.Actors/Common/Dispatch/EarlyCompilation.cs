@@ -27,8 +27,8 @@ internal static class EarlyCompilation
     internal static readonly string[] LeaderNamespaces =
     [
         "Raft.Actors.Node.Elections", "Raft.Actors.Node.Leader", "Raft.Actors.Replication",
-        "Raft.Actors.StateMachine.Proposing", "Raft.Actors.Typed.Serving", "Raft.Actors.Typed.Transactions",
-        "Raft.Actors.Typed.Tables", "Raft.Actors.Typed.Timers", "Raft.Actors.Typed.Outbox",
+        "Raft.Actors.StateMachine.Proposing", "Raft.Tables.Serving", "Raft.Tables.Transactions",
+        "Raft.Tables.Tables", "Raft.Tables.Timers", "Raft.Tables.Outbox",
     ];
 
     internal static readonly string[] OtherNamespaces =
@@ -89,15 +89,19 @@ internal static class EarlyCompilation
 
     internal static IEnumerable<Type> FindLeaderTypes()
     {
-        var types = TypesIn(LeaderNamespaces, typeof(EarlyCompilation)).ToList();
+        // The typed layer is loaded by now if a server of this process has it.
+        var assemblies = AppDomain.CurrentDomain.GetAssemblies()
+            .Where(static assembly => assembly.GetName().Name is "Raft.Actors" or "Raft.Tables");
+        var types = TypesIn(LeaderNamespaces, assemblies).ToList();
         return types.Concat(types.SelectMany(CollectionsOf).Distinct());
     }
 
-    internal static IEnumerable<Type> FindOtherTypes() =>
-        TypesIn(OtherNamespaces, typeof(EarlyCompilation), typeof(Akka.Remote.RemoteActorRef), typeof(IActorRef));
+    internal static IEnumerable<Type> FindOtherTypes() => TypesIn(
+        OtherNamespaces,
+        [typeof(EarlyCompilation).Assembly, typeof(Akka.Remote.RemoteActorRef).Assembly, typeof(IActorRef).Assembly]);
 
-    private static IEnumerable<Type> TypesIn(string[] namespaces, params Type[] oneOfEachAssembly) =>
-        oneOfEachAssembly.SelectMany(static type => type.Assembly.GetTypes()).Where(type => ShouldCompile(type, namespaces));
+    private static IEnumerable<Type> TypesIn(string[] namespaces, IEnumerable<Assembly> assemblies) =>
+        assemblies.SelectMany(static assembly => assembly.GetTypes()).Where(type => ShouldCompile(type, namespaces));
 
     /// <summary>
     /// Returns the collections of structs in a type's fields, with their enumerators. Even a precompiled application has no code

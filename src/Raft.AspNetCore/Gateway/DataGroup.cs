@@ -1,8 +1,8 @@
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Inspection;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Timers;
 using Raft.Messages;
+using Raft.Tables.Formats;
+using Raft.Tables.Inspection;
+using Raft.Tables.Outbox;
+using Raft.Tables.Timers;
 
 namespace Raft.AspNetCore.Gateway;
 
@@ -100,7 +100,7 @@ internal sealed class DataGroup(string name, IDataClient client)
         // A timer that keeps scheduling itself is another one by now, and is dropped if the selection still covers it.
         EffectChange ToChange(EffectView effect) => effect.TimerNumber switch
         {
-            null => new(MessageRows.MessageKey(RaftClient.ParseOutboxId(effect.Id)), action),
+            null => new(MessageRows.MessageKey(OutboxId.Require(effect.Id)), action),
             _ when action == EffectAction.Remove && !selection.IsParked =>
                 new(TimerRows.TimerKey(effect.Id), EffectAction.Cancel)
                 {

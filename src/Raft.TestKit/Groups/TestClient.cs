@@ -1,7 +1,8 @@
 using Raft.Actors.Client;
-using Raft.Actors.Typed.Formats;
-using Raft.Actors.Typed.Rows;
-using Raft.Actors.Typed.Tables;
+using Raft.Tables.Client;
+using Raft.Tables.Formats;
+using Raft.Tables.Rows;
+using Raft.Tables.Tables;
 
 namespace Raft.TestKit.Groups;
 
@@ -10,7 +11,7 @@ namespace Raft.TestKit.Groups;
 /// <param name="now">Returns the virtual time.</param>
 /// <param name="release">Creates the state machine of the client's release; null if it has only the contracts.</param>
 internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<TimeSpan> now, Func<IStateMachine>? release)
-    : IRaftGroup, IWatchSource
+    : IRaftGroup, ITableWatcher, IWatchSource
 {
     private static readonly RaftClientSettings Defaults = new() { Group = string.Empty };
 

@@ -3,15 +3,16 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node;
 using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Proposing;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Transport.Peers;
-using Raft.Actors.Typed.Outbox;
-using Raft.Actors.Typed.Serving;
-using Raft.Actors.Typed.Tables;
-using Raft.Actors.Typed.Timers;
-using Raft.Actors.Typed.Transactions;
+using Raft.Tables.Outbox;
+using Raft.Tables.Serving;
+using Raft.Tables.Tables;
+using Raft.Tables.Timers;
+using Raft.Tables.Transactions;
 
 namespace Raft.Tests.Actors.Common.Dispatch;
 

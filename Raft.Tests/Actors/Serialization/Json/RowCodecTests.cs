@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Serialization.Json;
+using Raft.Tables.Json;
 using Raft.Tests.Actors.Serialization.Json.Generated;
 
 namespace Raft.Tests.Actors.Serialization.Json;
@@ -49,7 +50,7 @@ public sealed class RowCodecTests
     {
         var fields = typeof(Root).GetFields(BindingFlags.Instance | BindingFlags.NonPublic);
 
-        Assert.Equal(["Count", "Exposed", "Old"], fields.Select(RowCodec.StoredNameOf).Order());
+        Assert.Equal(["Count", "Exposed", "Old"], fields.Select(ValueModel.StoredNameOf).Order());
     }
 
     [Theory]

@@ -1,6 +1,7 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Maintenance;
 using Raft.Actors.Storage.Files;
+using Raft.Tables.Inspection;
 using Raft.Tests.Actors.Protocol.Serialization;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
@@ -18,7 +19,7 @@ public sealed class JournalAuditTests
 
     private static JournalReport Audit(IEnumerable<JournalRow> rows)
     {
-        var audit = new JournalAudit(new CommandText(1, long.MaxValue));
+        var audit = new JournalAudit(new CommandText(1, long.MaxValue).Describe);
         foreach (var row in rows)
         {
             audit.Add(row);

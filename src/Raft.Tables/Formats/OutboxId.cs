@@ -1,0 +1,33 @@
+using System.Globalization;
+
+namespace Raft;
+
+/// <summary>Identifies an outbox message on all replicas, and across replays, restores and slot moves.</summary>
+/// <param name="Number">The transaction number of the command that sent the message.</param>
+/// <param name="Position">The number of messages that the command had sent before.</param>
+/// <param name="Timestamp">The command's timestamp.</param>
+/// <param name="Slot">The hash slot, because each slot counts its own transactions; 0 in an unpartitioned group.</param>
+internal readonly record struct OutboxId(long Number, int Position, long Timestamp, int Slot = 0)
+{
+    /// <summary>Parses the output of <see cref="Format"/>. Returns null if the text is malformed.</summary>
+    public static OutboxId? Parse(string text)
+    {
+        const NumberStyles Digits = NumberStyles.None;
+        var culture = CultureInfo.InvariantCulture;
+        return text.Split('-') is [_, .., var timestampText, var slotText, var numberText, var positionText]
+            && long.TryParse(timestampText, Digits, culture, out var timestamp)
+            && int.TryParse(slotText, Digits, culture, out var slot)
+            && long.TryParse(numberText, Digits, culture, out var number)
+            && int.TryParse(positionText, Digits, culture, out var position)
+                ? new OutboxId(number, position, timestamp, slot)
+                : null;
+    }
+
+    /// <summary>Parses an ID that a user has entered.</summary>
+    /// <exception cref="RaftRequestException">The text is malformed.</exception>
+    public static OutboxId Require(string text) => Parse(text) ?? throw new RaftRequestException(
+        new InvalidRequest($"'{text}' is not the ID of an outbox message; copy one from 'raftctl outbox list'"));
+
+    /// <summary>Returns the ID that handlers and operators see.</summary>
+    public string Format(string group) => FormattableString.Invariant($"{group}-{Timestamp}-{Slot}-{Number}-{Position}");
+}
