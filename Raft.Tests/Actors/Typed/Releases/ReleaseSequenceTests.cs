@@ -57,6 +57,9 @@ public sealed class ReleaseSequenceTests(ITestOutputHelper output)
             3, ShopReleases.First.Create, ScriptedGroup.With(static all => all with { Transactions = new() { Quota = Quota } }));
 
         private readonly List<Release> _served = [ShopReleases.First];
+
+        // These have served after a full restart, although an index did not fit, and were then rolled back.
+        private readonly HashSet<Release> _withdrawn = [];
         private Model _model = new(0, [], []);
         private (byte[] Bytes, Model Model) _backup;
 
@@ -143,13 +146,14 @@ public sealed class ReleaseSequenceTests(ITestOutputHelper output)
             }
 
             RequireRequestsWork();
+            _withdrawn.Add(release);
             _group.Deploy(Current.Create);
             Settle();
         }
 
         private void Roll(Release release)
         {
-            var isRollback = _served.Contains(release);
+            var isRollback = _served.Contains(release) || _withdrawn.Contains(release);
             Steps.Add($"{(isRollback ? "rollback" : "deploy")}: {release}");
             var leader = _group.Leader;
             var order = _group.Group.Servers.OrderBy(server => server == leader).ToList();
