@@ -69,6 +69,8 @@ public sealed class ReleaseSequenceTests(ITestOutputHelper output)
 
         private long UsedBytes => _group.Metrics.Quota?.UsedBytes ?? 0;
 
+        private bool HasShortage => _group.Status.ReleaseConflict?.Contains("do not fit into", StringComparison.Ordinal) == true;
+
         public void Run()
         {
             Resize();
@@ -155,6 +157,7 @@ public sealed class ReleaseSequenceTests(ITestOutputHelper output)
         {
             var isRollback = _served.Contains(release) || _withdrawn.Contains(release);
             Steps.Add($"{(isRollback ? "rollback" : "deploy")}: {release}");
+            var hadShortage = HasShortage;
             var leader = _group.Leader;
             var order = _group.Group.Servers.OrderBy(server => server == leader).ToList();
             foreach (var server in order)
@@ -174,8 +177,10 @@ public sealed class ReleaseSequenceTests(ITestOutputHelper output)
             }
 
             Settle();
+
+            // A release is refused only if it fits worse than the one in use, so it may inherit a shortage.
             var conflict = _group.Status.ReleaseConflict;
-            Assert.True(isRollback || conflict is null, $"a deploy ends in: {conflict}");
+            Assert.True(isRollback || conflict is null || (hadShortage && HasShortage), $"a deploy ends in: {conflict}");
             _served.Add(release);
         }
 
@@ -209,7 +214,7 @@ public sealed class ReleaseSequenceTests(ITestOutputHelper output)
             }
 
             // After a rollback or a restore, the rows may leave no room for an index. Health then says so.
-            if (_group.Status.ReleaseConflict?.Contains("do not fit into", StringComparison.Ordinal) == true)
+            if (HasShortage)
             {
                 Steps.Add("shortage");
             }
