@@ -57,6 +57,9 @@ public sealed class ReleaseSequenceTests(ITestOutputHelper output)
             3, ShopReleases.First.Create, ScriptedGroup.With(static all => all with { Transactions = new() { Quota = Quota } }));
 
         private readonly List<Release> _served = [ShopReleases.First];
+
+        // These have served after a full restart, although an index did not fit, and were then rolled back.
+        private readonly HashSet<Release> _withdrawn = [];
         private Model _model = new(0, [], []);
         private (byte[] Bytes, Model Model) _backup;
 
@@ -65,6 +68,8 @@ public sealed class ReleaseSequenceTests(ITestOutputHelper output)
         private Release Current => _served[^1];
 
         private long UsedBytes => _group.Metrics.Quota?.UsedBytes ?? 0;
+
+        private bool HasShortage => _group.Status.ReleaseConflict?.Contains("do not fit into", StringComparison.Ordinal) == true;
 
         public void Run()
         {
@@ -143,14 +148,16 @@ public sealed class ReleaseSequenceTests(ITestOutputHelper output)
             }
 
             RequireRequestsWork();
+            _withdrawn.Add(release);
             _group.Deploy(Current.Create);
             Settle();
         }
 
         private void Roll(Release release)
         {
-            var isRollback = _served.Contains(release);
+            var isRollback = _served.Contains(release) || _withdrawn.Contains(release);
             Steps.Add($"{(isRollback ? "rollback" : "deploy")}: {release}");
+            var hadShortage = HasShortage;
             var leader = _group.Leader;
             var order = _group.Group.Servers.OrderBy(server => server == leader).ToList();
             foreach (var server in order)
@@ -170,8 +177,10 @@ public sealed class ReleaseSequenceTests(ITestOutputHelper output)
             }
 
             Settle();
+
+            // A release is refused only if it fits worse than the one in use, so it may inherit a shortage.
             var conflict = _group.Status.ReleaseConflict;
-            Assert.True(isRollback || conflict is null, $"a deploy ends in: {conflict}");
+            Assert.True(isRollback || conflict is null || (hadShortage && HasShortage), $"a deploy ends in: {conflict}");
             _served.Add(release);
         }
 
@@ -205,7 +214,7 @@ public sealed class ReleaseSequenceTests(ITestOutputHelper output)
             }
 
             // After a rollback or a restore, the rows may leave no room for an index. Health then says so.
-            if (_group.Status.ReleaseConflict?.Contains("do not fit into", StringComparison.Ordinal) == true)
+            if (HasShortage)
             {
                 Steps.Add("shortage");
             }
