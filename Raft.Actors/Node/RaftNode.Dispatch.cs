@@ -1,10 +1,8 @@
-using Akka.Persistence;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
-using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node;
 

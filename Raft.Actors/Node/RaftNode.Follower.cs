@@ -1,7 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Elections;
-using Raft.Actors.Node.Health;
 using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node;

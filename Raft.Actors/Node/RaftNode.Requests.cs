@@ -1,4 +1,3 @@
-using Akka.Event;
 using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node;

@@ -15,7 +15,6 @@ using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Segments;
 using Raft.Settings;

@@ -1,5 +1,3 @@
-using Raft.Actors.Node.Leader.LeadershipTransfers;
-
 namespace Raft.Actors.Node.Effects;
 
 /// <summary>The timer ticks and other messages that the node sends to itself.</summary>

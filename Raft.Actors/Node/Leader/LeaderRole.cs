@@ -3,7 +3,6 @@ using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Replication;
-using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node.Leader;
 
