@@ -4,7 +4,7 @@ using Raft.Actors.Node.Elections;
 
 namespace Raft.Actors.Node;
 
-/// <summary>The voter: the receiver side of RequestVote (figure 2) and of the pre-vote, which is the same in every role.</summary>
+/// <summary>The voter: the receiver of RequestVote (figure 2) and of the pre-vote. It is the same in every role.</summary>
 internal sealed partial class RaftNode
 {
     private enum VoteRefusal
@@ -70,7 +70,7 @@ internal sealed partial class RaftNode
         _state.Journal.WhenDurable(() => sender.Tell(new VoteResponse(header, Granted: true), Self));
     }
 
-    /// <summary>Says whether this server would grant its vote, but promises none. hashicorp/raft: <c>requestPreVote</c>.</summary>
+    /// <summary>Says whether this server would vote, but promises nothing. hashicorp/raft: <c>requestPreVote</c>.</summary>
     private void OnRequestPreVote(RequestPreVote request)
     {
         var candidate = request.Header.From;

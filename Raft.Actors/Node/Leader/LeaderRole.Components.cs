@@ -211,7 +211,8 @@ internal sealed partial class LeaderRole
 
     private void RenewDeliveryLease()
     {
-        if (!_machine.Profile.HasTransactions || _leadershipTransfer.IsInProgress || _leadership.ConfirmedAt is not { } confirmedAt)
+        if (!_machine.Profile.HasTransactions || _leadershipTransfer.IsInProgress
+            || _leadership.ConfirmedAt is not { } confirmedAt)
         {
             return;
         }

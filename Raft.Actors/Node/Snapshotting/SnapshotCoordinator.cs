@@ -63,7 +63,8 @@ internal sealed class SnapshotCoordinator(
 
     // A state on disk replays only what it has not committed itself.
     private bool IsReplayTooLong =>
-        !machine.Profile.IsDurable && machine.Replay.IsDue(machine.Applied.ApplyTime, state.Settings.Snapshots.ThresholdApplyTime, state.Now);
+        !machine.Profile.IsDurable
+        && machine.Replay.IsDue(machine.Applied.ApplyTime, state.Settings.Snapshots.ThresholdApplyTime, state.Now);
 
     /// <summary>Starts the snapshot policy and its timer after recovery.</summary>
     public void Start()

@@ -102,8 +102,8 @@ internal sealed record SnapshotTransferProgress(ServerId Follower, long Term, Sn
 /// <summary>
 /// Sent by a snapshot sender to the node when the follower has installed the snapshot or the transfer has failed.
 /// </summary>
-internal sealed record SnapshotTransferEnded(ServerId Follower, long Term, StoredSnapshot Snapshot, string? Failure, bool IsUnreadable)
-    : IFollowerReport
+internal sealed record SnapshotTransferEnded(
+    ServerId Follower, long Term, StoredSnapshot Snapshot, string? Failure, bool IsUnreadable) : IFollowerReport
 {
     /// <summary>The identity of the follower's journal that now holds the snapshot. Unset after a failure.</summary>
     public JournalIdentity Journal { get; init; }

@@ -208,7 +208,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
                 + "request.Coordinator)),\n            key: (nameof(DiscoveryVoteRequest), client));",
             "effects.Tell(client, new DiscoveryVoteGranted(state.Self, request.Coordinator));"),
         new("two bootstrap votes", "Node/Identity/GroupBootstrapper.cs",
-            "(!VotingRule.CanVoteFor(state.VotedFor, CoordinatorOf(configuration)))", "(false)"),
+            "(!state.VotedFor.IsNone && state.VotedFor != CoordinatorOf(configuration))", "(false)"),
         new("staleness: fresh as long as a leader is known", "Node/Follower/FollowerReadHandler.cs",
             "_reads.FreshAsOf is { } fresh ? state.Now - fresh : null", "state.KnownLeader is null ? null : TimeSpan.Zero"),
         new("staleness not checked against the bound after confirmation", "Node/Applying/QueryDispatcher.cs",
@@ -557,7 +557,8 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("deployment: a returned majority is not told of the recovery", "Node/PeerFilter.cs",
             "TermLimits.IsRecoveryBetween(header.Term, own.Term)", "own.Term < 0") with { Needs = "volumes return,ledger" },
         ForProduct("deployment: a returned majority campaigns after a recovery", "Node/Health/Eligibility.cs",
-            "!Has(PreventCampaigning)", "!Has(PreventCampaigning & ~Impairments.MissedRecovery)") with { Needs = "volumes return,ledger" },
+            "!Has(PreventCampaigning)", "!Has(PreventCampaigning & ~Impairments.MissedRecovery)")
+            with { Needs = "volumes return,ledger" },
         ForProduct("deployment: an abandoned history is overwritten", "Api/Model/RecoveryHistory.cs",
             "if (lastLogTerm >= Term ||", "if (lastLogTerm >= 0 ||") with { Needs = "volumes return,ledger" },
         ForProduct("deployment: survivors are forgotten in a restart", "Node/JournalRecovery.cs",

@@ -30,8 +30,8 @@ internal sealed class LeadershipTransferInitiator(
 
     /// <summary>Whether a later tick may start a transfer although no request arrives, so the group must not quiesce.</summary>
     public bool MayTransferSoon =>
-        drain.IsActive || health.StateMachine.QueryDuration > state.Settings.HeartbeatInterval || followers.Members.Any(IsPreferred)
-        || _slowSince is not null || followers.Members.Any(HasBetterRelease);
+        drain.IsActive || health.StateMachine.QueryDuration > state.Settings.HeartbeatInterval
+        || followers.Members.Any(IsPreferred) || _slowSince is not null || followers.Members.Any(HasBetterRelease);
 
     /// <summary>Describes this leader if it has been much slower than a healthy voter for a while; otherwise null.</summary>
     public string? SlowReason => state.Now - _slowSince > state.Settings.MaxLag
@@ -40,8 +40,9 @@ internal sealed class LeadershipTransferInitiator(
         : null;
 
     // A command time from an earlier term may be outdated.
-    private Pace OwnPace =>
-        machine.Shared.Busy.Commands.MeasuredAt > leadership.StartedAt ? health.StateMachine.Pace : health.StateMachine.Pace with { Command = TimeSpan.Zero };
+    private Pace OwnPace => machine.Shared.Busy.Commands.MeasuredAt > leadership.StartedAt
+        ? health.StateMachine.Pace
+        : health.StateMachine.Pace with { Command = TimeSpan.Zero };
 
     /// <summary>Handles an operator's request to transfer leadership.</summary>
     public void OnTransferRequest(TransferLeadership request)
