@@ -21,7 +21,7 @@ internal sealed partial record Mutation
             "Tick.Interval:\n                Send();",
             "Tick.Interval:\n                _round++; Send(); _round--;"),
         new("read confirmation: a deposed leader serves its waiting reads", "Node/Leader/LeaderReads.cs",
-            "Refuse(read, reason);", "machine.Serve([read], Staleness);"),
+            "Refuse(read, reason);", "queries.Serve([read], Staleness);"),
 
         ForWideWorkload("rescheduling: a repeated schedule keeps the old command", Scheduling,
             "Due = due, Command = timer.Command, SchemaId = timer.SchemaId", "Due = due"),

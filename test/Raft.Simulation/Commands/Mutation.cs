@@ -186,7 +186,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         new("read index returned without confirming leadership", "Node/Leader/LeaderReads.cs",
             "EnqueueForConfirmation(new PendingRead(null, effects.Sender, state.Now, state.Now + state.Settings.Reads.Timeout)\n"
                 + "            {\n                ReadIndexRequest = request,\n            });",
-            "machine.Serve([new PendingRead(null, effects.Sender, state.Now, state.Now) { ReadIndexRequest = request }], "
+            "queries.Serve([new PendingRead(null, effects.Sender, state.Now, state.Now) { ReadIndexRequest = request }], "
                 + "TimeSpan.Zero);"),
         new("leader lease outlives a leadership transfer", "Node/Leader/LeaderReads.cs",
             "        && !leadership.HasSentTimeoutNow\n", string.Empty),
