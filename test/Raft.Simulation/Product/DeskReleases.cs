@@ -36,6 +36,9 @@ internal static class SecondRelease
 
     internal sealed class Page : Folder
     {
+        // A cluster may begin with this release, and then go back to the first, which has never run there. That removes the
+        // property, so a later build must declare that it takes the old values back.
+        [PayloadName(nameof(Label))]
         public string? Label { get; set; }
     }
 
