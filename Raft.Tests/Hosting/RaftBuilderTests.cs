@@ -56,6 +56,21 @@ public sealed class RaftBuilderTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
+    [Theory]
+    [InlineData("new")]
+    [InlineData("existing")]
+    public void Partitions_that_are_added_after_AddRaft_has_returned_get_a_client(string group)
+    {
+        var services = new ServiceCollection();
+        RaftBuilder? builder = null;
+        services.AddRaft(raft => builder = raft.AddDictionary<string, int>("first", "existing"));
+
+        builder!.AddDictionary<string, long>("second", partitions: 2, group);
+
+        Assert.Contains(services, static service => service.ServiceType == typeof(PartitionClient) && !service.IsKeyedService);
+        Assert.Contains(services, service => service.ServiceType == typeof(PartitionClient) && group.Equals(service.ServiceKey));
+    }
+
     [Fact]
     [Trait("Category", LongTest.Category)]
     public async Task All_features_share_one_local_server_in_development_and_keep_their_data()

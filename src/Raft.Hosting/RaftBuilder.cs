@@ -378,6 +378,7 @@ public sealed class RaftBuilder
 
         Types.AddRange(types);
         Services?.AddGroupClients(group.Name);
+        AddPartitionClientsIfUsed();
         return this;
     }
 
@@ -406,11 +407,21 @@ public sealed class RaftBuilder
                 : throw new ArgumentException(
                     $"Another dictionary already set {existing.Partitions} partitions for group '{group}'; use the same number.",
                     nameof(partitions));
+            AddPartitionClientsIfUsed();
         }
 
         _dictionaryGroups[name] = group;
         Services?.AddKeyedSingleton<IReplicatedDictionary<TKey, TValue>>(
             name, (provider, _) => provider.GetRequiredService<RaftRuntime>().GetDictionary<TKey, TValue>(name));
+    }
+
+    /// <summary>Registering their type loads Raft.Partitions, so a host without partitions gets none. Idempotent.</summary>
+    private void AddPartitionClientsIfUsed()
+    {
+        if (Services is not null && Groups.Any(static group => group.IsPartitioned))
+        {
+            PartitionedGroups.AddClients(Services, _groups.Values.Select(static group => group.Name));
+        }
     }
 
     private static bool TakesFeed<TStateMachine>() => typeof(TStateMachine).GetConstructors()

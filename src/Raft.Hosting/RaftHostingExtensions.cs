@@ -30,11 +30,6 @@ public static class RaftHostingExtensions
         ArgumentNullException.ThrowIfNull(configure);
         var builder = services.GetOrAddBuilder();
         configure(builder);
-        if (builder.Groups.Any(static group => group.IsPartitioned))
-        {
-            PartitionedGroups.AddClients(services, builder.Groups.Select(static group => group.Name));
-        }
-
         if (builder.UsesApplicationActorSystem)
         {
             DeferredShutdownAkkaService.AddTo(services);
