@@ -96,7 +96,7 @@ internal sealed class RequestSchema
 
     private static string? Compare(string part, TypeSchema reader, TypeSchema writer) =>
         reader.Find(part) is { } read && writer.Find(part) is { } written
-            ? SchemaComparison.FindConflict(read.Type, [written.Type], SchemaUse.Read, Remedy)
+            ? SchemaComparison.FindConflict(read.Type, [written.Type], SchemaUse.Exchange, Remedy)
             : null;
 
     private string? FindConflict(TypeSchema caller)

@@ -12,6 +12,8 @@ namespace Raft.Actors.Serialization.Schemas;
 /// <summary>Derives a type's schema from the contract that serializes it, so that it describes what is really stored.</summary>
 internal sealed class JsonSchemas
 {
+    public const string DecimalName = "decimal";
+
     private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
     // Hot reload replaces the shapes.
@@ -157,7 +159,7 @@ internal sealed class JsonSchemas
             return DescribeCollection(type, collection);
         }
 
-        var schema = _described[type] = type == typeof(decimal) ? new(SchemaKind.Integer, "decimal") : ScalarSchemas.Of(type);
+        var schema = _described[type] = type == typeof(decimal) ? new(SchemaKind.Integer, DecimalName) : ScalarSchemas.Of(type);
         return JsonContract.IsFSharpType(type) && type.GenericTypeArguments is [var optional]
             ? schema.AddPart(string.Empty, Describe(optional))
             : schema;

@@ -6,8 +6,11 @@ internal enum SchemaUse
     /// <summary>It stores them again. Whatever is accepted, the other release must accept in turn after a rollback.</summary>
     Store,
 
-    /// <summary>It reads each once, as a command, a result or a watched row.</summary>
+    /// <summary>It reads each once, as a stored result or a watched row.</summary>
     Read,
+
+    /// <summary>It reads each once, as a request or its result. The caller may be from before any migration.</summary>
+    Exchange,
 
     /// <summary>It reads them once, and a property that they lack may have been migrated away.</summary>
     ReadAllProperties,
@@ -183,7 +186,7 @@ internal sealed class SchemaComparison
             return FindFirst(stored, old => CompareKeyWrappers(path, declared, old));
         }
 
-        if (Array.Find(stored, old => !IsSameType(declared, old)) is { } other)
+        if (Array.Find(stored, old => !IsSameType(declared, old) || MayHaveOtherUnit(declared, old)) is { } other)
         {
             return DescribeOtherType(path, declared, other);
         }
@@ -203,6 +206,14 @@ internal sealed class SchemaComparison
         return FindFirst(stored, old => CompareDiscriminators(path, declared, old))
             ?? FindFirst(declared.Members, member => CompareMember(PathOf(path, member), member, stored));
     }
+
+    /// <summary>
+    /// A stored integer may be widened to a decimal. But a migration between the two usually changes the unit, as from euros to
+    /// cents, so they differ wherever one may lie between the reader and the writer.
+    /// </summary>
+    private bool MayHaveOtherUnit(TypeSchema declared, TypeSchema stored) =>
+        _use is SchemaUse.Exchange or SchemaUse.ReadAllProperties && declared.Kind == SchemaKind.Integer
+        && (declared.Name == JsonSchemas.DecimalName) != (stored.Name == JsonSchemas.DecimalName);
 
     /// <summary>A typed ID may be introduced or dropped, but not exchanged for another.</summary>
     private string? CompareKeyWrappers(string path, TypeSchema declared, TypeSchema stored)

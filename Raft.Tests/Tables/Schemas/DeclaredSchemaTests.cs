@@ -1,5 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Raft.Actors.Serialization.Json;
+using Raft.Actors.Serialization.Schemas;
 using Raft.Tables;
 using Raft.Tests.Tables.Transactions;
 
@@ -188,6 +190,20 @@ public sealed class DeclaredSchemaTests
         Assert.Contains("'Due' does not give all stored rows", Change<Row<DateTime>, Invoiced>(new(DateTime.UnixEpoch)));
         Assert.Contains("'IsLarge' does not give all stored rows", Change<Row<int>, Flagged>(new(5000)));
         Assert.Contains("'Total' does not give all stored rows", Change<Row<int[]>, Totalled>(new([1, 2])));
+    }
+
+    [Theory]
+    [InlineData(typeof(Row<long>), typeof(Row<decimal>))]
+    [InlineData(typeof(Row<decimal>), typeof(Row<long>))]
+    [InlineData(typeof(Row<List<decimal?>>), typeof(Row<List<int?>>))]
+    public void Integer_and_decimal_differ_wherever_a_migration_may_have_changed_the_unit(Type reader, Type writer)
+    {
+        Assert.Null(FindConflict(SchemaUse.Read));
+        Assert.Contains("decimal", FindConflict(SchemaUse.Exchange));
+        Assert.Contains("decimal", FindConflict(SchemaUse.ReadAllProperties));
+
+        string? FindConflict(SchemaUse use) => SchemaComparison.FindConflict(
+            JsonSchemas.Of(JsonContract.Payloads, reader), [JsonSchemas.Of(JsonContract.Payloads, writer)], use, "migrate");
     }
 
     [Theory]
