@@ -14,6 +14,12 @@ internal sealed class TableFeed(ChangeFeed feed, AppliedRows rows)
     /// <inheritdoc cref="ChangeFeed.Last"/>
     public long Last => feed.Last;
 
+    /// <summary>
+    /// Begins a transaction. The last one may have ended halfway, at a damaged row. A snapshot has since replaced the state, so
+    /// the rows that it had added are outdated, and must not be published with this one's.
+    /// </summary>
+    public void Begin() => _written.Clear();
+
     public void Add(StoredRow row)
     {
         if (RowKeys.KindOf(row.KeySpan) == RowKind.Table)

@@ -75,6 +75,7 @@ public abstract partial class TypedStateMachine
     {
         Observer?.OnApplying(this, transaction);
         var schemaChanges = Rows.Schemas.Changes;
+        _feed?.Begin();
         foreach (var write in transaction.Writes)
         {
             if (Rows.Apply(write) is { } row && !transaction.IsBackfill)

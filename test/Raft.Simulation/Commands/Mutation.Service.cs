@@ -21,6 +21,8 @@ internal sealed partial record Mutation
             "if (next > last)", "if (next > 0)"),
         ForTyped("follow: the last change before a page is skipped", "Typed/Client/TableLoader.cs",
             "change.Index <= last", "change.Index < last", "plain"),
+        ForTyped("regression: a watch gets the rows of a transaction that met damage",
+            "Typed/Transactions/TypedStateMachine.Replica.cs", "_feed?.Begin();", string.Empty, "damaged row"),
         ForTyped("import: the condition is ignored", "Typed/Transactions/RowImport.cs",
             "RowEditOutcome.Written : RowEditOutcome.Conflict", "RowEditOutcome.Written : RowEditOutcome.Written"),
         ForTyped("import: a dry run writes", "Typed/Transactions/CommandRun.cs",
