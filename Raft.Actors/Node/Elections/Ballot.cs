@@ -8,17 +8,12 @@ internal sealed class Ballot(ImmutableArray<ServerId> voters)
     /// <summary>Whether a majority of the voters has granted its vote.</summary>
     public bool IsWon => Quorum.IsReached(_votes.Values.Count(static vote => vote), voters.Length);
 
-    /// <summary>
-    /// Records a voter's response, and returns whether the election is won. Only a voter's first response counts, because a
-    /// server has one vote per term.
-    /// </summary>
-    public bool Record(ServerId voter, bool granted)
+    /// <summary>Records a voter's response. Only its first counts, because a server has one vote per term.</summary>
+    public void Record(ServerId voter, bool granted)
     {
         if (voters.Contains(voter))
         {
             _votes.TryAdd(voter, granted);
         }
-
-        return IsWon;
     }
 }

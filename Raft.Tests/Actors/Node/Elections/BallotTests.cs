@@ -20,7 +20,7 @@ public sealed class BallotTests
         var ballot = new Ballot(Voters(size));
         for (var votes = 1; votes <= size; votes++)
         {
-            Assert.Equal(votes >= quorum, ballot.Record(Voters(size)[votes - 1], granted: true));
+            Assert.Equal(votes >= quorum, IsWonAfter(ballot, Voters(size)[votes - 1], granted: true));
         }
     }
 
@@ -30,7 +30,7 @@ public sealed class BallotTests
         var ballot = new Ballot(Voters(3));
         foreach (var voter in Voters(3))
         {
-            Assert.False(ballot.Record(voter, granted: false));
+            Assert.False(IsWonAfter(ballot, voter, granted: false));
         }
     }
 
@@ -38,11 +38,11 @@ public sealed class BallotTests
     public void Only_the_first_response_of_each_voter_counts()
     {
         var ballot = new Ballot(Voters(3));
-        Assert.False(ballot.Record(Server1, granted: true));
-        Assert.False(ballot.Record(Server1, granted: true));
-        Assert.False(ballot.Record(Server2, granted: false));
-        Assert.False(ballot.Record(Server2, granted: true));
-        Assert.True(ballot.Record(Server3, granted: true));
+        Assert.False(IsWonAfter(ballot, Server1, granted: true));
+        Assert.False(IsWonAfter(ballot, Server1, granted: true));
+        Assert.False(IsWonAfter(ballot, Server2, granted: false));
+        Assert.False(IsWonAfter(ballot, Server2, granted: true));
+        Assert.True(IsWonAfter(ballot, Server3, granted: true));
     }
 
     [Fact]
@@ -50,15 +50,15 @@ public sealed class BallotTests
     {
         var ballot = new Ballot(Voters(3));
         ballot.Record(Server1, granted: true);
-        Assert.False(ballot.Record(new ServerId("n9"), granted: true));
-        Assert.False(ballot.Record(default, granted: true));
+        Assert.False(IsWonAfter(ballot, new ServerId("n9"), granted: true));
+        Assert.False(IsWonAfter(ballot, default, granted: true));
     }
 
     [Fact]
     public void Ballot_without_voters_is_never_won()
     {
         Assert.False(new Ballot([]).IsWon);
-        Assert.False(new Ballot([]).Record(Server1, granted: true));
+        Assert.False(IsWonAfter(new Ballot([]), Server1, granted: true));
     }
 
     /// <summary>
@@ -80,4 +80,10 @@ public sealed class BallotTests
 
                 return !(one.IsWon && other.IsWon);
             });
+
+    private static bool IsWonAfter(Ballot ballot, ServerId voter, bool granted)
+    {
+        ballot.Record(voter, granted);
+        return ballot.IsWon;
+    }
 }
